@@ -51,7 +51,7 @@ static void set_up(struct asker *asker, bool up)
 {
     pthread_mutex_lock(&asker->lock);
     asker->up = up;
-    if (up) asker->ups++;
+    if (!up) asker->losses++;
     pthread_cond_signal(&asker->changed);
     pthread_mutex_unlock(&asker->lock);
 }
@@ -69,9 +69,10 @@ static void on_message(void *context, struct link *link, uint32_t number,
 
     (void)link;
     pthread_mutex_lock(&asker->lock);
-    ck_assert_uint_eq(number, asker->number);
-    ck_assert_ptr_null(asker->answer);
-    asker->answer = message;
+    if (number == asker->number && asker->answer == NULL)
+        asker->answer = message;
+    else
+        buffer_release(message); /* its question was given up */
     pthread_cond_signal(&asker->changed);
     pthread_mutex_unlock(&asker->lock);
 }
@@ -124,10 +125,13 @@ struct buffer *asker_ask(struct asker *asker, struct bytes message)
 
     pthread_mutex_lock(&asker->lock);
     const uint32_t number = ++asker->number;
+    const unsigned losses = asker->losses;
+    buffer_release(asker->answer); /* a late one */
+    asker->answer = NULL;
     pthread_mutex_unlock(&asker->lock);
     if (!dialer_send(asker->dialer, number, message, 0)) return NULL;
     pthread_mutex_lock(&asker->lock);
-    while (asker->answer == NULL && asker->up)
+    while (asker->answer == NULL && asker->losses == losses)
         if (pthread_cond_timedwait(&asker->changed, &asker->lock, &until) != 0) break;
     struct buffer *answer = asker->answer;
     asker->answer = NULL;

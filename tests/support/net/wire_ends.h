@@ -27,7 +27,7 @@ struct asker {
     pthread_cond_t changed;
     struct buffer *answer;
     uint32_t number;
-    unsigned ups;
+    unsigned losses; /* links that ended */
     bool up;
 };
 
