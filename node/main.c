@@ -321,7 +321,8 @@ static void print_checked(const struct run_checked *checked, enum tally_err err,
             puts("the ballast is not there: `tallyd run` makes it when there is space");
         }
         if (checked->lost_to > 0) {
-            printf("the log should reach block %llu: the other members replace what is lost\n",
+            printf("the log should reach block %llu: its journal or the other members have the "
+                   "rest\n",
                    (unsigned long long)checked->lost_to);
         }
         if (checked->halted)

@@ -388,7 +388,7 @@ enum tally_err job_checkpoint(struct store *store, struct store_value *ret_check
                      ret_checkpoint, NULL);
 }
 
-enum tally_err job_write(struct store *store, const struct node_action *write,
+enum tally_err job_write(struct store *store, const struct node_action *write, bool carried,
                          struct tally_diag *diag)
 {
     struct store_block *blocks = calloc(write->write.blocks_count + 1, sizeof *blocks);
@@ -397,6 +397,7 @@ enum tally_err job_write(struct store *store, const struct node_action *write,
         .truncate_from = write->write.truncate_from,
         .blocks = blocks,
         .blocks_count = write->write.blocks_count,
+        .unsynced = carried,
     };
     enum tally_err err;
 

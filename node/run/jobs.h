@@ -22,10 +22,11 @@
 bool job_verify(const struct tally_hash *ledger_id, const struct node_action *verify,
                 struct arena *arena, struct tally_diag *diag);
 
-/* The blocks and the hard state of a WRITE, in one batch: durable afterwards. What the witness
- * says before and after is the caller's. Errors: as store_append. */
+/* The blocks and the hard state of a WRITE, in one batch: durable afterwards, unless they are to
+ * be `carried` by the witness. What that says before and after is the caller's. Errors: as
+ * store_append. */
 TALLY_NODISCARD enum tally_err job_write(struct store *store, const struct node_action *write,
-                                         struct tally_diag *diag);
+                                         bool carried, struct tally_diag *diag);
 
 /* Results of one APPLY, copied out of the ledger's arena. */
 struct job_applied {
@@ -105,6 +106,8 @@ struct witness_log job_witness_before(const struct witness_log *old,
 struct witness_log job_witness_after(const struct witness_log *old,
                                      const struct node_action *write);
 bool job_witness_same(const struct witness_log *a, const struct witness_log *b);
+/* May the witness carry the blocks of a WRITE? It does nothing but add them to those promised. */
+bool job_witness_may_carry(const struct witness_log *old, const struct node_action *write);
 
 /* Ask others for block `index`, whose hash is `hash`: its bytes, or NULL when nobody has it.
  * The answer may be anything. */
@@ -118,6 +121,13 @@ bool job_block_is(struct bytes block, const struct tally_hash *hash);
 TALLY_NODISCARD enum tally_err job_mend(struct store *store, uint64_t index, job_ask *ask,
                                         void *context, uint64_t *ret_last,
                                         struct tally_diag *diag);
+
+/* At a start: give the log back what a power cut took of the blocks that the witness carried.
+ * Those count that lead to the block which it names, by their hashes. A log that they do not
+ * continue stays as it is. Errors: as store_append. */
+TALLY_NODISCARD enum tally_err job_restore(struct store *store, const struct witness_log *said,
+                                           struct witness_blocks carried, size_t *ret_restored,
+                                           struct tally_diag *diag);
 
 /* What node_open needs, from a store and the witness; Configs live in `arena`. *ret_blocks and
  * *ret_checkpoint are the caller's to free. Errors: TALLY_E_CORRUPT, TALLY_E_IO,

@@ -48,6 +48,14 @@ bool job_witness_same(const struct witness_log *a, const struct witness_log *b)
            a->last_term == b->last_term && hash_equal(&a->last_hash, &b->last_hash);
 }
 
+bool job_witness_may_carry(const struct witness_log *old, const struct node_action *write)
+{
+    return write->write.blocks_count > 0 && write->write.first == old->last_index + 1 &&
+           write->write.truncate_from == 0 && !write->write.lost &&
+           write->write.hard_state.term == old->term &&
+           write->write.hard_state.vote == old->vote;
+}
+
 /* Does the log hold the block that the witness names? A log that reaches further is fine: the
  * witness is written after it. */
 static enum tally_err find_lost(struct store *store, const struct witness_log *said,

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "event/level.h"
 #include "run/run_internal.h"
 
 enum { APPLY_BLOCKS = 32, SAY_EVERY_MS = 5000 };
@@ -57,6 +58,19 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
     return err;
 }
 
+static enum tally_err restore_blocks(struct run *run, const struct witness_log *said,
+                                     struct tally_diag *diag)
+{
+    size_t count = 0;
+    const enum tally_err err =
+        job_restore(run->store, said, witness_carried(run->witness), &count, diag);
+
+    if (err == TALLY_OK && count > 0)
+        run_log(run, RUN_LOG_INFO, "blocks_restored", "blocks=%zu last=%llu", count,
+                (unsigned long long)said->last_index);
+    return err;
+}
+
 /* Open what the disk holds and look at what a start needs of it. */
 static enum tally_err try_database(struct run *run, struct arena *arena,
                                    struct ledger_identity *ret_identity,
@@ -75,6 +89,7 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
                              : store_rocksdb_open(path, &run->store, diag);
     }
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* there was one: a key is here */
+    if (err == TALLY_OK && !run->read_only) err = restore_blocks(run, &witness.log, diag);
     if (err == TALLY_OK && !run->read_only) err = ledger_renew(run->store, &renewed, diag);
     if (renewed)
         run_log(run, RUN_LOG_INFO, "state_renewed",
@@ -127,9 +142,8 @@ static enum tally_err open_witness(struct run *run, struct tally_diag *diag)
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
         tally_diag_set(
             diag,
-            "%s is missing or damaged: what this node promised is not known, so it "
-            "must not vote. A node that lost it comes back as a new member; where no "
-            "majority is left for that, see `tallyd recover` in docs/operations.md",
+            "%s or its journal is missing or damaged: what this node promised is not known. "
+            "It comes back as a new member, or see `tallyd recover` in docs/operations.md",
             path);
         return TALLY_E_CORRUPT;
     }
@@ -171,7 +185,9 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
                        run->config->data);
         return TALLY_E_WRONG_LEDGER;
     }
-    return TALLY_OK;
+    if (run->read_only || ledger_level(run->ledger) < LEVEL_STANDING) return TALLY_OK;
+    err = run_path(run->config->data, "witness", path, diag);
+    return err == TALLY_OK ? witness_use_journal(run->witness, path, diag) : err;
 }
 
 void run_files_save(struct run *run)

@@ -146,22 +146,27 @@ static void witness_says(struct run *run, struct witness_log next)
     if (err != TALLY_OK) run_fatal(run, "witness_failed", err, &diag);
 }
 
+/* Small blocks take one sync, that of the witness, which carries them; all else takes two. */
 static void write_blocks(struct run *run, const struct node_action *action)
 {
+    struct buffer *const *blocks = action->write.blocks;
+    const size_t count = action->write.blocks_count;
+    const struct witness_log old = witness_data(run->witness).log;
+    const struct witness_log before = job_witness_before(&old, action);
+    const struct witness_log after = job_witness_after(&before, action);
+    const bool carried =
+        job_witness_may_carry(&old, action) && witness_can_carry(run->witness, blocks, count);
     struct tally_diag diag = {{0}};
-    struct witness_data data;
-    uint64_t began_us;
-    enum tally_err err;
 
     run_space_before_write(run);
-    data = witness_data(run->witness);
-    witness_says(run, job_witness_before(&data.log, action));
-    began_us = clock_monotonic_us();
-    err = job_write(run->store, action, &diag);
+    witness_says(run, before);
+    const uint64_t began_us = clock_monotonic_us();
+    enum tally_err err = job_write(run->store, action, carried, &diag);
+    if (err == TALLY_OK && carried)
+        err = witness_carry(run->witness, &after, blocks, count, &diag);
     if (err != TALLY_OK) run_fatal(run, "write_failed", err, &diag);
     run_count_sync(run, clock_monotonic_us() - began_us);
-    data = witness_data(run->witness);
-    witness_says(run, job_witness_after(&data.log, action));
+    witness_says(run, after);
     run_post(run, run_inbox_new(NODE_WRITTEN));
 }
 

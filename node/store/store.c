@@ -172,6 +172,7 @@ enum tally_err store_append(struct store *store, const struct store_append *appe
     uint64_t last = before;
     enum tally_err err;
 
+    ASSERT(!append->unsynced || append->truncate_from == 0);
     if (append->truncate_from > 0 && append->truncate_from <= before)
         last = append->truncate_from - 1;
     for (size_t i = 0; i < append->blocks_count; i++) {

@@ -7,7 +7,7 @@
  * the log and one of the families at a time; reads are thread-safe beside them.
  *
  * Blocks are numbered from 1 without holes. store_append is durable when it returns OK
- * (fdatasync). store_put is atomic and ordered after every earlier store_put, but not synced:
+ * (fdatasync), unless it is asked not to be. store_put is atomic and ordered after every earlier store_put, but not synced:
  * after a crash a suffix of the puts may be gone, never a part of one and never one before
  * another, or store_whole says so. Derived families are rebuilt by applying the log again from
  * the applied index that the same put wrote.
@@ -40,12 +40,15 @@ struct store_block {
     struct bytes data; /* header and body, see event/block.h */
 };
 
-/* One durable step: first truncate, then append, with the hard state, in one batch. */
+/* One step: first truncate, then append, with the hard state, in one batch. */
 struct store_append {
     const struct store_hard_state *hard_state; /* NULL: unchanged */
     uint64_t truncate_from;                    /* drop blocks >= this; 0: none */
     const struct store_block *blocks; /* consecutive, first = last + 1 after truncation */
     size_t blocks_count;
+    /* As a put, it is durable with the next step that is synced: the caller has the blocks on the
+     * disk elsewhere. Never with a truncation. */
+    bool unsynced;
 };
 
 enum store_family {

@@ -8,12 +8,13 @@
 #include "store/mem_table.h"
 #include "store/store_internal.h"
 
-/* What a put changed, to take it back: `before` is NULL when the key was new. */
+/* What a write changed, to take it back: `before` is NULL when the key was new. */
 struct undo {
-    size_t put; /* number of its put since the last sync */
-    enum store_family family;
+    size_t write; /* its number since the last sync */
+    size_t table;
     struct mem_item *before;
     struct mem_item *key; /* for the key */
+    struct store_hard_state hard_state;
 };
 
 enum { BLOCKS = STORE_FAMILIES, TABLES };
@@ -101,6 +102,19 @@ static bool fails(struct store_mem *self, bool *ret_done)
     return fail;
 }
 
+/* Takes `before` over. */
+static void note_undo(struct store_mem *self, size_t table, struct bytes key,
+                      struct mem_item *before)
+{
+    if (self->undo_count == self->undo_capacity) {
+        self->undo_capacity = self->undo_capacity == 0 ? 64 : 2 * self->undo_capacity;
+        self->undo = realloc(self->undo, self->undo_capacity * sizeof *self->undo);
+        ASSERT(self->undo != NULL);
+    }
+    self->undo[self->undo_count++] = (struct undo){
+        self->unsynced, table, before, mem_item_new(key, (struct bytes){0}), self->hard_state};
+}
+
 static void frame_block(struct store_mem *self, const struct store_block *block)
 {
     const size_t size = STORE_FRAME_SIZE + block->data.size;
@@ -126,9 +140,13 @@ static void append_blocks(struct store_mem *self, const struct store_append *app
     for (uint64_t index = append->truncate_from; index > 0 && index <= last; index++) {
         free(mem_table_set(table, block_key(index, key), NULL));
     }
-    for (size_t i = 0; i < append->blocks_count; i++) frame_block(self, &append->blocks[i]);
+    for (size_t i = 0; i < append->blocks_count; i++) {
+        frame_block(self, &append->blocks[i]);
+        note_undo(self, BLOCKS, block_key(append->blocks[i].index, key), NULL);
+    }
     if (append->hard_state != NULL) self->hard_state = *append->hard_state;
-    synced(self); /* one write-ahead log: what came before is durable, too */
+    self->unsynced++;
+    if (!append->unsynced) synced(self); /* one write-ahead log: what came before, too */
 }
 
 static enum tally_err append_mem(struct store *store, const struct store_append *append,
@@ -195,16 +213,9 @@ static enum tally_err read_mem(struct store *store, uint64_t from, size_t count_
 static void put_one(struct store_mem *self, const struct store_put *put)
 {
     struct mem_item *item = put->erase ? NULL : mem_item_new(put->key, put->value);
-    struct undo undo = {.put = self->unsynced, .family = put->family};
 
-    undo.before = mem_table_set(&self->tables[put->family], put->key, item);
-    undo.key = mem_item_new(put->key, (struct bytes){0});
-    if (self->undo_count == self->undo_capacity) {
-        self->undo_capacity = self->undo_capacity == 0 ? 64 : 2 * self->undo_capacity;
-        self->undo = realloc(self->undo, self->undo_capacity * sizeof *self->undo);
-        ASSERT(self->undo != NULL);
-    }
-    self->undo[self->undo_count++] = undo;
+    note_undo(self, put->family, put->key,
+              mem_table_set(&self->tables[put->family], put->key, item));
 }
 
 static enum tally_err put_mem(struct store *store, const struct store_put *puts,
@@ -376,16 +387,18 @@ size_t store_mem_unsynced(struct store *store)
     return unsynced;
 }
 
-void store_mem_crash(struct store *store, size_t puts_kept)
+void store_mem_crash(struct store *store, size_t writes_kept)
 {
     struct store_mem *self = locked(store);
 
-    while (self->undo_count > 0 && self->undo[self->undo_count - 1].put >= puts_kept) {
+    while (self->undo_count > 0 && self->undo[self->undo_count - 1].write >= writes_kept) {
         struct undo undo = self->undo[--self->undo_count];
 
-        free(mem_table_set(&self->tables[undo.family], mem_item_key(undo.key), undo.before));
+        free(mem_table_set(&self->tables[undo.table], mem_item_key(undo.key), undo.before));
         free(undo.key);
+        self->hard_state = undo.hard_state;
     }
+    store_forget(store);
     synced(self);
     self->fail = false;
     load(self);

@@ -16,11 +16,11 @@ enum store_mem_fault {
 /* The next store_append or store_put fails so, with TALLY_E_IO. Afterwards the store says what
  * one would find that opens it again. */
 void store_mem_fail_next(struct store *store, enum store_mem_fault fault);
-/* Puts since the last store_append: not synced yet. */
+/* Puts and steps since the last step that was synced. */
 size_t store_mem_unsynced(struct store *store);
-/* The machine loses power and starts again: all but the first `puts_kept` unsynced puts are
- * gone, what store_append wrote is there, whatever it returned. */
-void store_mem_crash(struct store *store, size_t puts_kept);
+/* The machine loses power and starts again: all but the first `writes_kept` of those are
+ * gone, what a synced step wrote is there, whatever it returned. */
+void store_mem_crash(struct store *store, size_t writes_kept);
 /* Flip one bit of a stored block, or store it under the next index as well (a misdirected
  * write). False: there is no such block. */
 bool store_mem_flip(struct store *store, uint64_t index, size_t bit);

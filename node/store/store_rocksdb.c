@@ -132,7 +132,8 @@ static enum tally_err append_rocksdb(struct store *store, const struct store_app
                    left + append->blocks_count);
     }
     if (append->hard_state != NULL) add_hard_state(self, batch, append->hard_state);
-    return write_batch(self, batch, self->synced, "append blocks", diag);
+    return write_batch(self, batch, append->unsynced ? self->unsynced : self->synced,
+                       "append blocks", diag);
 }
 
 /* Reads take the newest value of a key, whatever is wrong with the file that has an older one.

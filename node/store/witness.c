@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,18 +13,29 @@
 #include "base/bytes.h"
 #include "base/file.h"
 #include "crypto/hash.h"
+#include "store/journal.h"
 
 enum {
     WITNESS_VERSION = 1,
     LOG_SIZE = 8 + 4 + 8 + 8 + 32,
     DATA_SIZE = 1 + 8 + 32 + 4 + 8 + LOG_SIZE + 8 + 32, /* version, sequence, fields */
+    PROMISE_SIZE = DATA_SIZE + 32, /* a copy without its zeros: an entry begins with it */
 };
+
+/* Set in the sequence of a witness that has a journal: so that is missed when it is lost. */
+#define HAS_JOURNAL (UINT64_C(1) << 63)
 
 struct witness {
     int fd;
-    uint64_t sequence; /* of the newest place; it is place sequence % 2 */
+    /* Of the newest promise. One in the journal adds 2: the newer of the two places is always
+     * place sequence % 2. */
+    uint64_t sequence;
     unsigned repaired; /* copies, when it was opened */
     struct witness_data data;
+    int journal_fd;       /* -1: none is written */
+    size_t journal_place; /* the next; JOURNAL_PLACES: the log has to be synced first */
+    struct arena *arena;
+    struct witness_blocks carried; /* in the arena */
 };
 
 void witness_encode(const struct witness_data *data, uint64_t sequence,
@@ -128,6 +141,7 @@ struct content {
     uint64_t sequence;
     bool found;
     bool differs[4]; /* in the order of the file */
+    struct witness_blocks carried;
 };
 
 static void read_place(struct content *content, unsigned place)
@@ -153,8 +167,70 @@ static void read_place(struct content *content, unsigned place)
     content->found = true;
 }
 
-static enum tally_err read_content(int fd, const char *path, struct content *ret_content,
-                                   struct tally_diag *diag)
+static void journal_path(const char *path, char ret_path[PATH_MAX])
+{
+    const char *slash = strrchr(path, '/');
+
+    (void)snprintf(ret_path, PATH_MAX, "%.*sjournal",
+                   slash == NULL ? 0 : (int)(slash + 1 - path), path);
+}
+
+/* Count the blocks of an entry, and add them where there are items. */
+static void read_blocks(struct bytes entry, struct witness_blocks *blocks)
+{
+    struct bytes_reader reader = bytes_reader(entry.data, entry.size);
+
+    (void)bytes_get(&reader, PROMISE_SIZE);
+    for (;; blocks->count++) {
+        const size_t size = bytes_get_u32(&reader);
+        const uint8_t *block = bytes_get(&reader, size);
+
+        if (reader.bad) return;
+        if (blocks->items != NULL) blocks->items[blocks->count] = bytes_of(block, size);
+    }
+}
+
+/* False: the entry has no promise of this node. */
+static bool read_promise(struct bytes entry, struct content *content)
+{
+    uint8_t slot[WITNESS_SLOT_SIZE] = {0};
+    struct witness_data data;
+    uint64_t sequence;
+
+    if (entry.size >= PROMISE_SIZE) memcpy(slot, entry.data, PROMISE_SIZE);
+    if (!witness_decode(slot, &data, &sequence) ||
+        data.incarnation != content->data.incarnation)
+        return false;
+    if (sequence <= content->sequence) return true;
+    content->data = data;
+    content->sequence = sequence;
+    return true;
+}
+
+static enum tally_err read_journal(const char *witness_path, struct arena *arena,
+                                   struct content *content, struct tally_diag *diag)
+{
+    struct journal_entries entries;
+    struct witness_blocks counted = {0};
+    char path[PATH_MAX];
+
+    journal_path(witness_path, path);
+    const enum tally_err err = journal_read(path, arena, &entries, diag);
+    if (err != TALLY_OK) return err;
+    for (size_t i = 0; i < entries.count; i++) {
+        read_blocks(entries.items[i], &counted);
+        if (read_promise(entries.items[i], content)) continue;
+        tally_diag_set(diag, "%s belongs to another witness", path);
+        return TALLY_E_CORRUPT;
+    }
+    content->carried.items = arena_zalloc(arena, counted.count, sizeof *counted.items);
+    if (content->carried.items == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < entries.count; i++) read_blocks(entries.items[i], &content->carried);
+    return TALLY_OK;
+}
+
+static enum tally_err read_content(int fd, const char *path, struct arena *arena,
+                                   struct content *ret_content, struct tally_diag *diag)
 {
     enum tally_err err;
 
@@ -163,6 +239,8 @@ static enum tally_err read_content(int fd, const char *path, struct content *ret
     if (err != TALLY_OK) return err;
     read_place(ret_content, 0);
     read_place(ret_content, 1);
+    if (ret_content->sequence >= HAS_JOURNAL)
+        return read_journal(path, arena, ret_content, diag);
     if (ret_content->found) return TALLY_OK;
     tally_diag_set(diag, "%s: none of its four copies is whole", path);
     return TALLY_E_CORRUPT;
@@ -187,11 +265,14 @@ enum tally_err witness_read(const char *path, struct witness_data *ret_data,
                             unsigned *ret_damaged, struct tally_diag *diag)
 {
     struct content content;
+    struct arena *arena = NULL;
     int fd = -1;
     enum tally_err err = open_file(path, O_RDONLY, &fd, diag);
 
     if (err != TALLY_OK) return err;
-    err = read_content(fd, path, &content, diag);
+    err = arena_open(0, &arena);
+    if (err == TALLY_OK) err = read_content(fd, path, arena, &content, diag);
+    arena_close(arena);
     close(fd);
     if (err != TALLY_OK) return err;
     *ret_data = content.data;
@@ -218,29 +299,35 @@ static enum tally_err repair(struct witness *witness, const struct content *cont
     return TALLY_OK;
 }
 
+static enum tally_err open_files(struct witness *witness, const char *path,
+                                 struct tally_diag *diag)
+{
+    struct content content;
+    enum tally_err err = open_file(path, O_RDWR, &witness->fd, diag);
+
+    if (err == TALLY_OK) err = arena_open(0, &witness->arena);
+    if (err == TALLY_OK) err = read_content(witness->fd, path, witness->arena, &content, diag);
+    if (err == TALLY_OK) err = repair(witness, &content, diag);
+    if (err != TALLY_OK) return err;
+    witness->data = content.data;
+    witness->sequence = content.sequence;
+    witness->carried = content.carried;
+    return TALLY_OK;
+}
+
 enum tally_err witness_open(const char *path, struct witness **ret_witness,
                             struct tally_diag *diag)
 {
-    struct witness *witness = calloc(1, sizeof *witness);
-    struct content content;
-    enum tally_err err;
+    struct witness *witness = malloc(sizeof *witness);
 
     if (witness == NULL) return TALLY_E_NO_MEMORY;
-    err = open_file(path, O_RDWR, &witness->fd, diag);
-    if (err != TALLY_OK) {
-        free(witness);
-        return err;
-    }
-    err = read_content(witness->fd, path, &content, diag);
-    if (err == TALLY_OK) err = repair(witness, &content, diag);
-    if (err != TALLY_OK) {
+    *witness = (struct witness){.fd = -1, .journal_fd = -1, .journal_place = JOURNAL_PLACES};
+    const enum tally_err err = open_files(witness, path, diag);
+    if (err == TALLY_OK)
+        *ret_witness = witness;
+    else
         witness_close(witness);
-        return err;
-    }
-    witness->data = content.data;
-    witness->sequence = content.sequence;
-    *ret_witness = witness;
-    return TALLY_OK;
+    return err;
 }
 
 unsigned witness_repaired(const struct witness *witness)
@@ -251,7 +338,9 @@ unsigned witness_repaired(const struct witness *witness)
 void witness_close(struct witness *witness)
 {
     if (witness == NULL) return;
-    close(witness->fd);
+    if (witness->fd >= 0) close(witness->fd);
+    if (witness->journal_fd >= 0) close(witness->journal_fd);
+    arena_close(witness->arena);
     free(witness);
 }
 
@@ -311,5 +400,66 @@ enum tally_err witness_log(struct witness *witness, const struct witness_log *lo
     ASSERT(log->term >= old->term);
     ASSERT(log->term > old->term || old->vote == 0 || log->vote == old->vote);
     next.log = *log;
+    witness->journal_place = 0;
     return write_next(witness, &next, diag);
+}
+
+/* ---- the journal ---- */
+
+enum tally_err witness_use_journal(struct witness *witness, const char *witness_path,
+                                   struct tally_diag *diag)
+{
+    uint8_t slot[WITNESS_SLOT_SIZE];
+    char path[PATH_MAX];
+    enum tally_err err = TALLY_OK;
+
+    journal_path(witness_path, path);
+    witness_encode(&witness->data, witness->sequence, slot);
+    if (witness->sequence < HAS_JOURNAL)
+        err = journal_create(path, bytes_of(slot, PROMISE_SIZE), diag);
+    if (err != TALLY_OK) return err;
+    /* Says that there is one. And the newest promise may have had one whole copy only. */
+    witness->sequence |= HAS_JOURNAL;
+    err = write_next(witness, &witness->data, diag);
+    return err == TALLY_OK ? open_file(path, O_WRONLY, &witness->journal_fd, diag) : err;
+}
+
+bool witness_can_carry(const struct witness *witness, struct buffer *const *blocks,
+                       size_t count)
+{
+    size_t size = PROMISE_SIZE;
+
+    for (size_t i = 0; i < count; i++) size += 4 + blocks[i]->size;
+    return witness->journal_fd >= 0 && witness->journal_place < JOURNAL_PLACES &&
+           size <= JOURNAL_ENTRY_MAX;
+}
+
+enum tally_err witness_carry(struct witness *witness, const struct witness_log *log,
+                             struct buffer *const *blocks, size_t count,
+                             struct tally_diag *diag)
+{
+    uint8_t entry[JOURNAL_ENTRY_MAX];
+    struct bytes_writer writer =
+        bytes_writer(entry + PROMISE_SIZE, sizeof entry - PROMISE_SIZE);
+    struct witness_data next = witness->data;
+
+    ASSERT(witness_can_carry(witness, blocks, count));
+    ASSERT(log->term == next.log.term && log->vote == next.log.vote);
+    next.log = *log;
+    witness_encode(&next, witness->sequence + 2, entry);
+    for (size_t i = 0; i < count; i++) {
+        bytes_put_u32(&writer, (uint32_t)blocks[i]->size);
+        bytes_put(&writer, blocks[i]->data, blocks[i]->size);
+    }
+    const enum tally_err err = journal_write(witness->journal_fd, witness->journal_place++,
+                                             bytes_of(entry, PROMISE_SIZE + writer.at), diag);
+    if (err != TALLY_OK) return err;
+    witness->data = next;
+    witness->sequence += 2;
+    return TALLY_OK;
+}
+
+struct witness_blocks witness_carried(const struct witness *witness)
+{
+    return witness->carried;
 }

@@ -8,8 +8,13 @@
  * Two places are written in turn, and each holds two identical copies, each a whole block of
  * the file system, written at once. A torn write leaves the other place, and its promise was
  * not given yet. A damaged copy leaves the one beside it: without that, one flipped bit in the
- * newer place would look like a torn write, and an older promise would be believed. The writer
- * thread owns a struct witness; the functions on struct witness_data are pure. */
+ * newer place would look like a torn write, and an older promise would be believed.
+ *
+ * A witness may have a journal (journal.h), in the same folder. A promise of small blocks goes
+ * there, with the blocks: then the database need not be synced first. The newest promise of
+ * both files counts.
+ *
+ * The writer thread owns a struct witness; the functions on struct witness_data are pure. */
 #ifndef STORE_WITNESS_H
 #define STORE_WITNESS_H
 
@@ -17,6 +22,8 @@
 #include <stdint.h>
 #include <tally/err.h>
 #include <tally/verify.h>
+
+#include "base/buffer.h"
 
 enum {
     WITNESS_SLOT_SIZE = 4096, /* one copy */
@@ -60,11 +67,12 @@ TALLY_NODISCARD enum tally_err witness_create(const char *path, const struct wit
                                               struct tally_diag *diag);
 /* Read what the file says, and change nothing. *ret_damaged counts the copies that are not what
  * was written, while the one beside them is. Errors: TALLY_E_NOT_FOUND, TALLY_E_CORRUPT (no
- * copy is whole, or the file has another size), TALLY_E_IO. Thread-safe. */
+ * copy is whole, or the file has another size; the same of its journal, or that is missing),
+ * TALLY_E_IO, TALLY_E_NO_MEMORY. Thread-safe. */
 TALLY_NODISCARD enum tally_err witness_read(const char *path, struct witness_data *ret_data,
                                             unsigned *ret_damaged, struct tally_diag *diag);
 /* Open the file and read the newest whole copy. A copy that differs from the one beside it is
- * written again, durably. Errors: as witness_read, and TALLY_E_NO_MEMORY. */
+ * written again, durably. Errors: as witness_read. */
 TALLY_NODISCARD enum tally_err witness_open(const char *path, struct witness **ret_witness,
                                             struct tally_diag *diag);
 /* How many copies witness_open wrote again: after a torn write, or because one was damaged. */
@@ -83,5 +91,31 @@ TALLY_NODISCARD enum tally_err witness_sign(struct witness *witness, uint64_t si
 TALLY_NODISCARD enum tally_err witness_log(struct witness *witness,
                                            const struct witness_log *log,
                                            struct tally_diag *diag);
+
+/* ---- the journal ---- */
+
+/* Write one from now on; it is made if there is none. Once after witness_open, when the log is
+ * synced. Programs that know only feature levels below 3 do not read it. Errors: TALLY_E_IO,
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err witness_use_journal(struct witness *witness,
+                                                   const char *witness_path,
+                                                   struct tally_diag *diag);
+/* Has it room for these blocks? Each witness_log makes room, since the log is synced before the
+ * next blocks come. There is none before the first one. */
+bool witness_can_carry(const struct witness *witness, struct buffer *const *blocks,
+                       size_t count);
+/* As witness_log, for a log that grew by these blocks and is not synced. There is room. */
+TALLY_NODISCARD enum tally_err witness_carry(struct witness *witness,
+                                             const struct witness_log *log,
+                                             struct buffer *const *blocks, size_t count,
+                                             struct tally_diag *diag);
+
+/* Blocks of a journal, in no order; some twice, and some that were given up since. */
+struct witness_blocks {
+    struct bytes *items;
+    size_t count;
+};
+/* Those that were there when it was opened. Borrowed until it is closed. */
+struct witness_blocks witness_carried(const struct witness *witness);
 
 #endif

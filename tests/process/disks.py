@@ -1,12 +1,15 @@
-"""Small file systems for tests that fill them: as root, ext4 in files."""
+"""Small file systems for tests that fill them, or cut their power: as root, ext4 in files."""
+import fcntl
 import os
 import shutil
+import struct
 import tempfile
 
-from support import good, run
+from support import check, good, run
 
 MIB = 1 << 20
 SIZE = 2048 * MIB  # of each file system: eight times all write buffers
+SHUTDOWN, NO_FLUSH = 0x8004587D, 2  # EXT4_IOC_SHUTDOWN and EXT4_GOING_FLAGS_NOLOGFLUSH of linux/ext4.h
 
 
 class NotAble(Exception):
@@ -57,6 +60,15 @@ class Disks:
         good("cp", "-a", data, self.path(name, "data"))
         shutil.rmtree(data)
         os.symlink(self.path(name, "data"), data)
+
+    def cut_power(self, name: str) -> None:
+        """What was not synced is gone. No process uses the disk."""
+        check(os.path.ismount(self.path(name)), "%s is no disk of ours" % self.path(name))
+        folder = os.open(self.path(name), os.O_RDONLY)
+        fcntl.ioctl(folder, SHUTDOWN, struct.pack("I", NO_FLUSH))
+        os.close(folder)
+        good("umount", self.path(name))
+        good("mount", "-o", "loop", self.path(name) + ".img", self.path(name))
 
     def free(self, name):
         status = os.statvfs(self.path(name))

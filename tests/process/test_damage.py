@@ -19,6 +19,7 @@ from support import Cluster, check, model, run, until
 # RocksDB never reads these again, or makes them anew; ballast holds space.
 HARMLESS = ("LOG", "LOCK", "IDENTITY", "OPTIONS", "genesis", "ballast")
 PLACES = ("first", "middle", "last", "deleted")
+REPAIRS = ("database_damaged", "blocks_mended", "blocks_restored", "log_cut_short", "witness_repaired")
 count = 0
 
 
@@ -126,7 +127,7 @@ def one(cluster, kind, place):
         return None
     well, text = looked_at(data)
     before = os.path.getsize(cluster.path("n2.log"))
-    if kind == "node" or (kind == "witness" and place == "deleted"):  # it is written twice: one copy is enough
+    if kind == "node" or (kind in ("witness", "journal") and place == "deleted"):  # it is written twice: one copy is enough
         refused(cluster, kind, place, path, saved)
         verdict = "refused, with a remedy"
     else:
@@ -138,7 +139,7 @@ def one(cluster, kind, place):
     cluster.wait()
     log = log_of(cluster, before)
     if verdict == "repaired":
-        if not any(word in log for word in ("database_damaged", "blocks_mended", "log_cut_short", "witness_repaired")):
+        if not any(word in log for word in REPAIRS):
             verdict = "made no difference"
     check(well == (verdict == "made no difference" and kind != "genesis"),
           "tallyd check after %s, which %s:\n%s" % (what, verdict, text))

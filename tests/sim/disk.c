@@ -26,9 +26,59 @@ uint64_t disk_delay(struct machine *machine, enum node_action_type type)
 
 /* ---- writes ---- */
 
+/* Half of the worlds have journals. */
+static bool carries(const struct machine *machine, const struct node_action *action)
+{
+    return machine->world->seed % 2 == 1 && machine->journal.room > 0 &&
+           action->write.blocks_count <= CARRIED_BLOCKS &&
+           job_witness_may_carry(&machine->witness.log, action);
+}
+
+static void carry(struct machine *machine, const struct node_action *action)
+{
+    struct buffer **place = machine->journal.places[--machine->journal.room];
+
+    for (size_t i = 0; i < CARRIED_BLOCKS; i++) {
+        buffer_release(place[i]);
+        place[i] = i < action->write.blocks_count ? buffer_hold(action->write.blocks[i]) : NULL;
+    }
+}
+
+enum tally_err disk_restore(struct machine *machine, struct tally_diag *diag)
+{
+    struct bytes items[CARRIED_WRITES * CARRIED_BLOCKS];
+    struct witness_blocks carried = {.items = items};
+    size_t count = 0;
+
+    for (size_t i = 0; i < CARRIED_WRITES; i++)
+        for (size_t k = 0; k < CARRIED_BLOCKS && machine->journal.places[i][k] != NULL; k++)
+            items[carried.count++] = buffer_bytes(machine->journal.places[i][k]);
+    store_mem_crash(machine->store, SIZE_MAX); /* what a store finds when it opens is durable */
+    machine->journal.room = 0;
+
+    const enum tally_err err =
+        job_restore(machine->store, &machine->witness.log, carried, &count, diag);
+    machine->world->totals->restored += count;
+    if (!machine->bad_disk && !machine->damaged &&
+        store_last(machine->store) < machine->witness.log.last_index)
+        world_violation(machine->world, CHECK_NODES, "node %u lost blocks on a good disk",
+                        machine->index + 1);
+    return err;
+}
+
+void disk_close(struct machine *machine)
+{
+    for (size_t i = 0; i < CARRIED_WRITES; i++)
+        for (size_t k = 0; k < CARRIED_BLOCKS; k++)
+            buffer_release(machine->journal.places[i][k]);
+    store_close(machine->old_store);
+    store_close(machine->store);
+}
+
 static void append(struct machine *machine, const struct node_action *action)
 {
-    const enum tally_err err = job_write(machine->store, action, NULL);
+    const enum tally_err err =
+        job_write(machine->store, action, carries(machine, action), NULL);
 
     ASSERT(err == TALLY_OK);
 }
@@ -60,6 +110,10 @@ static void do_part(struct machine *machine, const struct node_action *action, u
     } else if (part == 1) {
         append(machine, action);
     } else {
+        if (carries(machine, action))
+            carry(machine, action);
+        else
+            machine->journal.room = CARRIED_WRITES;
         *log = job_witness_after(log, action);
     }
 }

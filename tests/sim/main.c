@@ -108,11 +108,11 @@ static void print_totals(const struct sim_totals *totals, double seconds)
     printf("work: %" PRIu64 " blocks, %" PRIu64 " records, %" PRIu64 " denied, %" PRIu64
            " elections, %" PRIu64 " checkpoints, %" PRIu64 " receipts verified, %" PRIu64
            " safe reads, %" PRIu64 " messages from the disk, %" PRIu64
-           " databases rebuilt, %" PRIu64 " blocks mended, %" PRIu64
+           " databases rebuilt, %" PRIu64 " blocks mended, %" PRIu64 " restored, %" PRIu64
            " proofs between checkpoints, %" PRIu64 " retries\n",
            totals->blocks, totals->records, totals->denied, totals->elections,
            totals->checkpoints, totals->receipts, totals->reads, totals->backfills,
-           totals->rebuilt, totals->mended, totals->proofs, totals->retries);
+           totals->rebuilt, totals->mended, totals->restored, totals->proofs, totals->retries);
     for (uint32_t i = 0; i < SIM_FAULTS; i++) {
         printf("fault: %" PRIu64 " %s\n", totals->faults[i], sim_fault_name(i));
     }

@@ -99,7 +99,8 @@ static enum tally_err start_node(struct machine *machine, struct tally_diag *dia
     enum tally_err err = arena_open(0, &arena);
 
     ASSERT(err == TALLY_OK);
-    err = ledger_open(machine->store, &machine->ledger, diag);
+    err = disk_restore(machine, diag);
+    if (err == TALLY_OK) err = ledger_open(machine->store, &machine->ledger, diag);
     if (err == TALLY_OK) err = ledger_read_identity(machine->store, arena, &identity, diag);
     if (err == TALLY_OK) {
         err = publish_config_load(&identity, &machine->keys, machine->index + 1,
@@ -175,8 +176,7 @@ void machine_close(struct machine *machine)
 {
     stop(machine);
     node_actions_free(&machine->actions);
-    store_close(machine->old_store);
-    store_close(machine->store);
+    disk_close(machine);
 }
 
 /* ---- a step, and its actions ---- */

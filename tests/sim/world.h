@@ -72,11 +72,17 @@ struct happening {
     struct buffer *receipt; /* ANSWER: of the first event */
 };
 
+enum { CARRIED_WRITES = 6, CARRIED_BLOCKS = 3 }; /* a small journal: it is full often */
+
 struct machine {
     struct world *world;
     uint32_t index;                  /* member id - 1 */
     struct store *store, *old_store; /* old: a copy of earlier, NULL: none */
     struct witness_data witness;     /* durable */
+    struct {
+        struct buffer *places[CARRIED_WRITES][CARRIED_BLOCKS]; /* durable */
+        uint32_t room; /* places until the log is synced */
+    } journal;
     struct node_keys keys;
     struct publish_config publish;
     struct ledger *ledger;
@@ -244,6 +250,9 @@ uint64_t disk_delay(struct machine *machine, enum node_action_type type);
 void disk_job(struct machine *machine, struct happening *happening);
 void disk_lose_power(struct machine *machine); /* what of the writes in flight is there? */
 void disk_damage(struct machine *machine);
+/* At a start: as job_restore. */
+enum tally_err disk_restore(struct machine *machine, struct tally_diag *diag);
+void disk_close(struct machine *machine);
 void disk_rebuild(struct machine *machine);
 void disk_scrub(struct machine *machine);
 void disk_spoil_everywhere(struct world *world);

@@ -401,7 +401,7 @@ START_TEST(failed_append)
     const bool done = _i % 2 != 0;
     const struct store_hard_state hard_state = {.term = 4, .vote = 1, .commit = 3};
     const struct store_block block = {4, bytes_of("new 4", 5)};
-    const struct store_append append = {&hard_state, 4, &block, 1};
+    const struct store_append append = {&hard_state, 4, &block, 1, false};
 
     begin(MEM);
     ck_assert_int_eq(append_range(0, 1, 6, "old"), TALLY_OK);

@@ -153,7 +153,12 @@ START_TEST(witness_is_synced)
     before = syncs;
     ck_assert_int_eq(witness_log(witness, &log, NULL), TALLY_OK);
     ck_assert_int_gt(syncs, before);
+    ck_assert_int_eq(witness_use_journal(witness, path, NULL), TALLY_OK);
+    before = syncs;
+    ck_assert_int_eq(witness_carry(witness, &log, NULL, 0, NULL), TALLY_OK);
+    ck_assert_int_eq(syncs, before + 1);
     fault_at = syncs + 1;
+    ck_assert_int_eq(witness_carry(witness, &log, NULL, 0, NULL), TALLY_E_IO);
     ck_assert_int_eq(witness_sign(witness, 6, &root, NULL), TALLY_E_IO);
     fault_at = 0;
     ck_assert_uint_eq(witness_data(witness).signed_size, 5); /* nothing is promised by it */

@@ -254,7 +254,7 @@ const struct node_action *lone_node_find(const struct lone_node *lone,
 static void do_write(struct lone_node *lone, const struct node_action *action)
 {
     struct node_event event = {.type = NODE_WRITTEN};
-    const enum tally_err err = job_write(lone->store, action, NULL);
+    const enum tally_err err = job_write(lone->store, action, false, NULL);
 
     ASSERT(err == TALLY_OK);
     lone_node_step(lone, &event);

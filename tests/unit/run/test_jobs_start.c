@@ -1,7 +1,9 @@
 /* What a start finds in the log. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "run/jobs.h"
+#include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/member_run.h"
@@ -119,6 +121,69 @@ START_TEST(a_removed_leaders_last_block)
 }
 END_TEST
 
+/* Blocks 2 to 5 are a to d; A to D are others at their places. In a log, - was lost. */
+static const struct {
+    const char *name, *log, *carried;
+    char said;
+    const char *want;
+} restores[] = {
+    {"nothing is lost", "abcd", "cd", 'd', "abcd"},
+    {"the end", "a", "dbcb", 'd', "abcd"},
+    {"a piece before the end", "a--d", "bcd", 'd', "abcd"},
+    {"that, and the log went on", "a--d", "bc", 'c', "abcd"},
+    {"given up since", "a", "bcd", 'b', "ab"},
+    {"replaced since", "", "AaBbC", 'b', "ab"},
+    {"more is lost than is carried", "a", "cd", 'd', "a"},
+    {"one between is not carried", "a", "bd", 'd', "a"},
+    {"another log", "A", "bcd", 'd', "A"},
+    {"another log, with a hole", "-B", "abcd", 'd', "-B"},
+};
+
+START_TEST(carried_blocks_come_back)
+{
+    struct bytes blocks[128] = {{0}}, items[8];
+    struct witness_blocks carried = {.items = items};
+    struct witness_log said = {0};
+    struct block_header header;
+    struct ledger_run run;
+    size_t count = 0;
+
+    ledger_run_open(&run);
+    for (const char *first = "aA"; *first != '\0'; first++) {
+        struct fixture_chain chain = run.chain;
+
+        for (uint8_t name = *first; name < *first + 4; name++)
+            blocks[name] =
+                fixture_block(&run.fixture, &chain, BLOCK_EVENTS, false, bytes_of(&name, 1));
+    }
+    for (const char *name = restores[_i].log; *name != '\0'; name++) {
+        const struct store_block block = {store_last(run.store) + 1, blocks[(uint8_t)*name]};
+        const struct store_append append = {.blocks = &block, .blocks_count = 1};
+
+        ck_assert_int_eq(store_append(run.store, &append, NULL), TALLY_OK);
+        if (*name == '-') ck_assert(store_mem_lose(run.store, block.index));
+    }
+    for (const char *name = restores[_i].carried; *name != '\0'; name++)
+        items[carried.count++] = blocks[(uint8_t)*name];
+    ck_assert_int_eq(block_header_decode(blocks[(uint8_t)restores[_i].said], &header, NULL),
+                     TALLY_OK);
+    block_hash(&header, &said.last_hash);
+
+    ck_assert_int_eq(job_restore(run.store, &said, carried, &count, NULL), TALLY_OK);
+    ck_assert((count == 0) == (strcmp(restores[_i].log, restores[_i].want) == 0));
+    char found[8] = "";
+    for (uint64_t index = 2; index <= store_last(run.store); index++) {
+        struct buffer *block = NULL;
+        const bool there = store_hold(run.store, index, &block, NULL) == TALLY_OK;
+
+        found[index - 2] = (char)(there ? block->data[BLOCK_HEADER_SIZE] : '-');
+        buffer_release(block);
+    }
+    ck_assert_msg(strcmp(found, restores[_i].want) == 0, "%s: %s", restores[_i].name, found);
+    ledger_run_close(&run);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("jobs_start");
@@ -126,6 +191,7 @@ int main(void)
 
     tcase_add_test(tc, every_config_that_is_not_applied);
     tcase_add_test(tc, a_removed_leaders_last_block);
+    tcase_add_loop_test(tc, carried_blocks_come_back, 0, sizeof restores / sizeof restores[0]);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

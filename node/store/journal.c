@@ -1,0 +1,100 @@
+#include "store/journal.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/file.h"
+#include "crypto/hash.h"
+
+/* The pages of the two copies take turns: a short entry is one short write. */
+enum { PAGE = 4096, PLACE_SIZE = 2 * JOURNAL_COPY_SIZE };
+
+static const char tag[] = "tally/journal/v1";
+
+/* Returns how much of the place it takes. */
+static size_t encode_place(struct bytes entry, uint8_t ret_place[PLACE_SIZE])
+{
+    uint8_t copy[JOURNAL_COPY_SIZE];
+    struct bytes_writer writer = bytes_writer(copy, sizeof copy);
+    struct tally_hash hash;
+
+    hash_tagged(tag, entry.data, entry.size, &hash);
+    bytes_put_u32(&writer, (uint32_t)entry.size);
+    bytes_put(&writer, entry.data, entry.size);
+    bytes_put(&writer, hash.bytes, sizeof hash.bytes);
+    ASSERT(!writer.bad);
+
+    const size_t pages = (writer.at + PAGE - 1) / PAGE;
+    memset(copy + writer.at, 0, pages * PAGE - writer.at);
+    for (size_t i = 0; i < 2 * pages; i++)
+        memcpy(ret_place + i * PAGE, copy + i / 2 * PAGE, PAGE);
+    return 2 * pages * PAGE;
+}
+
+/* The entry of the copy whose first page is at `from`, in `room`. Data NULL: it is not whole. */
+static struct bytes decode_copy(const uint8_t *from, uint8_t room[JOURNAL_COPY_SIZE])
+{
+    struct tally_hash hash, stored;
+
+    for (size_t at = 0; at < JOURNAL_COPY_SIZE; at += PAGE)
+        memcpy(room + at, from + 2 * at, PAGE);
+
+    struct bytes_reader reader = bytes_reader(room, JOURNAL_COPY_SIZE);
+    const size_t size = bytes_get_u32(&reader);
+    const uint8_t *entry = bytes_get(&reader, size);
+    bytes_get_copy(&reader, stored.bytes, sizeof stored.bytes);
+    if (reader.bad) return (struct bytes){0};
+    hash_tagged(tag, entry, size, &hash);
+    return hash_equal(&hash, &stored) ? bytes_of(entry, size) : (struct bytes){0};
+}
+
+enum tally_err journal_create(const char *path, struct bytes entry, struct tally_diag *diag)
+{
+    uint8_t *file = calloc(1, JOURNAL_FILE_SIZE);
+
+    if (file == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < JOURNAL_PLACES; i++)
+        (void)encode_place(entry, file + i * PLACE_SIZE);
+    const enum tally_err err = file_write(path, bytes_of(file, JOURNAL_FILE_SIZE), 0600, diag);
+    free(file);
+    return err;
+}
+
+enum tally_err journal_read(const char *path, struct arena *arena,
+                            struct journal_entries *ret_entries, struct tally_diag *diag)
+{
+    uint8_t *file = NULL, *room = arena_alloc(arena, JOURNAL_FILE_SIZE);
+    size_t size = 0;
+
+    if (room == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = file_read(path, JOURNAL_FILE_SIZE, &file, &size, diag);
+    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_TOO_LARGE) return TALLY_E_CORRUPT;
+    if (err != TALLY_OK) return err;
+    ret_entries->count = 0;
+    for (size_t i = 0; i < JOURNAL_COPIES && size == JOURNAL_FILE_SIZE; i++) {
+        const struct bytes entry =
+            decode_copy(file + i / 2 * PLACE_SIZE + i % 2 * PAGE, room + i * JOURNAL_COPY_SIZE);
+
+        if (entry.data != NULL) ret_entries->items[ret_entries->count++] = entry;
+    }
+    free(file);
+    if (ret_entries->count > 0) return TALLY_OK;
+    tally_diag_set(diag, "%s is cut short, or none of its copies is whole", path);
+    return TALLY_E_CORRUPT;
+}
+
+enum tally_err journal_write(int fd, size_t place, struct bytes entry, struct tally_diag *diag)
+{
+    uint8_t bytes[PLACE_SIZE];
+    const size_t size = encode_place(entry, bytes);
+
+    ASSERT(place < JOURNAL_PLACES);
+    if (pwrite(fd, bytes, size, (off_t)(place * PLACE_SIZE)) == (ssize_t)size &&
+        fdatasync(fd) == 0)
+        return TALLY_OK;
+    tally_diag_set(diag, "write the journal: %s", strerror(errno));
+    return TALLY_E_IO;
+}
