@@ -1,7 +1,7 @@
 /* Design notes
  * - Points have extended coordinates (x = X/Z, y = Y/Z, xy = T/Z): the formulas of Hisil,
  *   Wong, Carter and Dawson of 2008. They hold for all pairs of points: no case is special.
- * - With a table of both points' multiples a signature takes 86 additions; without one it
+ * - With a table of both points' multiples a signature takes 74 additions; without one it
  *   takes 250 doublings more.
  * - Limbs may grow between two products: a product's limbs are below 2^51 + 2^13, a sum's or
  *   a difference's below 2^54, and two such numbers can be multiplied. */
@@ -33,8 +33,10 @@ static struct edwards_table base;
 
 /* ---- numbers modulo 2^255 - 19 --------------------------------------------------------- */
 
+/* Loops are unrolled: gcc would take vector registers for them, and wait for memory. */
 static inline field plus(field a, field b)
 {
+#pragma GCC unroll 5
     for (int i = 0; i < LIMBS; i++) a.limb[i] += b.limb[i];
     return a;
 }
@@ -43,6 +45,7 @@ static inline field plus(field a, field b)
 static inline field minus(field a, field b)
 {
     a.limb[0] += 4 * (LIMB_MASK - 18) - b.limb[0];
+#pragma GCC unroll 4
     for (int i = 1; i < LIMBS; i++) a.limb[i] += 4 * LIMB_MASK - b.limb[i];
     return a;
 }
@@ -209,20 +212,15 @@ static inline struct point point_of(field e, field f, field g, field h)
     return (struct point){times(e, f), times(g, h), times(f, g), times(e, h)};
 }
 
-static inline struct point with(struct point p, const struct edwards_ready *q)
+/* p + q, or p - q: the negative of a point has sum and difference the other way round. */
+static inline struct point with(struct point p, const struct edwards_ready *q, bool negative)
 {
-    const field a = times(minus(p.y, p.x), q->difference), b = times(plus(p.y, p.x), q->sum);
+    const field a = times(minus(p.y, p.x), *(negative ? &q->sum : &q->difference));
+    const field b = times(plus(p.y, p.x), *(negative ? &q->difference : &q->sum));
     const field c = times(p.t, q->product), d = plus(p.z, p.z);
+    const field both[2] = {minus(d, c), plus(d, c)};
 
-    return point_of(minus(b, a), minus(d, c), plus(d, c), plus(b, a));
-}
-
-static inline struct point without(struct point p, const struct edwards_ready *q)
-{
-    const field a = times(minus(p.y, p.x), q->sum), b = times(plus(p.y, p.x), q->difference);
-    const field c = times(p.t, q->product), d = plus(p.z, p.z);
-
-    return point_of(minus(b, a), plus(d, c), minus(d, c), plus(b, a));
+    return point_of(minus(b, a), both[negative], both[!negative], plus(b, a));
 }
 
 static struct point doubled(struct point p, int count)
@@ -269,7 +267,7 @@ static void make_ready(const struct point points[EDWARDS_DIGITS], size_t place,
 
 static void make_table(struct point point, struct edwards_table *ret_table)
 {
-    struct point multiples[EDWARDS_DIGITS]; /* k * 64^i * P, k growing */
+    struct point multiples[EDWARDS_DIGITS]; /* k * 128^i * P, k growing */
 
     for (int i = 0; i < EDWARDS_DIGITS; i++) {
         multiples[i] = point;
@@ -278,7 +276,7 @@ static void make_table(struct point point, struct edwards_table *ret_table)
     for (size_t k = 0; k < EDWARDS_MULTIPLES; k++) {
         make_ready(multiples, k, ret_table);
         for (int i = 0; i < EDWARDS_DIGITS; i++)
-            multiples[i] = with(multiples[i], &ret_table->multiple[i][0]);
+            multiples[i] = with(multiples[i], &ret_table->multiple[i][0], false);
     }
 }
 
@@ -309,55 +307,67 @@ bool edwards_table_make(const uint8_t point[32], struct edwards_table *ret_table
 
 /* ---- the equation ---------------------------------------------------------------------- */
 
-/* The scalar's digits, each from -31 to 32. */
-static void digits_of(const uint8_t scalar[32], int ret_digits[EDWARDS_DIGITS])
+/* Multiples that add up to a point. */
+struct terms {
+    const struct edwards_ready *multiple[2 * EDWARDS_DIGITS];
+    bool negative[2 * EDWARDS_DIGITS];
+    size_t count;
+};
+
+/* Those of scalar * P, or of its negative: one for each digit from -63 to 64 that is not 0. */
+static void add_terms(struct terms *terms, const uint8_t scalar[32],
+                      const struct edwards_table *table, bool negative)
 {
     int carry = 0;
 
     for (int i = 0; i < EDWARDS_DIGITS; i++) {
         const int bit = i * EDWARDS_DIGIT_BITS, byte = bit / 8;
         const int two_bytes = scalar[byte] | (byte < 31 ? scalar[byte + 1] << 8 : 0);
-        const int digit = (two_bytes >> bit % 8 & (2 * EDWARDS_MULTIPLES - 1)) + carry;
+        int digit = (two_bytes >> bit % 8 & (2 * EDWARDS_MULTIPLES - 1)) + carry;
 
         carry = digit > EDWARDS_MULTIPLES ? 1 : 0;
-        ret_digits[i] = digit - 2 * EDWARDS_MULTIPLES * carry;
+        digit -= 2 * EDWARDS_MULTIPLES * carry;
+        if (digit == 0) continue;
+        const struct edwards_ready *multiple = &table->multiple[i][abs(digit) - 1];
+
+        /* A table does not fit the processor's nearest cache. */
+        __builtin_prefetch(multiple);
+        __builtin_prefetch(&multiple->difference.limb[3]);
+        __builtin_prefetch(&multiple->product.limb[4]);
+        terms->multiple[terms->count] = multiple;
+        terms->negative[terms->count++] = (digit < 0) != negative;
     }
 }
 
-static inline struct point with_multiple(struct point sum,
-                                         const struct edwards_ready *multiples, int digit)
+static __attribute__((flatten)) struct point add_up(const struct terms *terms)
 {
-    if (digit > 0) return with(sum, &multiples[digit - 1]);
-    if (digit < 0) return without(sum, &multiples[-digit - 1]);
+    struct point sum = {zero, one, one, zero};
+
+    for (size_t i = 0; i < terms->count; i++)
+        sum = with(sum, terms->multiple[i], terms->negative[i]);
     return sum;
 }
 
-/* Have the processor fetch it, from a table that does not fit its nearest cache. */
-static inline void fetch(const struct edwards_ready *multiples, int digit)
+#ifdef __x86_64__
+/* The same, by a multiplication whose product may go to any registers. */
+static __attribute__((flatten, target("bmi2"))) struct point
+add_up_bmi2(const struct terms *terms)
 {
-    const char *const place = (const char *)&multiples[abs(digit) - (digit != 0)];
-
-    __builtin_prefetch(place);
-    __builtin_prefetch(place + 64);
+    return add_up(terms);
 }
+#endif
 
 /* s*B - h*A */
 static struct point sum_of(const struct edwards_equation *equation)
 {
-    int of_s[EDWARDS_DIGITS], of_h[EDWARDS_DIGITS];
-    struct point sum = {zero, one, one, zero};
+    struct terms terms = {.count = 0};
 
-    digits_of(equation->s, of_s);
-    digits_of(equation->h, of_h);
-    for (int i = 0; i < EDWARDS_DIGITS; i++) {
-        fetch(base.multiple[i], of_s[i]);
-        fetch(equation->key->multiple[i], of_h[i]);
-    }
-    for (int i = 0; i < EDWARDS_DIGITS; i++) {
-        sum = with_multiple(sum, base.multiple[i], of_s[i]);
-        sum = with_multiple(sum, equation->key->multiple[i], -of_h[i]);
-    }
-    return sum;
+    add_terms(&terms, equation->s, &base, false);
+    add_terms(&terms, equation->h, equation->key, true);
+#ifdef __x86_64__
+    if (__builtin_cpu_supports("bmi2") != 0) return add_up_bmi2(&terms);
+#endif
+    return add_up(&terms);
 }
 
 void edwards_solve(const struct edwards_equation *equations, size_t count, bool *ret_hold)

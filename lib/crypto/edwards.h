@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 enum {
-    EDWARDS_DIGIT_BITS = 6,
-    EDWARDS_DIGITS = 43, /* of a scalar below 2^253 */
+    EDWARDS_DIGIT_BITS = 7,
+    EDWARDS_DIGITS = 37, /* of a scalar below 2^253 */
     EDWARDS_MULTIPLES = 1 << (EDWARDS_DIGIT_BITS - 1),
 };
 
@@ -25,12 +25,12 @@ struct edwards_ready {
     struct edwards_field sum, difference, product;
 };
 
-/* Of a point P: multiple[i][k] is (k + 1) * 64^i * P. 165 KB. */
+/* Of a point P: multiple[i][k] is (k + 1) * 128^i * P. 284 KB. */
 struct edwards_table {
     struct edwards_ready multiple[EDWARDS_DIGITS][EDWARDS_MULTIPLES];
 };
 
-/* The multiples of the point whose canonical encoding is `point`. Takes as long as ten
+/* The multiples of the point whose canonical encoding is `point`. Takes as long as 16
  * signatures need. False: it is no point. */
 bool edwards_table_make(const uint8_t point[32], struct edwards_table *ret_table);
 

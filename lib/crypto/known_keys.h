@@ -1,9 +1,9 @@
 /* crypto/known_keys - signatures by keys that come again and again.
  *
  * A ledger hears the same few keys all day: its members', its services'. For the 128 that
- * came last, a table of each key's multiples makes a check three times as fast. It says yes
+ * came last, a table of each key's multiples makes a check four times as fast. It says yes
  * to nothing that libsodium refuses (crypto/sign.h), and never says no: libsodium does.
- * Takes up to 21 MB. Thread-safe. */
+ * Takes up to 36 MB. Thread-safe. */
 #ifndef CRYPTO_KNOWN_KEYS_H
 #define CRYPTO_KNOWN_KEYS_H
 
