@@ -293,14 +293,19 @@ static enum tally_err newest_get(const struct entries *entries, const char *acto
 }
 
 enum tally_err event_id_get(const struct entries *entries, const uint8_t id[ID_SIZE],
-                            const char *actor, bool *ret_found, uint64_t *ret_index)
+                            const char *actor, struct event_id_newest *newest, bool *ret_found,
+                            uint64_t *ret_index)
 {
-    uint8_t newest[ID_SIZE];
     struct entry_key key;
-    const enum tally_err err = newest_get(entries, actor, &key, newest);
 
     *ret_found = false;
-    if (err != TALLY_OK || memcmp(id, newest, ID_SIZE) > 0) return err;
+    if (newest->actor == NULL || strcmp(newest->actor, actor) != 0) {
+        const enum tally_err err = newest_get(entries, actor, &key, newest->id);
+
+        newest->actor = err == TALLY_OK ? actor : NULL;
+        if (err != TALLY_OK) return err;
+    }
+    if (memcmp(id, newest->id, ID_SIZE) > 0) return TALLY_OK;
     key_of_id(id, actor, &key);
     return entry_read(entries, &key, "event id", entry_decode_number, ret_index, ret_found);
 }

@@ -94,10 +94,15 @@ TALLY_NODISCARD enum tally_err retracted_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err retracted_put(const struct entries *entries,
                                              const struct tally_hash *event, uint64_t index);
 
+/* What one question about an event id leaves for the next, until one is put. Begins as {0}. */
+struct event_id_newest {
+    const char *actor; /* borrowed */
+    uint8_t id[16];
+};
 /* The record that used this event id. `actor` is principal/<id>, or empty: root keys. */
 TALLY_NODISCARD enum tally_err event_id_get(const struct entries *entries, const uint8_t id[16],
-                                            const char *actor, bool *ret_found,
-                                            uint64_t *ret_index);
+                                            const char *actor, struct event_id_newest *newest,
+                                            bool *ret_found, uint64_t *ret_index);
 /* Keep that this record used it. */
 TALLY_NODISCARD enum tally_err event_id_put(const struct entries *entries, const uint8_t id[16],
                                             const char *actor, uint64_t index);

@@ -148,6 +148,7 @@ static enum tally_err has_twins(const struct batch *batch, struct arena *arena, 
 enum tally_err ingress_known(const struct entries *entries, const struct batch *batch,
                              enum ingress_ids *ret_known)
 {
+    struct event_id_newest newest = {0};
     uint32_t used = 0, same = 0;
     bool twins;
     enum tally_err err = has_twins(batch, entries->arena, &twins);
@@ -157,8 +158,8 @@ enum tally_err ingress_known(const struct entries *entries, const struct batch *
         bool id_found, hash_found = false;
         uint64_t by_id = 0;
 
-        err = event_id_get(entries, batch->events[i].id, batch->events[i].actor, &id_found,
-                           &by_id);
+        err = event_id_get(entries, batch->events[i].id, batch->events[i].actor, &newest,
+                           &id_found, &by_id);
         if (err != TALLY_OK || !id_found) continue;
         used++;
         err = event_place_get(entries, &batch->events[i].hash, &hash_found, &place);
