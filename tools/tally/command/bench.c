@@ -90,16 +90,16 @@ static struct bytes make_batch(const struct bench_load *load, uint32_t count,
 {
     struct bytes *events = arena_alloc(arena, count * sizeof *events);
     uint8_t *copies = arena_alloc(arena, count * load->event.size);
+    uint8_t(*random)[10] = arena_alloc(arena, count * sizeof *random);
     struct batch_signer signer;
 
-    if (events == NULL || copies == NULL) return (struct bytes){0};
+    if (events == NULL || copies == NULL || random == NULL) return (struct bytes){0};
+    secret_random(random, count * sizeof *random);
     for (uint32_t i = 0; i < count; i++) {
-        uint8_t random[10];
         uint8_t *copy = copies + i * load->event.size;
 
-        secret_random(random, sizeof random);
         memcpy(copy, load->event.data, load->event.size);
-        event_id_make(clock_wall_ms(), random, copy + load->id_offset);
+        event_id_make(clock_wall_ms(), random[i], copy + load->id_offset);
         events[i] = bytes_of(copy, load->event.size);
     }
     batch_sign(events, count, &load->ledger_id, MEANING_AUTHOR, &load->key->key, &signer);
