@@ -2,7 +2,8 @@
  *
  *   run.c      how a node starts; queues, and rest
  *   run_stop.c     how it ends
- *   run_threads.c  what each thread does
+ *   run_loop.c     the loop, which decides
+ *   run_threads.c  what the other threads do
  *   perform.c  what the loop does with actions: jobs onto queues, messages onto the network
  *   run_init.c making a data directory
  *   run_members.c  members that come and go
