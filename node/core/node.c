@@ -105,7 +105,7 @@ static bool backlog(const struct node *node)
 static void on_raft_message(struct node *node, uint32_t from,
                             const struct node_message *message)
 {
-    static struct described blocks; /* large; the loop thread's alone */
+    static struct described blocks; /* large; the loop's alone */
     struct raft_event event = {.type = RAFT_EVENT_MESSAGE};
     const char *why = "";
 

@@ -14,7 +14,7 @@
  * Ownership     Events are borrowed for the call. Actions hold buffers: node_actions_clear lets
  *               them go.
  * Limits        LIMIT_REQUESTS_IN_WORK appends, NODE_WAITS_MAX other waiting requests; beyond
- *               these a request is answered E_BUSY. Not thread-safe: the loop thread owns it.
+ *               these a request is answered E_BUSY. Not thread-safe: the loop owns it.
  * Read first    docs/architecture.md "One append", then node_step(). */
 #ifndef CORE_NODE_H
 #define CORE_NODE_H

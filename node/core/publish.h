@@ -5,7 +5,7 @@
  *               are merged into the note that is published already.
  * Never does    no I/O, no clock. It signs with the node's log key; the cosign key is used by
  *               the caller (publish_cosign) after the witness is durable.
- * Who calls it  node.c and node/run, on the loop thread. publish_cosign is pure and may run
+ * Who calls it  node.c and node/run, in the loop. publish_cosign is pure and may run
  *               anywhere.
  * Invariants    a note is published only for a (size, root) that this node applied itself;
  *               sizes published never decrease; two roots for one size are reported, never

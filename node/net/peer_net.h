@@ -5,7 +5,7 @@
  * Never does    it never blocks and never retries: what does not fit a bounded queue, what
  *               comes before a session stands, and what fails its check is dropped and counted.
  *               Raft asks again.
- * Who calls it  The loop thread calls peer_net_poll whenever `wake` was called or a timer ran
+ * Who calls it  The loop calls peer_net_poll whenever `wake` was called or a timer ran
  *               out (at least every PEER_NET_POLL_MS). Any thread may send.
  * Threads       Those of connections only put frames on a bounded queue and call `wake`.
  *               Sessions are under one lock, which is never held across a callback.
@@ -57,8 +57,8 @@ struct peer_net_config {
     const struct peer_net_peer *peers; /* the others, at most LIMIT_MEMBERS; not `self` */
     size_t peers_count;
 
-    /* Something waits for peer_net_poll. Called on threads of connections, many times: it
-     * only wakes the loop. */
+    /* Something waits for peer_net_poll. Called on threads of connections, many times, and
+     * by peer_net_poll itself, without locks. It must not wait. */
     void (*wake)(void *context);
     /* A message of member `from`. Called inside peer_net_poll, in the order of its channel;
      * duplicates never occur, gaps do. `message` is lent for the call. */
@@ -93,19 +93,19 @@ TALLY_NODISCARD enum tally_err peer_net_open(const struct peer_net_config *confi
 void peer_net_close(struct peer_net *net);
 
 /* Speak with one more member from now on; one that is known with the same key stays as it is.
- * Loop thread only. Errors: TALLY_E_INVALID (its URL; another scheme than ours), TALLY_E_BUSY
+ * The loop only. Errors: TALLY_E_INVALID (its URL; another scheme than ours), TALLY_E_BUSY
  * (PEER_NET_PEERS_MAX members since the start), TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err peer_net_add(struct peer_net *net,
                                             const struct peer_net_peer *peer,
                                             struct tally_diag *diag);
-/* Neither send to nor hear this member any more. Loop thread only. */
+/* Neither send to nor hear this member any more. The loop only. */
 void peer_net_remove(struct peer_net *net, uint32_t id);
 
 /* Queue `message` (1..PEER_NET_MESSAGE_MAX bytes, copied) for member `to`. Thread-safe, never
  * blocks. True: it was queued, which promises nothing. False: dropped and counted. */
 bool peer_net_send(struct peer_net *net, uint32_t to, enum peer_channel channel,
                    struct bytes message);
-/* Deliver what has arrived and drive handshakes. Loop thread only. `now_ms` is monotonic.
+/* Deliver what has arrived and drive handshakes. The loop only. `now_ms` is monotonic.
  * Returns the time at which it wants to be called again at the latest. */
 uint64_t peer_net_poll(struct peer_net *net, uint64_t now_ms);
 

@@ -67,15 +67,6 @@ void run_inbox_free(struct inbox *inbox)
     free(inbox);
 }
 
-void run_post(struct run *run, struct inbox *inbox)
-{
-    if (queue_push(run->inbox, inbox)) return;
-    /* Closed: the node stops. (It cannot be full: what may wait is bounded elsewhere.) */
-    ASSERT(queue_closed(run->inbox));
-    run_request_drop(inbox->request);
-    run_inbox_free(inbox);
-}
-
 struct work *run_work_new(enum work_kind kind)
 {
     struct work *work = calloc(1, sizeof *work);
@@ -277,6 +268,7 @@ static enum tally_err open_queues(struct run *run)
 {
     enum tally_err err = queue_open(RUN_QUEUE_ITEMS, &run->inbox);
 
+    if (err == TALLY_OK) err = queue_open(1, &run->bell);
     if (err == TALLY_OK) err = queue_open(RUN_QUEUE_ITEMS, &run->writes);
     if (err == TALLY_OK) err = queue_open(RUN_QUEUE_ITEMS, &run->applies);
     if (err == TALLY_OK) err = queue_open(RUN_QUEUE_ITEMS, &run->works);
@@ -337,6 +329,7 @@ enum tally_err run_open(const struct run_config *config, struct run **ret_run,
     (void)pthread_mutex_init(&run->directory.lock, NULL);
     (void)pthread_mutex_init(&run->space.lock, NULL);
     (void)pthread_mutex_init(&run->follow.lock, NULL);
+    (void)pthread_mutex_init(&run->turn, NULL);
     rest_open(run);
     run->started_ms = clock_monotonic_ms();
     limit_connections();

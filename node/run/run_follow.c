@@ -256,7 +256,7 @@ static bool is_heard(struct run *run)
     return heard;
 }
 
-/* The loop thread is to speak with the members of the newest Config: run_introduce.c. */
+/* The loop is to speak with the members of the newest Config: run_introduce.c. */
 static void meet(struct follower *follower)
 {
     struct run *run = follower->run;

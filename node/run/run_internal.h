@@ -91,7 +91,7 @@ struct inbox {
 struct run_place {
     uint32_t id;
     char client_url[LIMIT_URL_SIZE + 1];
-    struct peer_introduction introduction; /* loop thread */
+    struct peer_introduction introduction; /* the loop's */
 };
 
 enum { RUN_LOG_KEYS_MAX = 8 }; /* that leaders drew and none of which is named yet */
@@ -130,8 +130,8 @@ struct run {
         uint64_t told_at;      /* the node core has the key that this Config names */
         uint64_t missing_ms; /* since when nobody gave it, or it was last said; 0: it is here */
         uint64_t at_ms;
-    } log_key;                               /* run_log_key.c; loop thread */
-    struct run_guest guests[RUN_GUESTS_MAX]; /* loop thread */
+    } log_key;                               /* run_log_key.c; the loop's */
+    struct run_guest guests[RUN_GUESTS_MAX]; /* the loop's */
     uint32_t guests_count;
     uint64_t introduce_at_ms;
     struct node_keys keys;
@@ -142,13 +142,16 @@ struct run {
     bool signed_before_checked; /* writer thread: see job_signed_before */
     struct peer_net *peers;
     struct client_net *clients;
-    struct node *node;          /* loop thread */
-    struct log_limit log_limit; /* of the node's own lines; loop thread */
+    struct node *node;          /* the loop's */
+    struct log_limit log_limit; /* of the node's own lines; the loop's */
     struct node_actions actions;
     struct arena *light; /* for work that the loop does itself */
     uint64_t started_ms;
     char ledger_name[LIMIT_NAME_SIZE + 1];
 
+    pthread_mutex_t turn;  /* who has it is the loop, and owns what is the loop's */
+    atomic_bool resting;   /* the loop's thread waits for the bell: others may take the turn */
+    struct queue *bell;    /* of one item */
     struct queue *inbox;   /* struct inbox, or &run->woken */
     struct queue *writes;  /* struct node_action: WRITE, SIGN */
     struct queue *applies; /* struct node_action: APPLY, PUBLISH */
@@ -185,10 +188,10 @@ struct run {
         atomic_uint_least64_t syncs[WATCH_SYNC_BOUNDS + 1], syncs_us; /* of the log */
         atomic_uint_least64_t verdicts[WATCH_VERDICTS];
     } counted;               /* since the start */
-    struct run_watch *watch; /* loop thread, which opens and closes it; NULL: nobody listens */
+    struct run_watch *watch; /* of the loop, which opens and closes it; NULL: nobody listens */
     bool read_only;          /* too little space to open the database for writing */
     uint64_t random;         /* never 0 */
-    uint64_t next_tick_ms, next_poll_ms;
+    uint64_t next_poll_ms;
 
     pthread_t loop, writer, applier, scrub, spacer, reader;
     pthread_t workers[RUN_WORKERS_MAX], askers[RUN_WORKERS_MAX];
@@ -229,6 +232,9 @@ void run_scrub_now(struct run *run);
 bool run_rest_or_asked(struct run *run, uint64_t ms); /* run_scrub_now ends the rest, too */
 /* Hand an event to the loop; the inbox is the loop's then. */
 void run_post(struct run *run, struct inbox *inbox);
+/* The same, but where the loop rests the caller handles the event itself. It holds no lock, and
+ * has not stepped back. */
+void run_bring(struct run *run, struct inbox *inbox);
 struct inbox *run_inbox_new(enum node_event_type type);
 void run_inbox_free(struct inbox *inbox);
 /* Its client hears nothing, and asks another node. NULL is accepted. */
@@ -236,7 +242,7 @@ void run_request_drop(struct served_request *request);
 void run_work(struct run *run, struct work *work);
 struct work *run_work_new(enum work_kind kind);
 
-/* One event into the node, its actions begun. Loop thread; fills in times and randomness. */
+/* One event into the node, its actions begun. The loop; fills in times and randomness. */
 void run_step(struct run *run, struct node_event *event);
 
 /* Send a message to a member; any thread. It may be lost: whoever needs it asks again. */
@@ -306,19 +312,19 @@ void run_met_damage(struct run *run, const struct tally_diag *diag);
 
 /* run_mend.c. Scrub thread, a job_ask; takes some seconds. */
 struct buffer *run_ask_block(void *context, uint64_t index, const struct tally_hash *hash);
-/* Loop thread: such a question of member `from`, or an answer. */
+/* The loop: such a question of member `from`, or an answer. */
 void run_on_block(struct run *run, uint32_t from, const struct peer_block *message);
 /* On the workers: answer it. */
 void run_give_block(struct run *run, uint32_t to, uint64_t index);
 
-/* run_members.c. Loop thread: talk to these members, and to no others. */
+/* run_members.c. The loop: talk to these members, and to no others. */
 void run_members(struct run *run, const struct node_action *action);
 /* run_introduce.c. Before the loop: add those whom the configuration introduces, at most
  * LIMIT_MEMBERS in all. Errors: as keyfile_node_public_load. */
 TALLY_NODISCARD enum tally_err run_guests_configured(struct run *run,
                                                      struct peer_net_peer *peers, size_t *count,
                                                      struct tally_diag *diag);
-/* Loop thread: tell every member of the others, each two seconds ... */
+/* The loop: tell every member of the others, each two seconds ... */
 void run_introduce(struct run *run, uint64_t now_ms);
 /* ... and take such word from member `from`. */
 void run_introduced(struct run *run, uint32_t from, const struct peer_introduction *who);
@@ -345,7 +351,7 @@ void run_log_key(struct run *run, uint64_t now_ms);
 void run_on_log_key(struct run *run, uint32_t from, const struct peer_log_key *message);
 void run_keys_wipe(struct run *run); /* all that the run has in memory */
 
-/* run_watch.c. Loop thread: listen where the configuration says so, and leave a copy of what is
+/* run_watch.c. The loop: listen where the configuration says so, and leave a copy of what is
  * so now, ten times a second. That nobody can listen there is said, and keeps no node from its
  * work. */
 void run_watch_open(struct run *run);
@@ -374,7 +380,7 @@ void run_on_wake(void *context);
 void run_perform(struct run *run);
 /* Do what is a worker's, and release the action. Any thread with an arena. */
 void run_action(struct run *run, struct node_action *action, struct arena *arena);
-/* perform.c: a message of a member, as it came from the network. Loop thread. */
+/* perform.c: a message of a member, as it came from the network. The loop. */
 void run_peer_message(struct run *run, uint32_t from, struct bytes bytes);
 
 /* serve.c, on the workers. */

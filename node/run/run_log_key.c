@@ -8,7 +8,7 @@
  *   give    the key, sealed to that fresh one
  *   held    "I have it on my disk"
  *
- * All on the loop thread. `log.key` in the data directory holds what this node has. */
+ * All in the loop. `log.key` in the data directory holds what this node has. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,12 +1,18 @@
-/* The loop: one event after the other goes through node/core. */
+/* The loop: one event after the other goes through node/core.
+ *
+ * Most events take less time than a thread needs to wake. So the loop is a turn that one thread
+ * has at a time: who brings the end of a job, or a member's message, takes it if it is free. The
+ * loop's own thread has the ticks, what clients bring, and what is more than a few events. Who
+ * gives the turn back looks into the inbox afterwards: nothing stays there unseen. */
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "run/run_internal.h"
 
 enum {
     TICK_MS = 10,
-    EVENTS_A_TURN = 256,      /* events between two looks at the network */
+    EVENTS_A_VISIT = 4,       /* for a thread that has other work */
     TLS_PAUSE_MS = 10 * 1000, /* between two lines about connections that came to nothing */
 };
 
@@ -61,14 +67,6 @@ void run_on_tls_reason(void *context, const char *reason)
     run_log(run, RUN_LOG_WARNING, "tls_failed", "why=\"%s\"", reason);
 }
 
-/* On threads of connections: one mark in the inbox is enough. */
-void run_on_wake(void *context)
-{
-    struct run *run = context;
-
-    if (!atomic_exchange(&run->wake_pending, true)) (void)queue_push(run->inbox, &run->woken);
-}
-
 static void handle(struct run *run, struct inbox *inbox)
 {
     if (inbox->status) {
@@ -83,44 +81,106 @@ static void handle(struct run *run, struct inbox *inbox)
     run_inbox_free(inbox);
 }
 
-void *run_loop_main(void *context)
+/* False: the inbox is empty. */
+static bool handle_next(struct run *run)
+{
+    void *item = queue_pop(run->inbox, 0);
+
+    if (item == &run->woken) {
+        atomic_store(&run->wake_pending, false);
+        run->next_poll_ms = peer_net_poll(run->peers, clock_monotonic_ms());
+    } else if (item != NULL) {
+        handle(run, item);
+    }
+    return item != NULL;
+}
+
+static void tick(struct run *run, uint64_t now_ms)
+{
+    struct node_event event = {.type = NODE_TICK};
+
+    if (!run->read_only) {
+        if (now_ms >= run->next_poll_ms) run->next_poll_ms = peer_net_poll(run->peers, now_ms);
+        event.reading = ledger_is_reading(run->ledger);
+    }
+    run_introduce(run, now_ms);
+    run_log_key(run, now_ms);
+    run_step(run, &event);
+    run_watch_look(run, now_ms);
+}
+
+/* ---- whose turn it is ---- */
+
+static void ring(struct run *run)
+{
+    (void)queue_push(run->bell, run); /* or it has rung already */
+}
+
+static void visit(struct run *run)
+{
+    /* Visitors, one after the other, could keep the loop's thread from its ticks. */
+    if (!atomic_load(&run->resting) || pthread_mutex_trylock(&run->turn) != 0) return;
+    for (int i = 0; i < EVENTS_A_VISIT && atomic_load(&run->resting); i++)
+        if (!handle_next(run)) break;
+    pthread_mutex_unlock(&run->turn);
+    if (queue_count(run->inbox) > 0) ring(run);
+}
+
+static void put(struct run *run, struct inbox *inbox)
+{
+    if (queue_push(run->inbox, inbox)) return;
+    /* Closed: the node stops. (It cannot be full: what may wait is bounded elsewhere.) */
+    ASSERT(queue_closed(run->inbox));
+    run_request_drop(inbox->request);
+    run_inbox_free(inbox);
+}
+
+void run_post(struct run *run, struct inbox *inbox)
+{
+    put(run, inbox);
+    ring(run);
+}
+
+void run_bring(struct run *run, struct inbox *inbox)
+{
+    put(run, inbox);
+    visit(run);
+}
+
+/* On threads of connections: one mark in the inbox is enough. */
+void run_on_wake(void *context)
 {
     struct run *run = context;
 
+    if (!atomic_exchange(&run->wake_pending, true) && queue_push(run->inbox, &run->woken))
+        visit(run);
+}
+
+void *run_loop_main(void *context)
+{
+    struct run *run = context;
+    uint64_t tick_ms = 0;
+
     if (arena_open(0, &run->light) != TALLY_OK) abort();
     run_watch_open(run);
+    pthread_mutex_lock(&run->turn);
     while (!atomic_load(&run->stopping)) {
         uint64_t now_ms = clock_monotonic_ms();
-        const uint64_t until =
-            run->next_tick_ms < run->next_poll_ms ? run->next_tick_ms : run->next_poll_ms;
-        void *item = queue_pop(run->inbox, until > now_ms ? until - now_ms : 0);
 
-        for (int i = 0; item != NULL && i < EVENTS_A_TURN; i++) {
-            if (item == &run->woken) {
-                atomic_store(&run->wake_pending, false);
-                run->next_poll_ms = 0;
-            } else {
-                handle(run, item);
-            }
-            item = i + 1 < EVENTS_A_TURN ? queue_pop(run->inbox, 0) : NULL;
+        /* What has come goes before a tick, which may find that nothing did. */
+        for (const uint64_t until_ms = now_ms + TICK_MS; now_ms < until_ms && handle_next(run);)
+            now_ms = clock_monotonic_ms();
+        if (now_ms >= tick_ms) {
+            tick(run, now_ms);
+            tick_ms = now_ms + TICK_MS;
         }
-        now_ms = clock_monotonic_ms();
-        if (now_ms >= run->next_poll_ms) {
-            run->next_poll_ms = run->read_only ? UINT64_MAX : peer_net_poll(run->peers, now_ms);
-        }
-        if (now_ms >= run->next_tick_ms) {
-            struct node_event tick = {
-                .type = NODE_TICK,
-                .reading = !run->read_only && ledger_is_reading(run->ledger),
-            };
-
-            run_introduce(run, now_ms);
-            run_log_key(run, now_ms);
-            run->next_tick_ms = now_ms + TICK_MS;
-            run_step(run, &tick);
-            run_watch_look(run, now_ms);
-        }
+        pthread_mutex_unlock(&run->turn);
+        atomic_store(&run->resting, true);
+        (void)queue_pop(run->bell, queue_count(run->inbox) > 0 ? 0 : tick_ms - now_ms);
+        atomic_store(&run->resting, false);
+        pthread_mutex_lock(&run->turn);
     }
+    pthread_mutex_unlock(&run->turn);
     run_watch_close(run);
     arena_close(run->light);
     return NULL;

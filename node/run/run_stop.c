@@ -16,8 +16,8 @@ enum { STOP_S = 3 }; /* for all to end what they are at */
 /* Stop taking requests, then end the threads in the order of who posts to whom. */
 static void stop_threads(struct run *run)
 {
-    struct queue *const queues[] = {run->reads,   run->asks,   run->works,
-                                    run->applies, run->writes, run->inbox};
+    struct queue *const queues[] = {run->reads,  run->asks,  run->works, run->applies,
+                                    run->writes, run->inbox, run->bell};
 
     client_net_stop(run->clients);
     run_rest_end(run);
@@ -48,6 +48,8 @@ static void drain_queues(struct run *run)
         }
         run_inbox_free(inbox);
     }
+    if (run->bell != NULL) (void)queue_pop(run->bell, 0);
+    queue_free(run->bell);
     queue_free(run->inbox);
     queue_free(run->writes);
     queue_free(run->applies);
@@ -131,5 +133,6 @@ void run_close(struct run *run)
     (void)pthread_mutex_destroy(&run->space.lock);
     (void)pthread_mutex_destroy(&run->follow.lock);
     (void)pthread_mutex_destroy(&run->directory.lock);
+    (void)pthread_mutex_destroy(&run->turn);
     free(run);
 }

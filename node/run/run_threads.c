@@ -44,7 +44,7 @@ static void write_blocks(struct run *run, const struct node_action *action)
     if (err != TALLY_OK) run_fatal(run, "write_failed", err, &diag);
     run_count_sync(run, clock_monotonic_us() - began_us);
     witness_says(run, after);
-    run_post(run, run_inbox_new(NODE_WRITTEN));
+    run_bring(run, run_inbox_new(NODE_WRITTEN));
 }
 
 static void sign_tree(struct run *run, const struct node_action *action)
@@ -63,7 +63,7 @@ static void sign_tree(struct run *run, const struct node_action *action)
     if (err != TALLY_OK) run_fatal(run, "witness_failed", err, &diag);
     publish_cosign(&run->publish, action->sign.size, &action->sign.root, action->sign.time_ms,
                    &inbox->event.cosigned);
-    run_post(run, inbox);
+    run_bring(run, inbox);
 }
 
 void *run_writer_main(void *context)
@@ -103,7 +103,7 @@ static void apply_blocks(struct run *run, const struct node_action *action)
     inbox->event.applied.results = inbox->applied.results;
     inbox->event.applied.count = inbox->applied.count;
     inbox->event.applied.level = inbox->applied.level;
-    run_post(run, inbox);
+    run_bring(run, inbox);
 }
 
 void *run_apply_main(void *context)
@@ -144,7 +144,7 @@ static void verify_block(struct run *run, const struct node_action *action, stru
         run_log(run, RUN_LOG_ERROR, "block_refused", "block=%llu why=\"%s\"",
                 (unsigned long long)action->verify.index, diag.text);
     }
-    run_post(run, inbox);
+    run_bring(run, inbox);
 }
 
 static void read_blocks(struct run *run, const struct node_action *action)
@@ -171,7 +171,7 @@ static void read_blocks(struct run *run, const struct node_action *action)
         run_fatal(run, "read_failed", err, &diag);
     }
     if (action->read.answer) {
-        run_post(run, inbox);
+        run_bring(run, inbox);
     } else {
         run_inbox_free(inbox);
     }

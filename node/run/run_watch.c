@@ -15,7 +15,7 @@ enum { LOOK_MS = 100, STATUS_GOOD = 200, STATUS_NO_PAGE = 404, STATUS_NOT_NOW = 
 struct run_watch {
     struct page_net *net;
     pthread_mutex_t lock;
-    struct watch now; /* under the lock; changed by the loop thread alone */
+    struct watch now; /* under the lock; changed by the loop alone */
     uint64_t started_ms;
 };
 
