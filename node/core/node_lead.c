@@ -10,7 +10,7 @@
 enum {
     CHECKPOINT_MS = 100,     /* between two, while nobody waits for a proof */
     GATHER_MS = 20,          /* so long, and ... */
-    GATHER_SIZE = 32 * 1024, /* ... up to so many bytes, appends gather for a majority */
+    GATHER_SIZE = 32 * 1024, /* ... up to so many bytes, appends wait for the block before */
     GATHER_SIZE_MAX = LIMIT_BLOCK_SIZE / 2, /* so many wait for nothing */
 };
 
@@ -97,7 +97,7 @@ static bool boundary_due(const struct node *node, uint64_t since_ms)
 }
 
 /* Group commit: while the disk works, appends gather for the next block. Small ones gather,
- * too, while a majority has not acknowledged the block before: the busier all are, the more of
+ * too, until the block before is committed and applied: the busier all are, the more of
  * them share what a block costs. Where the majority is far, blocks follow each other on the
  * way. One that begins a checkpoint waits for the disk alone. */
 static bool gather(const struct node *node, bool boundary)
@@ -105,8 +105,7 @@ static bool gather(const struct node *node, bool boundary)
     const size_t size = node_client_queued_size(node);
 
     if (node->write.in_flight) return size < GATHER_SIZE_MAX;
-    return size < GATHER_SIZE && !boundary &&
-           raft_commit(node->raft) < raft_last_index(node->raft) &&
+    return size < GATHER_SIZE && !boundary && node->applied < raft_last_index(node->raft) &&
            node->now_ms < node->proposed_ms + GATHER_MS;
 }
 

@@ -5,7 +5,7 @@
 
 static struct lone_node lone;
 
-/* While a block is on its way to a majority, what comes gathers for the next one; not for ever,
+/* Until a block is committed and applied, what comes gathers for the next one; not for ever,
  * since the majority may be far away. */
 START_TEST(appends_gather)
 {
@@ -21,8 +21,9 @@ START_TEST(appends_gather)
         lone_node_acknowledge(&lone, 2, last + 1);
     else
         lone_node_tick(&lone, 20);
-    ck_assert_uint_eq(raft_last_index(node_raft(lone.node)), last + 2);
+    ck_assert_uint_eq(raft_last_index(node_raft(lone.node)), last + (_i == 0 ? 1 : 2));
     lone_node_settle(&lone);
+    ck_assert_uint_eq(raft_last_index(node_raft(lone.node)), last + 2);
     lone_node_acknowledge(&lone, 2, last + 2);
     lone_node_settle(&lone);
     for (uint64_t handle = 1; handle <= 3; handle++)
