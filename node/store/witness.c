@@ -1,29 +1,15 @@
 #include "store/witness.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/file.h"
 #include "crypto/hash.h"
-#include "store/journal.h"
-
-enum {
-    WITNESS_VERSION = 1,
-    LOG_SIZE = 8 + 4 + 8 + 8 + 32,
-    DATA_SIZE = 1 + 8 + 32 + 4 + 8 + LOG_SIZE + 8 + 32, /* version, sequence, fields */
-    PROMISE_SIZE = DATA_SIZE + 32, /* a copy without its zeros: an entry begins with it */
-};
-
-/* Set in the sequence of a witness that has a journal: so that is missed when it is lost. */
-#define HAS_JOURNAL (UINT64_C(1) << 63)
+#include "store/witness_internal.h"
 
 struct witness {
     int fd;
@@ -92,12 +78,6 @@ bool witness_decode(const uint8_t slot[WITNESS_SLOT_SIZE], struct witness_data *
     return true;
 }
 
-static enum tally_err refuse(const char *doing, struct tally_diag *diag)
-{
-    tally_diag_set(diag, "%s the witness file: %s", doing, strerror(errno));
-    return TALLY_E_IO;
-}
-
 /* Both copies of the place that this sequence belongs to. */
 static void encode_place(const struct witness_data *data, uint64_t sequence,
                          uint8_t ret_place[WITNESS_PLACE_SIZE])
@@ -116,173 +96,8 @@ enum tally_err witness_create(const char *path, const struct witness_data *data,
     return file_create(path, bytes_of(file, sizeof file), 0600, diag);
 }
 
-/* A file of another size is damaged, even when a copy in it is whole: no write of ours changes
- * the size, and what is gone may have been newer. */
-static enum tally_err read_file(int fd, const char *path, uint8_t file[WITNESS_FILE_SIZE],
-                                struct tally_diag *diag)
-{
-    struct stat status;
-
-    if (fstat(fd, &status) != 0) return refuse("look at", diag);
-    if (status.st_size != WITNESS_FILE_SIZE) {
-        tally_diag_set(diag, "%s has %lld bytes instead of %d", path, (long long)status.st_size,
-                       WITNESS_FILE_SIZE);
-        return TALLY_E_CORRUPT;
-    }
-    if (pread(fd, file, WITNESS_FILE_SIZE, 0) != WITNESS_FILE_SIZE) return refuse("read", diag);
-    return TALLY_OK;
-}
-
-/* What the file says: per place its newest whole copy, and which of its copies must be written
- * again because they differ from that one. */
-struct content {
-    uint8_t file[WITNESS_FILE_SIZE];
-    struct witness_data data;
-    uint64_t sequence;
-    bool found;
-    bool differs[4]; /* in the order of the file */
-    struct witness_blocks carried;
-};
-
-static void read_place(struct content *content, unsigned place)
-{
-    const uint8_t *const copies = content->file + (size_t)place * WITNESS_PLACE_SIZE;
-    struct witness_data data, newest = {0};
-    uint64_t sequences[2] = {0, 0};
-    bool whole[2];
-    unsigned best;
-
-    for (unsigned i = 0; i < 2; i++) {
-        whole[i] = witness_decode(copies + (size_t)i * WITNESS_SLOT_SIZE, &data, &sequences[i]);
-        if (whole[i] && sequences[i] % 2 != place) whole[i] = false;
-    }
-    if (!whole[0] && !whole[1]) return; /* torn: the other place counts */
-    best = whole[1] && (!whole[0] || sequences[1] > sequences[0]) ? 1 : 0;
-    content->differs[2 * place + 1 - best] =
-        !whole[1 - best] || sequences[1 - best] != sequences[best];
-    if (content->found && sequences[best] < content->sequence) return;
-    (void)witness_decode(copies + (size_t)best * WITNESS_SLOT_SIZE, &newest, &sequences[best]);
-    content->data = newest;
-    content->sequence = sequences[best];
-    content->found = true;
-}
-
-static void journal_path(const char *path, char ret_path[PATH_MAX])
-{
-    const char *slash = strrchr(path, '/');
-
-    (void)snprintf(ret_path, PATH_MAX, "%.*sjournal",
-                   slash == NULL ? 0 : (int)(slash + 1 - path), path);
-}
-
-/* Count the blocks of an entry, and add them where there are items. */
-static void read_blocks(struct bytes entry, struct witness_blocks *blocks)
-{
-    struct bytes_reader reader = bytes_reader(entry.data, entry.size);
-
-    (void)bytes_get(&reader, PROMISE_SIZE);
-    for (;; blocks->count++) {
-        const size_t size = bytes_get_u32(&reader);
-        const uint8_t *block = bytes_get(&reader, size);
-
-        if (reader.bad) return;
-        if (blocks->items != NULL) blocks->items[blocks->count] = bytes_of(block, size);
-    }
-}
-
-/* False: the entry has no promise of this node. */
-static bool read_promise(struct bytes entry, struct content *content)
-{
-    uint8_t slot[WITNESS_SLOT_SIZE] = {0};
-    struct witness_data data;
-    uint64_t sequence;
-
-    if (entry.size >= PROMISE_SIZE) memcpy(slot, entry.data, PROMISE_SIZE);
-    if (!witness_decode(slot, &data, &sequence) ||
-        data.incarnation != content->data.incarnation)
-        return false;
-    if (sequence <= content->sequence) return true;
-    content->data = data;
-    content->sequence = sequence;
-    return true;
-}
-
-static enum tally_err read_journal(const char *witness_path, struct arena *arena,
-                                   struct content *content, struct tally_diag *diag)
-{
-    struct journal_entries entries;
-    struct witness_blocks counted = {0};
-    char path[PATH_MAX];
-
-    journal_path(witness_path, path);
-    const enum tally_err err = journal_read(path, arena, &entries, diag);
-    if (err != TALLY_OK) return err;
-    for (size_t i = 0; i < entries.count; i++) {
-        read_blocks(entries.items[i], &counted);
-        if (read_promise(entries.items[i], content)) continue;
-        tally_diag_set(diag, "%s belongs to another witness", path);
-        return TALLY_E_CORRUPT;
-    }
-    content->carried.items = arena_zalloc(arena, counted.count, sizeof *counted.items);
-    if (content->carried.items == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < entries.count; i++) read_blocks(entries.items[i], &content->carried);
-    return TALLY_OK;
-}
-
-static enum tally_err read_content(int fd, const char *path, struct arena *arena,
-                                   struct content *ret_content, struct tally_diag *diag)
-{
-    enum tally_err err;
-
-    memset(ret_content, 0, sizeof *ret_content);
-    err = read_file(fd, path, ret_content->file, diag);
-    if (err != TALLY_OK) return err;
-    read_place(ret_content, 0);
-    read_place(ret_content, 1);
-    if (ret_content->sequence >= HAS_JOURNAL)
-        return read_journal(path, arena, ret_content, diag);
-    if (ret_content->found) return TALLY_OK;
-    tally_diag_set(diag, "%s: none of its four copies is whole", path);
-    return TALLY_E_CORRUPT;
-}
-
-static enum tally_err open_file(const char *path, int flags, int *ret_fd,
-                                struct tally_diag *diag)
-{
-    const int fd = open(path, flags | O_CLOEXEC);
-
-    if (fd < 0) {
-        const enum tally_err err = errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO;
-
-        tally_diag_set(diag, "%s: %s", path, strerror(errno));
-        return err;
-    }
-    *ret_fd = fd;
-    return TALLY_OK;
-}
-
-enum tally_err witness_read(const char *path, struct witness_data *ret_data,
-                            unsigned *ret_damaged, struct tally_diag *diag)
-{
-    struct content content;
-    struct arena *arena = NULL;
-    int fd = -1;
-    enum tally_err err = open_file(path, O_RDONLY, &fd, diag);
-
-    if (err != TALLY_OK) return err;
-    err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = read_content(fd, path, arena, &content, diag);
-    arena_close(arena);
-    close(fd);
-    if (err != TALLY_OK) return err;
-    *ret_data = content.data;
-    *ret_damaged = 0;
-    for (unsigned i = 0; i < 4; i++) *ret_damaged += content.differs[i] ? 1 : 0;
-    return TALLY_OK;
-}
-
 /* Only the bad copy is written: whatever happens meanwhile, the good one beside it stays. */
-static enum tally_err repair(struct witness *witness, const struct content *content,
+static enum tally_err repair(struct witness *witness, const struct witness_content *content,
                              struct tally_diag *diag)
 {
     for (unsigned i = 0; i < 4; i++) {
@@ -291,22 +106,24 @@ static enum tally_err repair(struct witness *witness, const struct content *cont
         if (!content->differs[i]) continue;
         if (pwrite(witness->fd, good, WITNESS_SLOT_SIZE, (off_t)i * WITNESS_SLOT_SIZE) !=
             WITNESS_SLOT_SIZE) {
-            return refuse("repair", diag);
+            return witness_refuse("repair", diag);
         }
         witness->repaired++;
     }
-    if (witness->repaired > 0 && fdatasync(witness->fd) != 0) return refuse("repair", diag);
+    if (witness->repaired > 0 && fdatasync(witness->fd) != 0)
+        return witness_refuse("repair", diag);
     return TALLY_OK;
 }
 
 static enum tally_err open_files(struct witness *witness, const char *path,
                                  struct tally_diag *diag)
 {
-    struct content content;
-    enum tally_err err = open_file(path, O_RDWR, &witness->fd, diag);
+    struct witness_content content;
+    enum tally_err err = witness_open_file(path, O_RDWR, &witness->fd, diag);
 
     if (err == TALLY_OK) err = arena_open(0, &witness->arena);
-    if (err == TALLY_OK) err = read_content(witness->fd, path, witness->arena, &content, diag);
+    if (err == TALLY_OK)
+        err = witness_read_content(witness->fd, path, witness->arena, &content, diag);
     if (err == TALLY_OK) err = repair(witness, &content, diag);
     if (err != TALLY_OK) return err;
     witness->data = content.data;
@@ -371,7 +188,7 @@ static enum tally_err write_next(struct witness *witness, const struct witness_d
     if (pwrite(witness->fd, place, sizeof place, (off_t)(sequence % 2 * WITNESS_PLACE_SIZE)) !=
             WITNESS_PLACE_SIZE ||
         fdatasync(witness->fd) != 0) {
-        return refuse("write", diag);
+        return witness_refuse("write", diag);
     }
     witness->data = *next;
     witness->sequence = sequence;
@@ -413,7 +230,7 @@ enum tally_err witness_use_journal(struct witness *witness, const char *witness_
     char path[PATH_MAX];
     enum tally_err err = TALLY_OK;
 
-    journal_path(witness_path, path);
+    witness_journal_path(witness_path, path);
     witness_encode(&witness->data, witness->sequence, slot);
     if (witness->sequence < HAS_JOURNAL)
         err = journal_create(path, bytes_of(slot, PROMISE_SIZE), diag);
@@ -421,7 +238,8 @@ enum tally_err witness_use_journal(struct witness *witness, const char *witness_
     /* Says that there is one. And the newest promise may have had one whole copy only. */
     witness->sequence |= HAS_JOURNAL;
     err = write_next(witness, &witness->data, diag);
-    return err == TALLY_OK ? open_file(path, O_WRONLY, &witness->journal_fd, diag) : err;
+    return err == TALLY_OK ? witness_open_file(path, O_WRONLY, &witness->journal_fd, diag)
+                           : err;
 }
 
 bool witness_can_carry(const struct witness *witness, struct buffer *const *blocks,
