@@ -12,7 +12,7 @@
  * - peer_net_poll takes frames out, opens their envelope under `lock`, and calls the owner
  *   without it.
  * - A sender seals and sends under `lock`, so that counters leave in order.
- * - Lock order: `lock`, then those of dialers and links. Their events take none. */
+ * - Lock order: `lock`, then those of dialers and links. Their events come without locks. */
 
 enum { SMALL_SIZE = 4096 };
 

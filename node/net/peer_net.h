@@ -7,7 +7,7 @@
  *               Raft asks again.
  * Who calls it  The loop calls peer_net_poll whenever `wake` was called or a timer ran
  *               out (at least every PEER_NET_POLL_MS). Any thread may send.
- * Threads       Those of connections only put frames on a bounded queue and call `wake`.
+ * Threads       Those of connections put frames on a bounded queue and call `wake`.
  *               Sessions are under one lock, which is never held across a callback.
  * Ownership     The configuration is copied. A received message is lent for the callback.
  * Trust         An attacker on the wire of a tcp:// link reads, drops and delays; without a
@@ -33,7 +33,7 @@ enum {
     PEER_NET_SILENT_MS = 4000,     /* a peer not heard for so long is dialed anew */
     PEER_NET_RECEIVE_QUEUE = 4096, /* frames that wait for peer_net_poll, by channel ... */
     PEER_NET_RECEIVE_SIZE_MAX = 64 * 1024 * 1024, /* ... and their bytes */
-    PEER_NET_POLL_FRAMES = 1024,                  /* handled in one poll */
+    PEER_NET_POLL_FRAMES = 64,                    /* handled in one poll */
     PEER_NET_MESSAGE_MAX =
         2 * 1024 * 1024 - 256, /* LIMIT_PEER_MESSAGE_SIZE less the envelope */
 };
@@ -58,7 +58,7 @@ struct peer_net_config {
     size_t peers_count;
 
     /* Something waits for peer_net_poll. Called on threads of connections, many times, and
-     * by peer_net_poll itself, without locks. It must not wait. */
+     * by peer_net_poll itself, without locks. It may poll, if nobody else does. */
     void (*wake)(void *context);
     /* A message of member `from`. Called inside peer_net_poll, in the order of its channel;
      * duplicates never occur, gaps do. `message` is lent for the call. */

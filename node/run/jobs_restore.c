@@ -12,37 +12,25 @@ struct chained {
     struct tally_hash hash, previous;
 };
 
-static int newest_first(const void *a, const void *b)
-{
-    const uint64_t x = ((const struct chained *)a)->block.index;
-    const uint64_t y = ((const struct chained *)b)->block.index;
-
-    return (x < y) - (x > y);
-}
-
-/* The block of hash `wanted` and those before it, newest first, as far as they are carried. */
+/* The block of hash `wanted` and those before it, newest first, as far as they are carried. A
+ * hash is that of the header: of two with the same one, the older was refused and truncated. */
 static size_t find_chain(struct witness_blocks carried, struct tally_hash wanted,
                          struct chained *ret_chain)
 {
-    size_t count = 0, found = 0;
+    size_t count = 0;
 
-    for (size_t i = 0; i < carried.count; i++) {
+    for (size_t i = carried.count; i-- > 0;) {
         struct block_header header;
+        struct tally_hash hash;
 
         if (block_header_decode(carried.items[i], &header, NULL) != TALLY_OK) continue;
-        ret_chain[count].block = (struct store_block){header.index, carried.items[i]};
-        ret_chain[count].previous = header.previous;
-        block_hash(&header, &ret_chain[count++].hash);
+        block_hash(&header, &hash);
+        if (!hash_equal(&hash, &wanted)) continue;
+        ret_chain[count++] =
+            (struct chained){{header.index, carried.items[i]}, hash, header.previous};
+        wanted = header.previous;
     }
-    qsort(ret_chain, count, sizeof *ret_chain, newest_first);
-    for (size_t i = 0; i < count; i++) {
-        if (!hash_equal(&ret_chain[i].hash, &wanted)) continue;
-        /* One whose body is not what its header names was refused after it was written. */
-        if (!job_block_is(ret_chain[i].block.data, &wanted)) continue;
-        wanted = ret_chain[i].previous;
-        ret_chain[found++] = ret_chain[i];
-    }
-    return found;
+    return count;
 }
 
 /* Does the log have the block of this hash? TALLY_E_MISMATCH: another one; else as job_header. */

@@ -147,7 +147,7 @@ static enum tally_err make(const char *data, const struct tally_hash *ledger_id,
     if (err == TALLY_OK) err = remove_unfinished(unfinished, diag);
     if (err == TALLY_OK) err = store_rocksdb_create(unfinished, diag);
     if (err == TALLY_OK) err = store_rocksdb_open(unfinished, &store, diag);
-    if (aside[0] != '\0' && store_rocksdb_open(aside, &damaged, NULL) != TALLY_OK) {
+    if (aside[0] != '\0' && store_rocksdb_open_remains(aside, &damaged, NULL) != TALLY_OK) {
         damaged = NULL;
     }
     if (err == TALLY_OK) err = begin(data, ledger_id, damaged, store, diag);

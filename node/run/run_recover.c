@@ -8,7 +8,7 @@
 #include "run/run_internal.h"
 #include "store/witness.h"
 
-/* What the database knows of it. */
+/* Add what the database knows to what is left of the witness. */
 static enum tally_err from_log(struct store *store, struct witness_data *witness,
                                struct tally_diag *diag)
 {
@@ -19,13 +19,18 @@ static enum tally_err from_log(struct store *store, struct witness_data *witness
 
     if (err == TALLY_OK) err = ledger_open(store, &ledger, diag);
     if (err != TALLY_OK) return err;
-    witness->log = (struct witness_log){.term = state.term,
-                                        .vote = state.vote,
-                                        .last_index = header.index,
-                                        .last_term = header.term};
+    if (state.term > witness->log.term ||
+        (state.term == witness->log.term && state.vote != 0)) {
+        witness->log.term = state.term;
+        witness->log.vote = state.vote;
+    }
+    witness->log.last_index = header.index;
+    witness->log.last_term = header.term;
     block_hash(&header, &witness->log.last_hash);
-    witness->signed_size = ledger_boundary(ledger).size;
-    witness->signed_root = ledger_boundary(ledger).root;
+    if (ledger_boundary(ledger).size > witness->signed_size) {
+        witness->signed_size = ledger_boundary(ledger).size;
+        witness->signed_root = ledger_boundary(ledger).root;
+    }
     ledger_close(ledger);
     return TALLY_OK;
 }
@@ -39,16 +44,23 @@ static enum tally_err from_database(const char *data, const struct node_keys *ke
     struct ledger_identity identity;
     struct store *store = NULL;
     struct arena *arena = NULL;
+    struct witness_blocks carried = {0};
+    size_t restored = 0;
     char path[4096];
-    enum tally_err err = arena_open(0, &arena);
+    enum tally_err err = run_path(data, "witness", path, diag);
 
+    if (err == TALLY_OK) err = arena_open(0, &arena);
+    if (err == TALLY_OK)
+        *ret_witness = witness_remains(path, keys->incarnation, arena, &carried);
     if (err == TALLY_OK) err = run_path(data, "db", path, diag);
-    if (err == TALLY_OK) err = store_rocksdb_open_read_only(path, &store, diag);
+    if (err == TALLY_OK)
+        err = carried.count > 0 ? store_rocksdb_open(path, &store, diag)
+                                : store_rocksdb_open_read_only(path, &store, diag);
+    if (err == TALLY_OK) err = job_restore(store, &ret_witness->log, carried, &restored, diag);
     if (err == TALLY_OK) err = ledger_read_identity(store, arena, &identity, diag);
     if (err == TALLY_OK) err = publish_config_load(&identity, keys, 0, &publish, diag);
-    *ret_witness = (struct witness_data){.ledger_id = publish.ledger_id,
-                                         .node_id = publish.self,
-                                         .incarnation = keys->incarnation};
+    ret_witness->ledger_id = publish.ledger_id;
+    ret_witness->node_id = publish.self;
     if (err == TALLY_OK) err = from_log(store, ret_witness, diag);
     if (err == TALLY_OK) {
         strcpy(ret_recovered->ledger, identity.name);

@@ -90,6 +90,11 @@ TALLY_NODISCARD enum tally_err store_rocksdb_open(const char *path, struct store
 TALLY_NODISCARD enum tally_err store_rocksdb_open_read_only(const char *path,
                                                             struct store **ret_store,
                                                             struct tally_diag *diag);
+/* The same of a damaged store: its write-ahead log counts up to the first damage, and nothing
+ * tells that more was there. */
+TALLY_NODISCARD enum tally_err store_rocksdb_open_remains(const char *path,
+                                                          struct store **ret_store,
+                                                          struct tally_diag *diag);
 /* Would the store at `path`, which this process has open and writes, open again? Reads what a
  * start reads. Errors: TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_BUSY (files come and go too fast to
  * tell). */

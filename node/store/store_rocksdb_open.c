@@ -179,7 +179,7 @@ static struct store_rocksdb *prepare(void)
     return self;
 }
 
-enum open_mode { OPEN_CREATE, OPEN_WRITE, OPEN_READ };
+enum open_mode { OPEN_CREATE, OPEN_WRITE, OPEN_READ, OPEN_REMAINS };
 
 static enum tally_err open_families(struct store_rocksdb *self, const char *path,
                                     enum open_mode mode, struct tally_diag *diag)
@@ -192,7 +192,9 @@ static enum tally_err open_families(struct store_rocksdb *self, const char *path
     rocksdb_options_set_create_if_missing(main, mode == OPEN_CREATE);
     rocksdb_options_set_error_if_exists(main, mode == OPEN_CREATE);
     rocksdb_options_set_create_missing_column_families(main, mode == OPEN_CREATE);
-    if (mode == OPEN_READ) {
+    if (mode == OPEN_REMAINS)
+        rocksdb_options_set_wal_recovery_mode(main, rocksdb_point_in_time_recovery);
+    if (mode >= OPEN_READ) {
         self->db = rocksdb_open_for_read_only_column_families(
             main, path, STORE_ROCKSDB_FAMILIES, store_rocksdb_names, options, self->families,
             false, &message);
@@ -217,7 +219,7 @@ static enum tally_err open_database(const char *path, enum open_mode mode,
         store_rocksdb_close(&self->store);
         return err;
     }
-    if (mode != OPEN_READ) self->store.path = strdup(path);
+    if (mode < OPEN_READ) self->store.path = strdup(path);
     *ret_store = &self->store;
     return TALLY_OK;
 }
@@ -260,6 +262,12 @@ enum tally_err store_rocksdb_open_read_only(const char *path, struct store **ret
                                             struct tally_diag *diag)
 {
     return open_existing(path, OPEN_READ, ret_store, diag);
+}
+
+enum tally_err store_rocksdb_open_remains(const char *path, struct store **ret_store,
+                                          struct tally_diag *diag)
+{
+    return open_existing(path, OPEN_REMAINS, ret_store, diag);
 }
 
 /* RocksDB reads which files there are and then opens them; the writer removes some in between,

@@ -23,6 +23,7 @@
 #include <tally/err.h>
 #include <tally/verify.h>
 
+#include "base/arena.h"
 #include "base/buffer.h"
 
 enum {
@@ -110,12 +111,16 @@ TALLY_NODISCARD enum tally_err witness_carry(struct witness *witness,
                                              struct buffer *const *blocks, size_t count,
                                              struct tally_diag *diag);
 
-/* Blocks of a journal, in no order; some twice, and some that were given up since. */
+/* Blocks of a journal, as they were written; some twice, and some that were given up since. */
 struct witness_blocks {
     struct bytes *items;
     size_t count;
 };
 /* Those that were there when it was opened. Borrowed until it is closed. */
 struct witness_blocks witness_carried(const struct witness *witness);
+/* Of a witness that does not open: the newest promise of this incarnation in either file, zeros
+ * without one; and the blocks, which live in `arena`. Newer promises may have been given. */
+struct witness_data witness_remains(const char *path, uint64_t incarnation, struct arena *arena,
+                                    struct witness_blocks *ret_carried);
 
 #endif

@@ -96,6 +96,12 @@ static bool read_promise(struct bytes entry, struct witness_content *content)
     return true;
 }
 
+/* An entry begins with a version, and its sequence in big-endian. */
+static int oldest_first(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
 static enum tally_err read_journal(const char *witness_path, struct arena *arena,
                                    struct witness_content *content, struct tally_diag *diag)
 {
@@ -106,6 +112,7 @@ static enum tally_err read_journal(const char *witness_path, struct arena *arena
     witness_journal_path(witness_path, path);
     const enum tally_err err = journal_read(path, arena, &entries, diag);
     if (err != TALLY_OK) return err;
+    qsort(entries.items, entries.count, sizeof *entries.items, oldest_first);
     for (size_t i = 0; i < entries.count; i++) {
         read_blocks(entries.items[i], &counted);
         if (read_promise(entries.items[i], content)) continue;
@@ -169,4 +176,22 @@ enum tally_err witness_read(const char *path, struct witness_data *ret_data,
     *ret_damaged = 0;
     for (unsigned i = 0; i < 4; i++) *ret_damaged += content.differs[i] ? 1 : 0;
     return TALLY_OK;
+}
+
+struct witness_data witness_remains(const char *path, uint64_t incarnation, struct arena *arena,
+                                    struct witness_blocks *ret_carried)
+{
+    struct witness_content content = {.found = false};
+    int fd = -1;
+
+    if (witness_open_file(path, O_RDONLY, &fd, NULL) == TALLY_OK) {
+        (void)witness_read_content(fd, path, arena, &content, NULL);
+        close(fd);
+    }
+    if (content.data.incarnation != incarnation) {
+        content = (struct witness_content){.data.incarnation = incarnation};
+        (void)read_journal(path, arena, &content, NULL);
+    }
+    *ret_carried = content.carried;
+    return content.data;
 }

@@ -2,6 +2,7 @@
 """Goal: a ledger of one node that lost its witness file is not lost, and nobody forgets a node's promises by accident.
 Method: the file is removed, or all of it overwritten; the node refuses to start until a person accepts the loss."""
 import os
+import pathlib
 
 import support
 from support import Cluster, check, model
@@ -46,4 +47,34 @@ def main():
         print("a lost and a spoiled witness file: refused, and made anew when a person accepts the loss")
 
 
+def after_a_power_cut(lost: str) -> None:
+    """The newest blocks are in the journal alone, and one more thing goes wrong."""
+    with Cluster(nodes=1) as cluster:
+        data = pathlib.Path(cluster.path("n1.data"))
+        log = max(data.glob("db/*.log"))
+        synced = log.stat().st_size
+        for number in range(8):
+            check(cluster.append("author", model(f"m{number}")).status == 0, "append")
+        cluster.wait()
+        records = cluster.ledger()
+        cluster.local("kill", "--node=n1")
+        if lost == "page":  # later ones reached the disk
+            with log.open("r+b") as file:
+                file.seek(synced + 100)
+                file.write(bytes(1024))
+        else:
+            os.truncate(log, synced)
+            (data / lost).unlink()
+            result = recover(str(data), "--accept-loss")
+            check(result.status == 0, result.text)
+        if lost == "journal":
+            check(f"signed up to {len(records)} records" in result.out, "what was signed is forgotten: " + result.text)
+            return
+        cluster.local("restart", "--node=n1")
+        cluster.wait()
+        check(cluster.ledger()[:len(records)] == records, f"records are gone with the {lost}")
+
+
 main()
+for what in "witness", "journal", "page":
+    after_a_power_cut(what)

@@ -36,12 +36,14 @@ static bool carries(const struct machine *machine, const struct node_action *act
 
 static void carry(struct machine *machine, const struct node_action *action)
 {
-    struct buffer **place = machine->journal.places[--machine->journal.room];
+    struct buffer *(*places)[CARRIED_BLOCKS] = machine->journal.places;
 
-    for (size_t i = 0; i < CARRIED_BLOCKS; i++) {
-        buffer_release(place[i]);
-        place[i] = i < action->write.blocks_count ? buffer_hold(action->write.blocks[i]) : NULL;
-    }
+    machine->journal.room--;
+    for (size_t i = 0; i < CARRIED_BLOCKS; i++) buffer_release(places[0][i]);
+    memmove(places, places + 1, (CARRIED_WRITES - 1) * sizeof *places);
+    for (size_t i = 0; i < CARRIED_BLOCKS; i++)
+        places[CARRIED_WRITES - 1][i] =
+            i < action->write.blocks_count ? buffer_hold(action->write.blocks[i]) : NULL;
 }
 
 enum tally_err disk_restore(struct machine *machine, struct tally_diag *diag)

@@ -80,7 +80,7 @@ struct machine {
     struct store *store, *old_store; /* old: a copy of earlier, NULL: none */
     struct witness_data witness;     /* durable */
     struct {
-        struct buffer *places[CARRIED_WRITES][CARRIED_BLOCKS]; /* durable */
+        struct buffer *places[CARRIED_WRITES][CARRIED_BLOCKS]; /* durable; oldest first */
         uint32_t room; /* places until the log is synced */
     } journal;
     struct node_keys keys;

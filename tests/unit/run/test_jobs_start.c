@@ -121,18 +121,20 @@ START_TEST(a_removed_leaders_last_block)
 }
 END_TEST
 
-/* Blocks 2 to 5 are a to d; A to D are others at their places. In a log, - was lost. */
+/* Blocks 2 to 5 are a to d; A to D are others at their places. x has the header of c and another body. In a log, - was lost. */
 static const struct {
     const char *name, *log, *carried;
     char said;
     const char *want;
 } restores[] = {
     {"nothing is lost", "abcd", "cd", 'd', "abcd"},
-    {"the end", "a", "dbcb", 'd', "abcd"},
+    {"the end", "a", "bbcd", 'd', "abcd"},
     {"a piece before the end", "a--d", "bcd", 'd', "abcd"},
     {"that, and the log went on", "a--d", "bc", 'c', "abcd"},
     {"given up since", "a", "bcd", 'b', "ab"},
-    {"replaced since", "", "AaBbC", 'b', "ab"},
+    {"replaced since", "", "ABCab", 'b', "ab"},
+    {"the last one is still to be refused", "a", "bx", 'x', "abx"},
+    {"one was refused, and came again", "a", "bxc", 'c', "abc"},
     {"more is lost than is carried", "a", "cd", 'd', "a"},
     {"one between is not carried", "a", "bd", 'd', "a"},
     {"another log", "A", "bcd", 'd', "A"},
@@ -156,6 +158,8 @@ START_TEST(carried_blocks_come_back)
             blocks[name] =
                 fixture_block(&run.fixture, &chain, BLOCK_EVENTS, false, bytes_of(&name, 1));
     }
+    blocks['x'] = arena_copy(run.fixture.arena, blocks['c']);
+    ((uint8_t *)blocks['x'].data)[BLOCK_HEADER_SIZE] = 'x';
     for (const char *name = restores[_i].log; *name != '\0'; name++) {
         const struct store_block block = {store_last(run.store) + 1, blocks[(uint8_t)*name]};
         const struct store_append append = {.blocks = &block, .blocks_count = 1};
