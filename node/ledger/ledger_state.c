@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "ledger/ledger_topics.h"
+#include "ledger/recent_ids.h"
 
 enum {
     CACHE_SLOTS = 4096,  /* 2 MiB */
@@ -40,7 +41,27 @@ struct ledger_state {
     size_t written_count, written_room;
     struct cached *cache;
     struct topics *topics;
+    struct recent_ids ids;
 };
+
+static bool is_event_id(enum store_family family, struct bytes key)
+{
+    return family == STORE_STATE && key.data[0] == 'i';
+}
+
+static uint64_t id_beginning(struct bytes key)
+{
+    struct bytes_reader reader = bytes_reader(key.data + 1, key.size - 1);
+
+    return bytes_get_u64(&reader);
+}
+
+static bool take_largest_id(void *context, struct bytes key, struct bytes value)
+{
+    (void)value;
+    ((struct recent_ids *)context)->older = id_beginning(key);
+    return false;
+}
 
 static uint64_t mix(uint64_t a, uint64_t b)
 {
@@ -86,6 +107,9 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
         state_close(state);
         return TALLY_E_IO;
     }
+    if (store_scan_back(store, STORE_STATE, bytes_of("i", 1), take_largest_id, &state->ids,
+                        NULL) != TALLY_OK)
+        state->ids.older = UINT64_MAX; /* whoever asks meets the damage */
     *ret_state = state;
     return TALLY_OK;
 }
@@ -117,7 +141,7 @@ void state_close(struct ledger_state *state)
 /* Event ids are looked up once, tree nodes and lists not at all. */
 static bool cacheable(enum store_family family, struct bytes key)
 {
-    return family == STORE_STATE && key.data[0] != 'i';
+    return family == STORE_STATE && !is_event_id(family, key);
 }
 
 static struct cached *cache_slot(struct ledger_state *state, uint64_t hash)
@@ -258,6 +282,7 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
         return TALLY_E_NO_MEMORY;
     }
     slot = find(state, hash, family, key);
+    if (is_event_id(family, key)) recent_ids_add(&state->ids, id_beginning(key), hash);
     /* Of the event hashes, only those that something refers to are worth a place; they are
      * written once, so that what a look-up caches stays true. */
     if (cacheable(family, key) && key.data[0] != 'e') cache_set(state, hash, key, value);
@@ -294,6 +319,8 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
     struct bytes value;
     enum tally_err err;
 
+    if (is_event_id(family, key) && recent_ids_new(&state->ids, id_beginning(key), hash))
+        return TALLY_E_NOT_FOUND;
     if (cacheable(family, key) && cache_get(state, hash, key, &value)) {
         return value.data == NULL ? TALLY_E_NOT_FOUND : copy_out(value, arena, ret_value);
     }
