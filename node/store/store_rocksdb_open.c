@@ -17,6 +17,10 @@
 
 enum {
     CACHE_SIZE = 128 << 20,
+    /* A start after a crash reads all of the write-ahead log. When it is full each family gets a
+     * table, and a merge of those writes the whole next level again: so many are merged at once. */
+    WAL_SIZE_MAX = 128 << 20,
+    MERGE_TABLES = 16,
     OPEN_FILES_MAX = 512,
     OPEN_FILES_MIN = 32,
     FLUSH_SIZE_MIN = 16 * 1024 * 1024,
@@ -88,9 +92,9 @@ static rocksdb_options_t *family_options(int family, rocksdb_cache_t *cache)
         options, (size_t)(family == STORE_BLOCKS_FAMILY ? 64 : 32) << 20);
     rocksdb_options_set_max_write_buffer_number(options, 4);
     rocksdb_options_set_db_write_buffer_size(options, (size_t)256 << 20);
-    rocksdb_options_set_max_total_wal_size(options, (uint64_t)1 << 30);
+    rocksdb_options_set_max_total_wal_size(options, WAL_SIZE_MAX);
     rocksdb_options_set_target_file_size_base(options, (uint64_t)256 << 20);
-    rocksdb_options_set_level0_file_num_compaction_trigger(options, 8);
+    rocksdb_options_set_level0_file_num_compaction_trigger(options, MERGE_TABLES);
     rocksdb_options_set_level0_slowdown_writes_trigger(options, 64);
     rocksdb_options_set_level0_stop_writes_trigger(options, 128);
     rocksdb_options_set_max_open_files(options, open_files_max());

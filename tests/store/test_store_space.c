@@ -15,7 +15,7 @@
 #include "support/folder.h"
 
 enum {
-    BEFORE_A_MERGE = 7,          /* level0_file_num_compaction_trigger, less one */
+    BEFORE_A_MERGE = 15,         /* level0_file_num_compaction_trigger, less one */
     TABLES = 2 * BEFORE_A_MERGE, /* the number of a put is in another family */
     VALUE_SIZE = 1 << 20,
     BUFFER_VALUES = 34, /* more than a write buffer holds */
