@@ -1,6 +1,13 @@
+#include <malloc.h>
+
 #include "cli/cli.h"
 
 int main(int argc, char **argv)
 {
+#ifdef __GLIBC__
+    /* A log is read page by page. Their memory is used again, not given back each time. */
+    (void)mallopt(M_MMAP_THRESHOLD, 4 << 20);
+    (void)mallopt(M_TRIM_THRESHOLD, 16 << 20);
+#endif
     return cli_main(argc, (const char *const *)argv, stdout, stderr);
 }
