@@ -1,0 +1,49 @@
+"""Three new nodes of etcd, or of Tally, on this machine, and the same load for both."""
+import contextlib
+import pathlib
+import random
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from typing import Any
+
+from support import BIN, Cluster, good
+
+ETCD = pathlib.Path(BIN).parent / "etcd"
+EVENT_SIZE = 1024
+
+Mode = tuple[int, int]  # clients, events in each request
+Figures = dict[str, Any]  # as `tally bench --json` has them
+
+
+@contextlib.contextmanager
+def etcd_cluster() -> Iterator[list[str]]:
+    """Its URLs for clients."""
+    net = f"127.{random.randint(20, 219)}.{random.randint(2, 251)}"
+    nodes = []
+    with tempfile.TemporaryDirectory(prefix="etcd-") as folder:
+        try:
+            for n in (1, 2, 3):
+                peer, client = f"http://{net}.{n}:2380", f"http://{net}.{n}:2379"
+                nodes.append(subprocess.Popen([
+                    ETCD / "server", f"--name=n{n}", f"--data-dir={folder}/n{n}", "--log-level=error",
+                    f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
+                    f"--listen-client-urls={client}", f"--advertise-client-urls={client}", f"--quota-backend-bytes={8 << 30}",
+                    "--initial-cluster=" + ",".join(f"n{i}=http://{net}.{i}:2380" for i in (1, 2, 3))]))
+            yield [f"http://{net}.{n}:2379" for n in (1, 2, 3)]
+        finally:
+            for node in nodes:
+                node.kill()  # its data goes, too
+                node.wait()
+
+
+def load_etcd(urls: list[str], mode: Mode, seconds: int) -> Figures:
+    return dict(good(ETCD / "etcdload", seconds, *mode, *urls, timeout=seconds + 120).json())
+
+
+def load_tally(cluster: Cluster, mode: Mode, seconds: int, *options: str, size: int = EVENT_SIZE) -> Figures:
+    """The leader is asked first: etcd's load finds it before it begins, too."""
+    nodes = sorted(cluster.status()["nodes"], key=lambda node: node["role"] != "leader")
+    return dict(cluster.tally("bench", "--key=" + cluster.key("author"), f"--clients={mode[0]}", f"--batch={mode[1]}",
+                              f"--size={size}", f"--seconds={seconds}", "--json", *options,
+                              urls=",".join(node["url"] for node in nodes), timeout=seconds + 120).json())
