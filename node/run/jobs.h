@@ -22,8 +22,8 @@
 bool job_verify(const struct tally_hash *ledger_id, const struct node_action *verify,
                 struct arena *arena, struct tally_diag *diag);
 
-/* The blocks and the hard state of a WRITE, in one batch: durable afterwards, unless they are to
- * be `carried` by the witness. What that says before and after is the caller's. Errors: as
+/* The blocks and the hard state of a WRITE, in one batch: durable afterwards, unless they are
+ * to be `carried` by the witness. What that says before and after is the caller's. Errors: as
  * store_append. */
 TALLY_NODISCARD enum tally_err job_write(struct store *store, const struct node_action *write,
                                          bool carried, struct tally_diag *diag);
@@ -106,7 +106,8 @@ struct witness_log job_witness_before(const struct witness_log *old,
 struct witness_log job_witness_after(const struct witness_log *old,
                                      const struct node_action *write);
 bool job_witness_same(const struct witness_log *a, const struct witness_log *b);
-/* May the witness carry the blocks of a WRITE? It does nothing but add them to those promised. */
+/* May the witness carry the blocks of a WRITE? It does nothing but add them to those
+ * promised. */
 bool job_witness_may_carry(const struct witness_log *old, const struct node_action *write);
 
 /* Ask others for block `index`, whose hash is `hash`: its bytes, or NULL when nobody has it.

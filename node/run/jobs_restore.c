@@ -33,7 +33,8 @@ static size_t find_chain(struct witness_blocks carried, struct tally_hash wanted
     return count;
 }
 
-/* Does the log have the block of this hash? TALLY_E_MISMATCH: another one; else as job_header. */
+/* Does the log have the block of this hash? TALLY_E_MISMATCH: another one; else as
+ * job_header. */
 static enum tally_err has(struct store *store, uint64_t index, const struct tally_hash *hash)
 {
     struct block_header header;

@@ -79,7 +79,8 @@ struct run_recovered {
     uint64_t last_block, signed_size;
 };
 /* Write a new witness file for a stopped node whose own is missing or damaged, from what its
- * database says, and what is left of witness and journal. What the node promised beyond that is forgotten: only for who accepts it.
+ * database says, and what is left of witness and journal. What the node promised beyond that is
+ * forgotten: only for who accepts it.
  * Errors: TALLY_E_INVALID (the file is whole), those of run_check. */
 TALLY_NODISCARD enum tally_err run_recover(const char *data,
                                            struct run_recovered *ret_recovered,

@@ -1,9 +1,9 @@
 /* The loop: one event after the other goes through node/core.
  *
  * Most events take less time than a thread needs to wake. So the loop is a turn that one thread
- * has at a time: who brings the end of a job, or a member's message, takes it if it is free. The
- * loop's own thread has the ticks, what clients bring, and what is more than a few events. Who
- * gives the turn back looks into the inbox afterwards: nothing stays there unseen. */
+ * has at a time: who brings the end of a job, or a member's message, takes it if it is free.
+ * The loop's own thread has the ticks, what clients bring, and what is more than a few events.
+ * Who gives the turn back looks into the inbox afterwards: nothing stays there unseen. */
 #include <stdlib.h>
 
 #include "base/assert.h"

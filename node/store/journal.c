@@ -34,7 +34,8 @@ static size_t encode_place(struct bytes entry, uint8_t ret_place[PLACE_SIZE])
     return 2 * pages * PAGE;
 }
 
-/* The entry of the copy whose first page is at `from`, in `room`. Data NULL: it is not whole. */
+/* The entry of the copy whose first page is at `from`, in `room`. Data NULL: it is not
+ * whole. */
 static struct bytes decode_copy(const uint8_t *from, uint8_t room[JOURNAL_COPY_SIZE])
 {
     struct tally_hash hash, stored;

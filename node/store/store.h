@@ -7,10 +7,10 @@
  * the log and one of the families at a time; reads are thread-safe beside them.
  *
  * Blocks are numbered from 1 without holes. store_append is durable when it returns OK
- * (fdatasync), unless it is asked not to be. store_put is atomic and ordered after every earlier store_put, but not synced:
- * after a crash a suffix of the puts may be gone, never a part of one and never one before
- * another, or store_whole says so. Derived families are rebuilt by applying the log again from
- * the applied index that the same put wrote.
+ * (fdatasync), unless it is asked not to be. store_put is atomic and ordered after every
+ * earlier store_put, but not synced: after a crash a suffix of the puts may be gone, never a
+ * part of one and never one before another, or store_whole says so. Derived families are
+ * rebuilt by applying the log again from the applied index that the same put wrote.
  *
  * Errors: any error of a write means that its outcome is *unknown*: stop the process, never
  * retry in place, and believe nothing that the store says until it was opened again. A missing
@@ -46,8 +46,8 @@ struct store_append {
     uint64_t truncate_from;                    /* drop blocks >= this; 0: none */
     const struct store_block *blocks; /* consecutive, first = last + 1 after truncation */
     size_t blocks_count;
-    /* As a put, it is durable with the next step that is synced: the caller has the blocks on the
-     * disk elsewhere. Never with a truncation. */
+    /* As a put, it is durable with the next step that is synced: the caller has the blocks on
+     * the disk elsewhere. Never with a truncation. */
     bool unsynced;
 };
 

@@ -17,8 +17,9 @@
 
 enum {
     CACHE_SIZE = 128 << 20,
-    /* A start after a crash reads all of the write-ahead log. When it is full each family gets a
-     * table, and a merge of those writes the whole next level again: so many are merged at once. */
+    /* A start after a crash reads all of the write-ahead log. When it is full each family gets
+     * a table, and a merge of those writes the whole next level again: so many are merged at
+     * once. */
     WAL_SIZE_MAX = 128 << 20,
     MERGE_TABLES = 16,
     OPEN_FILES_MAX = 512,

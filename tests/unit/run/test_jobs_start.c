@@ -121,7 +121,8 @@ START_TEST(a_removed_leaders_last_block)
 }
 END_TEST
 
-/* Blocks 2 to 5 are a to d; A to D are others at their places. x has the header of c and another body. In a log, - was lost. */
+/* Blocks 2 to 5 are a to d; A to D are others at their places. x has the header of c and
+ * another body. In a log, - was lost. */
 static const struct {
     const char *name, *log, *carried;
     char said;
