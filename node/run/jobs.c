@@ -180,6 +180,16 @@ enum tally_err job_header(struct store *store, uint64_t index, struct block_head
     return err;
 }
 
+enum tally_err job_block_hash(struct store *store, uint64_t index, struct tally_hash *ret_hash,
+                              struct tally_diag *diag)
+{
+    struct block_header header;
+    const enum tally_err err = job_header(store, index, &header, diag);
+
+    if (err == TALLY_OK) block_hash(&header, ret_hash);
+    return err;
+}
+
 /* Name the block before `from`: a backfill's message does not yet. */
 static enum tally_err name_previous(struct store *store, uint64_t from,
                                     struct raft_message *raft, struct tally_diag *diag)

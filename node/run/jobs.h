@@ -48,6 +48,10 @@ void job_applied_free(struct job_applied *applied);
 TALLY_NODISCARD enum tally_err job_header(struct store *store, uint64_t index,
                                           struct block_header *ret_header,
                                           struct tally_diag *diag);
+/* Its hash. Errors: the same. */
+TALLY_NODISCARD enum tally_err job_block_hash(struct store *store, uint64_t index,
+                                              struct tally_hash *ret_hash,
+                                              struct tally_diag *diag);
 /* READ: complete the AppendEntries of a READ action with blocks from the disk. *ret_message is
  * malloc'd, holds the blocks, and may hold fewer than were asked for.
  * Errors: TALLY_E_NOT_FOUND, TALLY_E_CORRUPT, TALLY_E_IO. */
@@ -130,6 +134,8 @@ TALLY_NODISCARD enum tally_err job_restore(struct store *store, const struct wit
                                            struct witness_blocks carried, size_t *ret_restored,
                                            struct tally_diag *diag);
 
+/* The newer of two hard states: the database may have come back older than the witness. */
+struct store_hard_state job_hard_state(struct store *store, const struct witness_log *said);
 /* What node_open needs, from a store and the witness; Configs live in `arena`. *ret_blocks and
  * *ret_checkpoint are the caller's to free. Errors: TALLY_E_CORRUPT, TALLY_E_IO,
  * TALLY_E_NO_MEMORY. */

@@ -37,12 +37,10 @@ static size_t find_chain(struct witness_blocks carried, struct tally_hash wanted
  * job_header. */
 static enum tally_err has(struct store *store, uint64_t index, const struct tally_hash *hash)
 {
-    struct block_header header;
     struct tally_hash stored;
-    const enum tally_err err = job_header(store, index, &header, NULL);
+    const enum tally_err err = job_block_hash(store, index, &stored, NULL);
 
     if (err != TALLY_OK) return err;
-    block_hash(&header, &stored);
     return hash_equal(&stored, hash) ? TALLY_OK : TALLY_E_MISMATCH;
 }
 

@@ -79,10 +79,10 @@ static enum tally_err find_lost(struct store *store, const struct witness_log *s
     return TALLY_OK;
 }
 
-/* The newer of two hard states: the database may have come back older than the witness. */
-static struct store_hard_state newer(struct store_hard_state stored,
-                                     const struct witness_log *said)
+struct store_hard_state job_hard_state(struct store *store, const struct witness_log *said)
 {
+    struct store_hard_state stored = store_hard_state(store);
+
     if (said->term > stored.term) {
         stored.term = said->term;
         stored.vote = said->vote;
@@ -150,7 +150,7 @@ enum tally_err job_start(struct store *store, const struct ledger *ledger,
 {
     const uint64_t last = store_last(store);
     struct node_start start = {
-        .hard_state = newer(store_hard_state(store), &witness->log),
+        .hard_state = job_hard_state(store, &witness->log),
         .signed_size = witness->signed_size,
         .applied = ledger_applied(ledger),
         .size = ledger_size(ledger),
@@ -208,23 +208,12 @@ enum tally_err job_signed_before(struct store *store, const struct witness_data 
     return TALLY_E_SPLIT_VIEW;
 }
 
-/* The hash that a ledger's second block must name. */
-static enum tally_err first_hash(struct store *store, struct tally_hash *ret_hash,
-                                 struct tally_diag *diag)
-{
-    struct block_header header;
-    const enum tally_err err = job_header(store, 1, &header, diag);
-
-    if (err == TALLY_OK) block_hash(&header, ret_hash);
-    return err;
-}
-
 enum tally_err job_salvage(struct store *from, struct store *to, struct tally_diag *diag)
 {
     struct store_hard_state hard_state = store_hard_state(from);
     const uint64_t commit = hard_state.commit;
     struct tally_hash previous;
-    enum tally_err err = first_hash(to, &previous, diag);
+    enum tally_err err = job_block_hash(to, 1, &previous, diag);
 
     if (err != TALLY_OK) return err;
     for (uint64_t next = 2; next <= store_last(from);) {

@@ -12,20 +12,17 @@
 static enum tally_err from_log(struct store *store, struct witness_data *witness,
                                struct tally_diag *diag)
 {
-    const struct store_hard_state state = store_hard_state(store);
+    const struct store_hard_state state = job_hard_state(store, &witness->log);
     struct ledger *ledger = NULL;
     struct block_header header;
     enum tally_err err = job_header(store, store_last(store), &header, diag);
 
     if (err == TALLY_OK) err = ledger_open(store, &ledger, diag);
     if (err != TALLY_OK) return err;
-    if (state.term > witness->log.term ||
-        (state.term == witness->log.term && state.vote != 0)) {
-        witness->log.term = state.term;
-        witness->log.vote = state.vote;
-    }
-    witness->log.last_index = header.index;
-    witness->log.last_term = header.term;
+    witness->log = (struct witness_log){.term = state.term,
+                                        .vote = state.vote,
+                                        .last_index = header.index,
+                                        .last_term = header.term};
     block_hash(&header, &witness->log.last_hash);
     if (ledger_boundary(ledger).size > witness->signed_size) {
         witness->signed_size = ledger_boundary(ledger).size;

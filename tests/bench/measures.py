@@ -3,7 +3,6 @@ import dataclasses
 import os
 import pathlib
 import signal
-import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -11,7 +10,7 @@ from functools import partial
 from statistics import median
 
 from loads import Figures, Mode, etcd_cluster, load_etcd, load_tally
-from support import BIN, Cluster, good, model, until
+from support import Cluster, good, model, until
 
 SINGLES, BATCHES = (64, 1), (8, 64)
 MODES = [(1, 1), (8, 1), SINGLES, (400, 1), BATCHES, (32, 64)]
@@ -151,12 +150,5 @@ def lose_leader(cluster: Cluster, answers: pathlib.Path) -> float:
 def lost_leaders(kills: int) -> list[float]:
     """Seconds from each kill until four clients that append all the time have the next answer."""
     say(f"the leader is killed {kills} times")
-    with Cluster() as cluster:
-        answers = pathlib.Path(cluster.path("answers"))
-        with answers.open("wb") as file, subprocess.Popen(
-                [os.path.join(BIN, "steady"), cluster.key("author"), cluster.status()["ledger_id"], cluster.env["TALLY_CA"], "4",
-                 cluster.env["TALLY_CLUSTER"]], stdout=file) as load:
-            try:
-                return [lose_leader(cluster, answers) for _ in range(kills)]
-            finally:
-                load.kill()
+    with Cluster() as cluster, cluster.steady(4) as answers:
+        return [lose_leader(cluster, answers) for _ in range(kills)]

@@ -3,8 +3,10 @@
 TALLY_BIN_DIR holds tally and tallyd, TALLY_SOURCE_DIR the project. Nothing here sleeps to wait for
 something: `until` asks again until a condition holds, for at most a minute.
 """
+import contextlib
 import json
 import os
+import pathlib
 import secrets
 import select
 import shutil
@@ -12,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 
 SOURCE = os.environ.get("TALLY_SOURCE_DIR") or os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.environ.get("TALLY_BIN_DIR") or os.path.join(SOURCE, "build", "asan", "bin")
@@ -123,6 +126,19 @@ class Cluster:
                 json.dump(event, file)
         words = ["--out=" + out, "--trust=" + self.env["TALLY_TRUST"]] if out else ["--ack=committed"]
         return self.tally("append", "--key=" + self.key(who), *words, *options, path, **more)
+
+    @contextlib.contextmanager
+    def steady(self, clients: int) -> Iterator[pathlib.Path]:
+        """Clients that append all the time, and the file with a line for each answer (tests/support/program/steady.c)."""
+        answers = pathlib.Path(self.path("answers"))
+        words = [os.path.join(BIN, "steady"), self.key("author"), self.status()["ledger_id"], self.env["TALLY_CA"], str(clients),
+                 self.env["TALLY_CLUSTER"]]
+        with answers.open("wb") as file, subprocess.Popen(words, stdout=file) as load:
+            try:
+                yield answers
+                check(load.poll() is None, "the clients ended with status %s" % load.returncode)
+            finally:
+                load.kill()
 
     def status(self):
         result = self.tally("cluster", "status", "--json", "--timeout=2")

@@ -4,11 +4,10 @@ it promised. Method: as root, each data directory on a file system of its own, w
 import os
 import pathlib
 import signal
-import subprocess
 import sys
 
 from disks import Disks, NotAble
-from support import BIN, Cluster, check, until
+from support import Cluster, check, good, until
 
 NAMES = ["n1", "n2", "n3"]
 SKIPPED = 77
@@ -16,19 +15,13 @@ SKIPPED = 77
 
 def load_and_kill(cluster: Cluster, clients: int, events: int) -> int:
     """Returns how many events were acknowledged."""
-    answers = pathlib.Path(cluster.path("answers"))
     pids = [int(pathlib.Path(cluster.path(name + ".pid")).read_text(encoding="ascii")) for name in NAMES]
-    with answers.open("wb") as file, subprocess.Popen(
-            [os.path.join(BIN, "steady"), cluster.key("author"), cluster.status()["ledger_id"], cluster.env["TALLY_CA"],
-             str(clients), cluster.env["TALLY_CLUSTER"]], stdout=file) as load:
-        try:
-            until(lambda: answers.read_bytes().count(b"\n") >= events, "events are acknowledged")
-            for pid in pids:
-                os.kill(pid, signal.SIGSTOP)  # all at once
-            for name in NAMES:
-                cluster.local("kill", "--node=" + name)
-        finally:
-            load.kill()
+    with cluster.steady(clients) as answers:
+        until(lambda: answers.read_bytes().count(b"\n") >= events, "events are acknowledged")
+        for pid in pids:
+            os.kill(pid, signal.SIGSTOP)  # all at once
+        for name in NAMES:
+            cluster.local("kill", "--node=" + name)
     return answers.read_bytes().count(b"\n")
 
 
@@ -47,7 +40,7 @@ def story(cluster: Cluster, disks: Disks, cuts: int) -> None:
     for name in NAMES:
         os.unlink(cluster.path(name + ".data", "ballast"))  # made again sooner than copied
         disks.take(name, cluster.path(name + ".data"))
-        check(subprocess.call(["sync", "--file-system", disks.path(name)]) == 0, "the copy is not durable")
+        good("sync", "--file-system", disks.path(name))
     start(cluster)
     recorded = cut = 0
     while cut < cuts or " blocks_restored " not in logs(cluster):  # a cut right after a sync of the log takes nothing
