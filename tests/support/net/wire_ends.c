@@ -119,6 +119,18 @@ bool asker_up(struct asker *asker, uint64_t ms)
     return up;
 }
 
+bool asker_was_hung_up_on(struct asker *asker)
+{
+    const struct timespec until = clock_deadline(WIRE_ENDS_MS);
+
+    pthread_mutex_lock(&asker->lock);
+    while (asker->losses == 0)
+        if (pthread_cond_timedwait(&asker->changed, &asker->lock, &until) != 0) break;
+    const bool ended = asker->losses > 0;
+    pthread_mutex_unlock(&asker->lock);
+    return ended;
+}
+
 struct buffer *asker_ask(struct asker *asker, struct bytes message)
 {
     const struct timespec until = clock_deadline(WIRE_ENDS_MS);

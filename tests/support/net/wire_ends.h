@@ -36,6 +36,8 @@ void asker_open(struct asker *asker, const char *url, const struct wire_tls *tls
 void asker_close(struct asker *asker);
 /* Is it connected, by now or within `ms`? */
 bool asker_up(struct asker *asker, uint64_t ms);
+/* Has a link of it ended, by now or within WIRE_ENDS_MS? */
+bool asker_was_hung_up_on(struct asker *asker);
 /* The answer, to be released; NULL: none came in WIRE_ENDS_MS, or the link ended. */
 struct buffer *asker_ask(struct asker *asker, struct bytes message);
 

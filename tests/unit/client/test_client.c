@@ -1,6 +1,4 @@
 /* The client library against nodes that follow a script, over real sockets. */
-#include <nng/nng.h>
-#include <nng/protocol/reqrep0/req.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -15,6 +13,7 @@
 #include "support/check_main.h"
 #include "support/net/endpoints.h"
 #include "support/net/fake_node.h"
+#include "support/net/wire_ends.h"
 
 static struct endpoints_files certs[2];
 
@@ -337,39 +336,37 @@ START_TEST(many_at_once)
 END_TEST
 
 /* Goal: what no client library of ours would send reaches the node as an error or not at all,
- * and others are served meanwhile. */
+ * and others are served meanwhile. Not by a socket of NNG: one that is hung up on in the middle
+ * of a message may never dial again. */
 START_TEST(oversize_and_garbage)
 {
     struct fake_node node = {.script = {FAKE_ANSWER}, .script_count = 1};
     uint8_t *bytes = calloc(1, LIMIT_REQUEST_SIZE + 1);
-    nng_socket raw;
-    nng_msg *message = NULL;
+    struct asker raw;
 
     fake_node_open(&node, 1, 7700, NULL);
     struct tally_client *client = client_open(node.url, NULL, 0);
-    ck_assert_int_eq(nng_req0_open(&raw), 0);
-    ck_assert_int_eq(nng_socket_set_ms(raw, NNG_OPT_RECVTIMEO, 40000), 0);
-    ck_assert_int_eq(nng_socket_set_ms(raw, NNG_OPT_REQ_RESENDTIME, NNG_DURATION_INFINITE), 0);
-    ck_assert_int_eq(nng_dial(raw, node.url, NULL, 0), 0);
+    asker_open(&raw, node.url, NULL, LIMIT_RESPONSE_SIZE);
+    ck_assert(asker_up(&raw, WIRE_ENDS_MS));
 
-    ck_assert_int_eq(nng_send(raw, bytes, LIMIT_REQUEST_SIZE + 1, 0), 0);
-    ck_assert_int_eq(nng_recvmsg(raw, &message, 0), NNG_ECONNRESET);
+    ck_assert_ptr_null(asker_ask(&raw, bytes_of(bytes, LIMIT_REQUEST_SIZE + 1)));
+    ck_assert(asker_was_hung_up_on(&raw));
     ck_assert_uint_eq(atomic_load(&node.requests), 0);
     ck_assert_int_eq(append(client, NULL), TALLY_OK);
 
-    ck_assert_int_eq(nng_send(raw, bytes, LIMIT_REQUEST_SIZE, 0), 0); /* zeros: not a message */
-    ck_assert_int_eq(nng_recvmsg(raw, &message, 0), 0);
+    ck_assert(asker_up(&raw, WIRE_ENDS_MS));
+    struct buffer *message = asker_ask(&raw, bytes_of(bytes, LIMIT_REQUEST_SIZE)); /* zeros */
+    ck_assert_ptr_nonnull(message);
     struct rpc_response response;
     struct arena *arena = NULL;
     ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
-    ck_assert_int_eq(rpc_response_decode(bytes_of(nng_msg_body(message), nng_msg_len(message)),
-                                         arena, &response, NULL),
+    ck_assert_int_eq(rpc_response_decode(buffer_bytes(message), arena, &response, NULL),
                      TALLY_OK);
     ck_assert_int_eq(response.code, TALLY_E_MALFORMED);
     arena_close(arena);
-    nng_msg_free(message);
+    buffer_release(message);
     ck_assert_int_eq(append(client, NULL), TALLY_OK);
-    (void)nng_close(raw);
+    asker_close(&raw);
     free(bytes);
     tally_client_close(client);
     fake_node_close(&node);
