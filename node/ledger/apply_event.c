@@ -244,6 +244,8 @@ static enum tally_err apply_batch(struct apply *apply, const struct batch *batch
     case INGRESS_NEW:
         return record_batch(apply, batch, part, facts);
     case INGRESS_KNOWN:
+        err = locators_put(&apply->ledger->locators, entries);
+        if (err != TALLY_OK) return err;
         err = ledger_first_results(entries, batch, apply->ledger->results,
                                    &apply->events[apply->result->events_count]);
         apply->result->events_count += batch->events_count;

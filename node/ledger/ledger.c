@@ -30,10 +30,11 @@ enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf, uint8_t
     ledger->expected = (struct bytes){0}; /* its memory is the caller's */
     ledger->leaf = hash;
     count = merkle_append(&ledger->frontier, &hash, nodes);
-    codec_key_record(ledger->applied.size, &key);
     memcpy(locator, hash.bytes, sizeof hash.bytes);
-    err = state_set(ledger->state, STORE_RECORDS, codec_bytes(&key), bytes_of(locator, size));
-    for (uint32_t i = CODEC_NODE_LEVEL; i < count && err == TALLY_OK; i++) {
+    err = locators_add(&ledger->locators, &ledger->govern.entries, ledger->applied.size,
+                       bytes_of(locator, size));
+    const uint32_t lowest = ledger->locators.joined ? LOCATORS_LEVEL : CODEC_NODE_LEVEL;
+    for (uint32_t i = lowest; i < count && err == TALLY_OK; i++) {
         codec_key_node(nodes[i].level, nodes[i].index, &key);
         err = state_add(ledger->state, STORE_NODES, codec_bytes(&key),
                         bytes_of(nodes[i].hash.bytes, sizeof nodes[i].hash.bytes));
@@ -164,6 +165,7 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
                        apply.header.index, ledger->applied.block);
         return TALLY_E_INVALID;
     }
+    (void)ledger_govern(ledger, diag);
     arena_reset(ledger->block, 0);
     arena_reset(ledger->scratch, 0);
     block_hash(&apply.header, &apply.hash);
@@ -195,6 +197,7 @@ enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag)
     codec_applied_put(&ledger->applied, value);
     err = state_set(ledger->state, STORE_META, codec_key_applied(),
                     bytes_of(value, sizeof value));
+    if (err == TALLY_OK) err = locators_put(&ledger->locators, &ledger->govern.entries);
     if (err == TALLY_OK) err = renew_say_kept(ledger);
     if (err == TALLY_OK) err = ledger_map_note(ledger, diag);
     if (err == TALLY_OK) err = state_flush(ledger->state, diag);
@@ -246,6 +249,7 @@ void ledger_close(struct ledger *ledger)
     arena_close(ledger->block);
     arena_close(ledger->scratch);
     govern_close(&ledger->govern);
+    locators_free(&ledger->locators);
     map_close(ledger->map);
     free(ledger);
 }
@@ -272,24 +276,9 @@ static enum tally_err open_empty(struct store *store, struct ledger **ret_ledger
     return TALLY_OK;
 }
 
-struct node_source {
-    struct store *store;
-    struct tally_diag *diag;
-};
-
-static enum tally_err read_node(void *ctx, uint32_t level, uint64_t index,
-                                struct tally_hash *ret_hash)
-{
-    const struct node_source *source = ctx;
-
-    return ledger_read_node(source->store, level, index, ret_hash, source->diag);
-}
-
 /* State as of the last flush; ledger->applied stays zero when nothing was flushed. */
 static enum tally_err restore(struct ledger *ledger, struct tally_diag *diag)
 {
-    struct node_source source = {.store = ledger->store, .diag = diag};
-    const struct merkle_reader reader = {.ctx = &source, .read = read_node};
     struct ledger_identity identity;
     enum tally_err err = ledger_read_applied(ledger->store, &ledger->applied, diag);
 
@@ -306,8 +295,10 @@ static enum tally_err restore(struct ledger *ledger, struct tally_diag *diag)
     if (err != TALLY_OK) return err;
     ledger->govern.ledger_id = identity.ledger_id;
     ledger->flushed = ledger->applied.block;
-    err = merkle_restore(&reader, ledger->applied.size, &ledger->frontier);
-    if (err == TALLY_E_INVALID) return TALLY_E_CORRUPT;
+    err = ledger_read_frontier(ledger->store, ledger->applied.size, &ledger->frontier, diag);
+    if (err == TALLY_OK)
+        err = locators_resume(&ledger->locators, &ledger_govern(ledger, diag)->entries,
+                              ledger->applied.size);
     return err == TALLY_OK ? ledger_map_restore(ledger, diag) : err;
 }
 

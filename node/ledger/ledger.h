@@ -227,7 +227,11 @@ struct ledger_nodes {
         uint32_t level;
         uint64_t index;
         struct tally_hash hash;
-    } places[128];
+    } places[256];
+    uint64_t size;  /* the tree has so many leaves at least */
+    uint64_t page;  /* of `leaves` */
+    uint32_t known; /* of those, a bit for each */
+    struct tally_hash leaves[32];
 };
 /* Inclusion path of `index` in the tree of `size` leaves; index < size <= records.
  *   nodes      for paths of one leaf after the other: what they have in common is read once.

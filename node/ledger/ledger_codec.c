@@ -26,6 +26,12 @@ void codec_key_record(uint64_t index, struct entry_key *ret_key)
     end(ret_key, &writer);
 }
 
+void codec_key_page(uint64_t first, struct entry_key *ret_key)
+{
+    codec_key_record(first, ret_key);
+    ret_key->data[ret_key->size++] = 0;
+}
+
 void codec_key_node(uint32_t level, uint64_t index, struct entry_key *ret_key)
 {
     struct bytes_writer writer = begin(ret_key);

@@ -5,7 +5,8 @@
  *
  *   family   key                      value
  *   RECORDS  index u64                leaf hash (tree node of level 0), struct locator
- *   NODES    level u8, index u64      hash; complete subtrees from CODEC_NODE_LEVEL up
+ *            index u64, 0 u8          those of the page that begins there: locators.h
+ *   NODES    level u8, index u64      hash of a complete subtree
  *   STATE    lib/entry                of who may do what; entry.h has the keys
  *   INDEX    list u64, chunk u64      LIST_CHUNK entries: record index u64, type u16
  *   META     "applied"                struct applied
@@ -33,8 +34,9 @@ static inline struct bytes codec_bytes(const struct entry_key *key)
 }
 
 void codec_key_record(uint64_t index, struct entry_key *ret_key);
-/* Inner nodes are kept from this level up. Three in four are below it: they are made of two or
- * four leaf hashes when somebody asks. */
+void codec_key_page(uint64_t first, struct entry_key *ret_key);
+/* Programs of feature levels below 3 find inner nodes from this level up. This one makes those
+ * within a page of its leaf hashes. */
 enum { CODEC_NODE_LEVEL = 3 };
 void codec_key_node(uint32_t level, uint64_t index, struct entry_key *ret_key);
 void codec_key_chunk(uint64_t list, uint64_t chunk, struct entry_key *ret_key);

@@ -1,7 +1,5 @@
 #include "ledger/ledger_entries.h"
 
-#include <inttypes.h>
-
 #include "entry/subject.h"
 
 static const enum store_family families[] = {
@@ -61,20 +59,4 @@ static enum tally_err get_stored(void *context, const struct entry_key *key,
 struct entries entries_stored(struct store *store, struct arena *arena, struct tally_diag *diag)
 {
     return (struct entries){.get = get_stored, .context = store, .arena = arena, .diag = diag};
-}
-
-enum tally_err entries_locator(const struct entries *entries, uint64_t index,
-                               struct locator *ret_locator)
-{
-    struct entry_key key;
-    struct bytes value;
-    enum tally_err err;
-
-    codec_key_record(index, &key);
-    err = entry_get(entries, &key, &value);
-    if (err != TALLY_OK || (value.data != NULL && codec_locator_get(value, ret_locator)))
-        return err;
-    tally_diag_set(entries->diag, "where record %" PRIu64 " is was %s", index,
-                   value.data != NULL ? "damaged" : "lost");
-    return TALLY_E_CORRUPT;
 }

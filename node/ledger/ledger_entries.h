@@ -14,9 +14,4 @@ struct entries entries_pending(struct ledger_state *state, struct arena *arena);
 struct entries entries_stored(struct store *store, struct arena *arena,
                               struct tally_diag *diag);
 
-/* Where a record is. TALLY_E_CORRUPT also when there is none: ask only for indexes below the
- * size. */
-TALLY_NODISCARD enum tally_err entries_locator(const struct entries *entries, uint64_t index,
-                                               struct locator *ret_locator);
-
 #endif

@@ -21,7 +21,7 @@ enum tally_err ledger_first_results(const struct entries *entries, const struct 
         ASSERT(found); /* ingress_known said so */
         result->index = place.index;
         result->allowed = place.allowed;
-        err = entries_locator(entries, result->index, &locator);
+        err = locators_get(entries, result->index, &locator);
         if (err != TALLY_OK) return err;
         failed = arena_alloc(results, sizeof *failed * locator.failed_count);
         if (failed == NULL) return TALLY_E_NO_MEMORY;

@@ -10,6 +10,7 @@
 #include "ledger/ledger_codec.h"
 #include "ledger/ledger_entries.h"
 #include "ledger/ledger_state.h"
+#include "ledger/locators.h"
 #include "map/map.h"
 #include "merkle/merkle.h"
 #include "record/batch.h"
@@ -25,6 +26,7 @@ struct ledger {
     struct arena *block;             /* the decoded block that is being applied */
     struct arena *scratch;           /* one event or record */
     struct merkle_frontier frontier; /* frontier.size == applied.size */
+    struct locators locators;
     struct applied applied;
     uint64_t flushed;       /* the block that the store has as applied */
     uint32_t level;         /* the feature level that the store is for; 0: none yet */
@@ -56,11 +58,15 @@ struct apply {
     struct tally_diag *diag;
 };
 
-/* One stored node of the tree. Errors: TALLY_E_CORRUPT (also when it is missing), TALLY_E_IO.
- */
+/* One stored node of the tree, of LOCATORS_LEVEL or above. Errors: TALLY_E_CORRUPT (also when
+ * it is missing), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_read_node(struct store *store, uint32_t level,
                                                 uint64_t index, struct tally_hash *ret_hash,
                                                 struct tally_diag *diag);
+/* What the tree of `size` records goes on from. Errors: the same. */
+TALLY_NODISCARD enum tally_err ledger_read_frontier(struct store *store, uint64_t size,
+                                                    struct merkle_frontier *ret_frontier,
+                                                    struct tally_diag *diag);
 
 /* How far apply was at the last flush. Errors: TALLY_E_NOT_FOUND (nothing was flushed yet),
  * TALLY_E_CORRUPT, TALLY_E_IO. */

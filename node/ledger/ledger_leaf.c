@@ -204,43 +204,34 @@ static enum tally_err rebuild(struct store *store, const struct locator *locator
     return rebuild_event(store, locator, arena, leaf, diag);
 }
 
-/* Where a few records are that follow each other: one scan finds that much faster than as many
- * lookups. What it passes over is looked up, and so is its damage found. */
-enum { AHEAD = 64 };
+/* Where the records of one page are. What is not here is looked up, and so is its damage
+ * found. */
 struct ledger_ahead {
-    uint64_t first;
-    uint32_t count;
-    struct locator locators[AHEAD];
+    uint64_t page;
+    struct bytes locators[LOCATORS_PAGE];
     struct arena *arena;
 };
 
-static bool take_locator(void *context, struct bytes key, struct bytes value)
+static void take_locator(void *context, uint32_t place, struct bytes locator)
 {
     struct ledger_ahead *ahead = context;
-    struct entry_key expected;
 
-    codec_key_record(ahead->first + ahead->count, &expected);
-    value = arena_copy(ahead->arena, value);
-    if (value.data == NULL || !bytes_equal(key, codec_bytes(&expected)) ||
-        !codec_locator_get(value, &ahead->locators[ahead->count]))
-        return false;
-    return ++ahead->count < AHEAD;
+    ahead->locators[place] = arena_copy(ahead->arena, locator);
+}
+
+static bool is_ahead(const struct ledger_leaf *leaf, uint64_t index)
+{
+    return leaf->ahead != NULL && leaf->ahead->page == index / LOCATORS_PAGE;
 }
 
 static void look_ahead(struct store *store, uint64_t index, struct arena *arena,
                        struct ledger_leaf *leaf)
 {
     struct ledger_ahead *ahead = arena_alloc(arena, sizeof *ahead);
-    struct entry_key from;
 
     if (ahead == NULL) return;
-    ahead->first = index;
-    ahead->count = 0;
-    ahead->arena = arena;
-    codec_key_record(index, &from);
-    if (store_scan(store, STORE_RECORDS, (struct bytes){0}, codec_bytes(&from), take_locator,
-                   ahead, NULL) == TALLY_OK)
-        leaf->ahead = ahead;
+    *ahead = (struct ledger_ahead){.page = index / LOCATORS_PAGE, .arena = arena};
+    if (locators_read(store, index, take_locator, ahead, NULL) == TALLY_OK) leaf->ahead = ahead;
 }
 
 /* `follows`: on the one that was read before. */
@@ -251,13 +242,11 @@ static enum tally_err locate(struct store *store, uint64_t index, bool follows,
     const struct entries entries = entries_stored(store, arena, diag);
     uint64_t size = 0;
 
-    if (follows && (leaf->ahead == NULL || index - leaf->ahead->first >= AHEAD))
-        look_ahead(store, index, arena, leaf);
-    if (leaf->ahead != NULL && index - leaf->ahead->first < leaf->ahead->count) {
-        *ret_locator = leaf->ahead->locators[index - leaf->ahead->first];
+    if (follows && !is_ahead(leaf, index)) look_ahead(store, index, arena, leaf);
+    if (is_ahead(leaf, index) &&
+        codec_locator_get(leaf->ahead->locators[index % LOCATORS_PAGE], ret_locator))
         return TALLY_OK;
-    }
-    const enum tally_err err = entries_locator(&entries, index, ret_locator);
+    const enum tally_err err = locators_get(&entries, index, ret_locator);
 
     if (err != TALLY_E_CORRUPT || ledger_read_size(store, &size, NULL) != TALLY_OK ||
         index < size)

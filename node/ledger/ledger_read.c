@@ -8,57 +8,66 @@
 
 /* ---- the tree ---- */
 
-/* The head of a value: of a record's locator, or a node that is kept. */
-static enum tally_err read_hash(struct store *store, enum store_family family,
-                                const struct entry_key *key, struct tally_hash *ret_hash,
-                                struct tally_diag *diag)
+static enum tally_err lost(uint32_t level, uint64_t index, struct tally_diag *diag)
 {
-    const size_t size = sizeof ret_hash->bytes;
-    struct store_value value;
-    enum tally_err err = store_get(store, family, codec_bytes(key), &value, diag);
-
-    if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT;
-    if (err != TALLY_OK) return err;
-    if (value.size < size || (family == STORE_NODES && value.size != size)) {
-        err = TALLY_E_CORRUPT;
-    } else {
-        memcpy(ret_hash->bytes, value.data, size);
-    }
-    store_value_free(&value);
-    return err;
+    tally_diag_set(diag, "tree node %u/%" PRIu64 " is lost or damaged", (unsigned)level, index);
+    return TALLY_E_CORRUPT;
 }
 
 enum tally_err ledger_read_node(struct store *store, uint32_t level, uint64_t index,
                                 struct tally_hash *ret_hash, struct tally_diag *diag)
 {
-    struct tally_hash leaves[1 << (CODEC_NODE_LEVEL - 1)];
+    struct store_value value;
     struct entry_key key;
-    enum tally_err err = TALLY_OK;
 
-    if (level >= CODEC_NODE_LEVEL) {
-        codec_key_node(level, index, &key);
-        err = read_hash(store, STORE_NODES, &key, ret_hash, diag);
-    } else {
-        const uint64_t count = UINT64_C(1) << level;
-
-        for (uint64_t i = 0; i < count && err == TALLY_OK; i++) {
-            codec_key_record((index << level) + i, &key);
-            err = read_hash(store, STORE_RECORDS, &key, &leaves[i], diag);
-        }
-        if (err == TALLY_OK) merkle_root(leaves, count, ret_hash);
-    }
-    if (err == TALLY_E_CORRUPT) {
-        tally_diag_set(diag, "tree node %u/%" PRIu64 " is lost or damaged", (unsigned)level,
-                       index);
-    }
-    return err;
+    codec_key_node(level, index, &key);
+    const enum tally_err err = store_get(store, STORE_NODES, codec_bytes(&key), &value, diag);
+    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) return lost(level, index, diag);
+    if (err != TALLY_OK) return err;
+    const bool whole = entry_decode_hash(bytes_of(value.data, value.size), ret_hash);
+    store_value_free(&value);
+    return whole ? TALLY_OK : lost(level, index, diag);
 }
 
 struct node_source {
     struct store *store;
     struct tally_diag *diag;
-    struct ledger_nodes *nodes; /* NULL: none are kept */
+    struct ledger_nodes *nodes;
 };
+
+static void take_leaf(void *context, uint32_t place, struct bytes locator)
+{
+    struct ledger_nodes *nodes = context;
+
+    _Static_assert(sizeof nodes->leaves == LOCATORS_PAGE * sizeof nodes->leaves[0], "a page");
+    if (locator.size < TALLY_HASH_BYTES) return;
+    memcpy(nodes->leaves[place].bytes, locator.data, TALLY_HASH_BYTES);
+    nodes->known |= UINT32_C(1) << place;
+}
+
+/* One that is stored, or within a page. */
+static enum tally_err find_node(const struct node_source *source, uint32_t level,
+                                uint64_t index, struct tally_hash *ret_hash)
+{
+    if (level >= LOCATORS_LEVEL)
+        return ledger_read_node(source->store, level, index, ret_hash, source->diag);
+    struct ledger_nodes *nodes = source->nodes;
+    const uint64_t first = index << level;
+    const uint32_t count = UINT32_C(1) << level, place = first % LOCATORS_PAGE;
+    const uint32_t needed = ((UINT32_C(1) << count) - 1) << place;
+
+    if ((nodes->known & needed) != needed || nodes->page != first / LOCATORS_PAGE) {
+        nodes->page = first / LOCATORS_PAGE;
+        nodes->known = 0;
+        const enum tally_err err =
+            locators_read(source->store, first, take_leaf, nodes, source->diag);
+
+        if (err != TALLY_OK) return err;
+    }
+    if ((nodes->known & needed) != needed) return lost(level, index, source->diag);
+    merkle_root(&nodes->leaves[place], count, ret_hash);
+    return TALLY_OK;
+}
 
 static enum tally_err read_node(void *ctx, uint32_t level, uint64_t index,
                                 struct tally_hash *ret_hash)
@@ -66,15 +75,12 @@ static enum tally_err read_node(void *ctx, uint32_t level, uint64_t index,
     const struct node_source *source = ctx;
     struct ledger_nodes *nodes = source->nodes;
 
-    if (nodes == NULL)
-        return ledger_read_node(source->store, level, index, ret_hash, source->diag);
-    /* The few of the higher levels have places apart from each other. */
-    struct ledger_node *node = &nodes->places[(index + UINT64_C(8) * level) %
+    /* A path has two nodes of a level at most. */
+    struct ledger_node *node = &nodes->places[(index % 8 + UINT64_C(8) * level) %
                                               (sizeof nodes->places / sizeof nodes->places[0])];
     if (!node->known || node->level != level || node->index != index) {
         node->known = false;
-        const enum tally_err err =
-            ledger_read_node(source->store, level, index, &node->hash, source->diag);
+        const enum tally_err err = find_node(source, level, index, &node->hash);
 
         if (err != TALLY_OK) return err;
         node->known = true;
@@ -83,6 +89,18 @@ static enum tally_err read_node(void *ctx, uint32_t level, uint64_t index,
     }
     *ret_hash = node->hash;
     return TALLY_OK;
+}
+
+enum tally_err ledger_read_frontier(struct store *store, uint64_t size,
+                                    struct merkle_frontier *ret_frontier,
+                                    struct tally_diag *diag)
+{
+    struct ledger_nodes nodes = {.size = 0};
+    struct node_source source = {.store = store, .diag = diag, .nodes = &nodes};
+    const struct merkle_reader reader = {.ctx = &source, .read = read_node};
+    const enum tally_err err = merkle_restore(&reader, size, ret_frontier);
+
+    return err == TALLY_E_INVALID ? TALLY_E_CORRUPT : err;
 }
 
 enum tally_err ledger_read_applied(struct store *store, struct applied *ret_applied,
@@ -137,12 +155,18 @@ enum tally_err ledger_read_inclusion(struct store *store, uint64_t index, uint64
                                      struct ledger_nodes *nodes, struct tally_hash *ret_proof,
                                      uint32_t *ret_count, struct tally_diag *diag)
 {
+    if (nodes == NULL)
+        return ledger_read_inclusion(store, index, size, &(struct ledger_nodes){.size = 0},
+                                     ret_proof, ret_count, diag);
     struct node_source source = {.store = store, .diag = diag, .nodes = nodes};
     const struct merkle_reader reader = {.ctx = &source, .read = read_node};
     struct merkle_proof proof;
-    enum tally_err err = check_size(store, size, diag);
+    enum tally_err err =
+        size > 0 && size <= nodes->size ? TALLY_OK : check_size(store, size, diag);
 
-    if (err == TALLY_OK) err = merkle_prove_inclusion(&reader, index, size, &proof);
+    if (err != TALLY_OK) return err;
+    nodes->size = size;
+    err = merkle_prove_inclusion(&reader, index, size, &proof);
     return give(err, &proof, ret_proof, ret_count);
 }
 
@@ -150,7 +174,8 @@ enum tally_err ledger_read_consistency(struct store *store, uint64_t old_size,
                                        uint64_t new_size, struct tally_hash *ret_proof,
                                        uint32_t *ret_count, struct tally_diag *diag)
 {
-    struct node_source source = {.store = store, .diag = diag};
+    struct ledger_nodes nodes = {.size = 0};
+    struct node_source source = {.store = store, .diag = diag, .nodes = &nodes};
     const struct merkle_reader reader = {.ctx = &source, .read = read_node};
     struct merkle_proof proof;
     enum tally_err err = check_size(store, new_size, diag);
@@ -162,7 +187,8 @@ enum tally_err ledger_read_consistency(struct store *store, uint64_t old_size,
 enum tally_err ledger_read_root(struct store *store, uint64_t size, struct tally_hash *ret_root,
                                 struct tally_diag *diag)
 {
-    struct node_source source = {.store = store, .diag = diag};
+    struct ledger_nodes nodes = {.size = 0};
+    struct node_source source = {.store = store, .diag = diag, .nodes = &nodes};
     const struct merkle_reader reader = {.ctx = &source, .read = read_node};
     const enum tally_err err = check_size(store, size, diag);
 

@@ -5,7 +5,7 @@
 
 /* 1 in the first release, which does not say so; more with what feature level 3 asks of
  * weights, approvals and roles. */
-enum { KEPT = 6, KEPT_SIZE = 4 + 8 };
+enum { KEPT = 7, KEPT_SIZE = 4 + 8 };
 
 enum tally_err renew_say_kept(struct ledger *ledger)
 {

@@ -18,11 +18,11 @@ enum tally_err ledger_scrub_next(struct store *store, struct ledger_scrub *scrub
 {
     const uint64_t index = scrub->frontier.size;
     struct merkle_node nodes[MERKLE_LEVELS];
-    uint64_t records = 0;
     uint32_t count;
-    enum tally_err err = ledger_read_size(store, &records, diag);
+    enum tally_err err =
+        index < scrub->records ? TALLY_OK : ledger_read_size(store, &scrub->records, diag);
 
-    if (err == TALLY_OK && index >= records) err = TALLY_E_NOT_FOUND;
+    if (err == TALLY_OK && index >= scrub->records) err = TALLY_E_NOT_FOUND;
     if (err != TALLY_OK) return err;
     if (arena_used(arena) > ARENA_KEPT) {
         arena_reset(arena, 0);
@@ -32,7 +32,7 @@ enum tally_err ledger_scrub_next(struct store *store, struct ledger_scrub *scrub
     if (err == TALLY_E_NOT_FOUND) return damaged(diag, "the entry", index);
     if (err != TALLY_OK) return err;
     count = merkle_append(&scrub->frontier, &scrub->leaf.hash, nodes);
-    for (uint32_t i = 1; i < count; i++) { /* level 0 is the leaf hash itself */
+    for (uint32_t i = LOCATORS_LEVEL; i < count; i++) { /* lower ones are made of the leaves */
         struct tally_hash stored;
 
         err = ledger_read_node(store, nodes[i].level, nodes[i].index, &stored, diag);

@@ -16,6 +16,7 @@
 #include "store/store.h"
 
 struct ledger_scrub {
+    uint64_t records;                /* that there are at least */
     struct merkle_frontier frontier; /* of the records looked at */
     uint64_t size;                   /* bytes of leaves looked at */
     struct ledger_leaf leaf;         /* the last one */

@@ -229,6 +229,7 @@ static enum tally_err push_single(struct ledger_replay *replay, const struct rep
     enum tally_err err;
 
     arena_reset(replay->ledger->scratch, 0);
+    (void)ledger_govern(replay->ledger, diag);
     switch (record.kind) {
     case RECORD_STATE:
         return push_state(&apply, item);

@@ -94,7 +94,7 @@ enum tally_err ledger_prove_check(struct store *store, struct map *map, struct a
     if (err == TALLY_OK) err = put_environment(&stored, query, &question.environment);
     if (err == TALLY_OK) err = put_root(&stored, query, &question.root);
     if (err == TALLY_OK) err = standing_place(&stored, question.environment);
-    if (err == TALLY_OK) err = entries_locator(&stored, size - 1, &locator);
+    if (err == TALLY_OK) err = locators_get(&stored, size - 1, &locator);
     if (err != TALLY_OK) return err;
     question.time_ms = locator.time_ms;
     notes->from = &stored;
