@@ -18,6 +18,10 @@ _Static_assert(SESSION_MAC_KEY_BYTES <= crypto_generichash_KEYBYTES_MAX, "MAC ke
     (sizeof HELLO_LABEL - 1 + TALLY_HASH_BYTES + 4 + 4 + 8 + SESSION_EPHEMERAL_BYTES +         \
      SESSION_NONCE_BYTES + SESSION_NONCE_BYTES)
 
+/* The two highest bits of a counter. Who knows neither takes them for a part of the number. */
+#define COUNTER_READS_POLY (UINT64_C(1) << 62) /* the sender can check such tags */
+#define COUNTER_POLY       (UINT64_C(1) << 63) /* this message has one */
+
 static const char kdf_context[crypto_kdf_CONTEXTBYTES] = {'t', 'a', 'l', 'l',
                                                           'y', 'm', 'a', 'c'};
 
@@ -129,9 +133,9 @@ void session_wipe(struct session *session)
 
 /* Keyed BLAKE2b-256 over session id || u8 channel || u64 counter || payload. The head has a
  * fixed size, so no two messages share an input. */
-static void message_tag(const uint8_t key[SESSION_MAC_KEY_BYTES],
-                        const uint8_t id[SESSION_ID_BYTES], uint32_t channel, uint64_t counter,
-                        const void *payload, size_t size, uint8_t ret_tag[SESSION_TAG_BYTES])
+static void blake_tag(const uint8_t key[SESSION_MAC_KEY_BYTES],
+                      const uint8_t id[SESSION_ID_BYTES], uint32_t channel, uint64_t counter,
+                      const void *payload, size_t size, uint8_t ret_tag[SESSION_TAG_BYTES])
 {
     uint8_t head[SESSION_ID_BYTES + 1 + 8];
     crypto_generichash_state state;
@@ -147,11 +151,39 @@ static void message_tag(const uint8_t key[SESSION_MAC_KEY_BYTES],
     crypto_generichash_final(&state, ret_tag, SESSION_TAG_BYTES);
 }
 
+/* The key of Poly1305 serves one message: it is the tag that an empty one would have by
+ * BLAKE2b, which is never sent with such a counter. */
+static void message_tag(const uint8_t key[SESSION_MAC_KEY_BYTES],
+                        const uint8_t id[SESSION_ID_BYTES], uint32_t channel, uint64_t counter,
+                        const void *payload, size_t size, uint8_t ret_tag[SESSION_TAG_BYTES])
+{
+    uint8_t once[crypto_onetimeauth_poly1305_KEYBYTES];
+
+    _Static_assert(sizeof once == SESSION_TAG_BYTES, "a tag is a key");
+    if ((counter & COUNTER_POLY) == 0) {
+        blake_tag(key, id, channel, counter, payload, size, ret_tag);
+        return;
+    }
+    blake_tag(key, id, channel, counter, NULL, 0, once);
+    memset(ret_tag, 0, SESSION_TAG_BYTES);
+    crypto_onetimeauth_poly1305(ret_tag, payload, size, once);
+    secret_wipe(once, sizeof once);
+}
+
+void session_offer_poly(struct session *session)
+{
+    for (uint32_t channel = 0; channel < SESSION_CHANNELS; channel++)
+        session->sent[channel] |= COUNTER_READS_POLY;
+}
+
 void session_seal(struct session *session, enum session_channel channel, const void *payload,
                   size_t size, uint64_t *ret_counter, uint8_t ret_tag[SESSION_TAG_BYTES])
 {
     ASSERT(channel < SESSION_CHANNELS);
-    ASSERT(session->sent[channel] < UINT64_MAX);
+    ASSERT((session->sent[channel] + 1) % COUNTER_READS_POLY != 0);
+    if (channel == SESSION_BULK &&
+        (session->sent[channel] & session->received[SESSION_CONTROL] & COUNTER_READS_POLY) != 0)
+        session->sent[channel] |= COUNTER_POLY;
     *ret_counter = ++session->sent[channel];
     message_tag(session->send_key[channel], session->id, channel, *ret_counter, payload, size,
                 ret_tag);

@@ -3,8 +3,8 @@
  * Each side sends a Hello that names its ledger, itself and an ephemeral X25519 key, and
  * repeats the receiver's nonce; it is signed with its peer key. From the two ephemerals
  * both derive one MAC key per direction and channel. Every message then carries the
- * session id, its channel, a counter and a keyed BLAKE2b tag. Who sends a Hello when is
- * node/net's business; here are only the bytes.
+ * session id, its channel, a counter and a tag. Who sends a Hello when is node/net's business;
+ * here are only the bytes (docs/formats.md).
  *
  * A struct belongs to one thread at a time; the functions share no state. */
 #ifndef CRYPTO_SESSION_H
@@ -79,8 +79,11 @@ TALLY_NODISCARD enum tally_err session_derive(
     bool first, struct session *ret_session);
 void session_wipe(struct session *session);
 
-/* Take the next counter of `channel` (the first is 1) and compute the tag that goes with
- * `payload` under it. */
+/* Tags are keyed BLAKE2b. Where both sides call this before their first message, those of the
+ * bulk channel become Poly1305, which takes less than half the time. */
+void session_offer_poly(struct session *session);
+
+/* Take the next counter of `channel` and compute the tag that goes with `payload` under it. */
 void session_seal(struct session *session, enum session_channel channel, const void *payload,
                   size_t size, uint64_t *ret_counter, uint8_t ret_tag[SESSION_TAG_BYTES]);
 

@@ -155,6 +155,7 @@ static bool establish(struct peer_session *session, uint64_t now_ms,
         return false;
     session_wipe(&session->session);
     session->session = fresh;
+    session_offer_poly(&session->session);
     session_wipe(&fresh);
     session->mine = session->attempt;
     secret_wipe(session->mine.ephemeral.secret, sizeof session->mine.ephemeral.secret);

@@ -61,6 +61,35 @@ START_TEST(opens_once)
 }
 END_TEST
 
+/* It opens as it was sealed, and in no other way. Gives the counter. */
+static uint64_t pass(struct session *from, struct session *to, enum session_channel channel)
+{
+    uint8_t tag[SESSION_TAG_BYTES];
+    uint64_t counter = 0;
+
+    session_seal(from, channel, "block", 5, &counter, tag);
+    ck_assert_int_eq(session_open(to, channel, counter, "clock", 5, tag, 32),
+                     TALLY_E_SIGNATURE);
+    for (unsigned bit = 0; bit < 64; bit++)
+        ck_assert_int_eq(
+            session_open(to, channel, counter ^ UINT64_C(1) << bit, "block", 5, tag, 32),
+            TALLY_E_SIGNATURE);
+    ck_assert_int_eq(session_open(to, channel, counter, "block", 5, tag, 32), TALLY_OK);
+    ck_assert_int_eq(session_open(to, channel, counter, "block", 5, tag, 32), TALLY_E_STALE);
+    return counter;
+}
+
+START_TEST(poly_when_both_offer_it)
+{
+    if (_i & 1) session_offer_poly(&low);
+    if (_i & 2) session_offer_poly(&high);
+    ck_assert_uint_eq(pass(&low, &high, SESSION_BULK) >> 63, 0); /* it cannot know yet */
+    ck_assert_uint_eq(pass(&high, &low, SESSION_CONTROL) >> 63, 0);
+    for (int i = 0; i < 2; i++)
+        ck_assert_uint_eq(pass(&low, &high, SESSION_BULK) >> 63, _i == 3);
+}
+END_TEST
+
 START_TEST(one_thing_changed)
 {
     uint8_t tag[SESSION_TAG_BYTES];
@@ -189,6 +218,9 @@ START_TEST(known_answers)
               "2c3e9888459b545cf896f266790bd3efda1de7b1874d05889ae3afcd6e47bf05");
     session_seal(&session, SESSION_BULK, "block", 5, &counter, bytes);
     check_hex(bytes, 32, "262b9a60ffe502a943d35ed3437427593e497dab117a65bc6b3e09aa2de31395");
+    session.sent[SESSION_BULK] += UINT64_C(3) << 62;
+    session_seal(&session, SESSION_BULK, "block", 5, &counter, bytes);
+    check_hex(bytes, 32, "b949ad21db490b3667086384de86d4c800000000000000000000000000000000");
 
     for (uint8_t i = 0; i < sizeof seed; i++) seed[i] = i;
     sign_keypair_from_seed(seed, &key);
@@ -211,6 +243,7 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(tc, setup, NULL);
     tcase_add_test(tc, both_sides_agree);
     tcase_add_test(tc, opens_once);
+    tcase_add_loop_test(tc, poly_when_both_offer_it, 0, 4);
     tcase_add_test(tc, one_thing_changed);
     tcase_add_test(tc, channels_count_apart);
     tcase_add_test(tc, refuses_small_order);
