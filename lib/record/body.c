@@ -5,8 +5,8 @@
 #include "record/block.h"
 
 /* The parts, with their events as bytes. */
-static enum tally_err split(struct bytes bytes, struct arena *arena, struct body *body,
-                            struct tally_diag *diag)
+static enum tally_err split(struct bytes bytes, body_find *find, void *context,
+                            struct arena *arena, struct body *body, struct tally_diag *diag)
 {
     const struct bytes *batches = NULL;
     enum tally_err err = block_body_split(bytes, arena, &batches, &body->parts_count, diag);
@@ -17,10 +17,14 @@ static enum tally_err split(struct bytes bytes, struct arena *arena, struct body
     for (uint32_t i = 0; i < body->parts_count; i++) {
         struct body_part *part = &body->parts[i];
         struct batch *batch = &part->batch;
+        const struct body_part *found = find == NULL ? NULL : find(context, batches[i]);
 
         batch->bytes = batches[i];
-        err = batch_split(batches[i], arena, &part->events, &part->events_count,
-                          &batch->signers, &batch->signers_count, diag);
+        if (found != NULL)
+            *part = *found;
+        else
+            err = batch_split(batches[i], arena, &part->events, &part->events_count,
+                              &batch->signers, &batch->signers_count, diag);
         if (err != TALLY_OK) return err;
         batch->events_count = part->events_count;
         body->events_count += part->events_count;
@@ -29,7 +33,12 @@ static enum tally_err split(struct bytes bytes, struct arena *arena, struct body
     return TALLY_OK;
 }
 
-/* The hashes of all events, in their order. NULL: no memory. */
+static bool is_decoded(const struct body_part *part)
+{
+    return part->batch.events != NULL;
+}
+
+/* The hashes of the events that are still to be decoded, in their order. NULL: no memory. */
 static struct tally_hash *hash_events(const struct body *body, struct arena *arena)
 {
     struct tally_hash *hashes = arena_alloc(arena, body->events_count * sizeof *hashes);
@@ -38,17 +47,19 @@ static struct tally_hash *hash_events(const struct body *body, struct arena *are
 
     if (hashes == NULL || events == NULL) return NULL;
     for (uint32_t i = 0; i < body->parts_count; i++)
-        for (uint32_t k = 0; k < body->parts[i].events_count; k++)
+        for (uint32_t k = 0; k < body->parts[i].events_count && !is_decoded(&body->parts[i]);
+             k++)
             events[count++] = body->parts[i].events[k];
     hash_leaves(events, count, hashes);
     return hashes;
 }
 
-enum tally_err body_decode(struct bytes bytes, const struct tally_hash *ledger_id,
-                           struct arena *arena, struct body *ret_body, struct tally_diag *diag)
+enum tally_err body_decode(struct bytes bytes, body_find *find, void *context,
+                           const struct tally_hash *ledger_id, struct arena *arena,
+                           struct body *ret_body, struct tally_diag *diag)
 {
     struct body body = {0};
-    enum tally_err err = split(bytes, arena, &body, diag);
+    enum tally_err err = split(bytes, find, context, arena, &body, diag);
 
     if (err != TALLY_OK) return err;
     const struct tally_hash *hashes = hash_events(&body, arena);
@@ -56,6 +67,7 @@ enum tally_err body_decode(struct bytes bytes, const struct tally_hash *ledger_i
     for (uint32_t i = 0; i < body.parts_count; i++) {
         struct body_part *part = &body.parts[i];
 
+        if (is_decoded(part)) continue;
         err = batch_decode_events(&part->batch, part->events, hashes, ledger_id, arena, diag);
         if (err == TALLY_E_NO_MEMORY) return err;
         part->fault = batch_fault(err);

@@ -8,7 +8,8 @@
 #include "record/batch.h"
 
 struct body_part {
-    const struct bytes *events; /* encoded, whatever is wrong with them */
+    /* Encoded, whatever is wrong with them. A part that was found need not have them. */
+    const struct bytes *events;
     uint32_t events_count;
     enum batch_fault fault;
     struct batch batch; /* fault NONE */
@@ -19,10 +20,13 @@ struct body {
     uint32_t parts_count, events_count;
 };
 
+/* The part of exactly these bytes if it was decoded before, for the same ledger; or NULL. */
+typedef const struct body_part *body_find(void *context, struct bytes batch);
+
 /* Decode each batch as batch_decode does. What is wrong with one is its fault; the diag says it
- * of the last such one. Errors: TALLY_E_MALFORMED, TALLY_E_TOO_LARGE (the body as a whole),
- * TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err body_decode(struct bytes bytes,
+ * of the last such one. `find` may be NULL. Errors: TALLY_E_MALFORMED, TALLY_E_TOO_LARGE (the
+ * body as a whole), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err body_decode(struct bytes bytes, body_find *find, void *context,
                                            const struct tally_hash *ledger_id,
                                            struct arena *arena, struct body *ret_body,
                                            struct tally_diag *diag);

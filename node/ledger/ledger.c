@@ -174,6 +174,7 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
         ledger->applied.time_ms = apply.header.time_ms;
     }
     err = apply_body(&apply);
+    shelf_sweep(ledger->shelf);
     if (err == TALLY_OK && apply.header.boundary) err = apply_boundary(&apply);
     if (err != TALLY_OK) return err;
     ledger->applied.block = apply.header.index;
@@ -230,6 +231,11 @@ struct map *ledger_map(const struct ledger *ledger)
     return ledger->map;
 }
 
+struct shelf *ledger_shelf(const struct ledger *ledger)
+{
+    return ledger->shelf;
+}
+
 struct govern *ledger_govern(struct ledger *ledger, struct tally_diag *diag)
 {
     ledger->govern.index = ledger->applied.size;
@@ -249,6 +255,7 @@ void ledger_close(struct ledger *ledger)
     arena_close(ledger->block);
     arena_close(ledger->scratch);
     govern_close(&ledger->govern);
+    shelf_close(ledger->shelf);
     locators_free(&ledger->locators);
     map_close(ledger->map);
     free(ledger);
@@ -262,7 +269,8 @@ static enum tally_err open_empty(struct store *store, struct ledger **ret_ledger
     if (ledger == NULL) return TALLY_E_NO_MEMORY;
     ledger->store = store;
     ledger->map = map_open();
-    err = state_open(store, &ledger->state);
+    ledger->shelf = shelf_open();
+    err = ledger->shelf == NULL ? TALLY_E_NO_MEMORY : state_open(store, &ledger->state);
     if (err == TALLY_OK) err = arena_open(0, &ledger->results);
     if (err == TALLY_OK) err = arena_open(0, &ledger->block);
     if (err == TALLY_OK) err = arena_open(0, &ledger->scratch);

@@ -27,6 +27,7 @@
 #include "store/store.h"
 
 struct ledger;
+struct shelf;                 /* ledger/shelf.h */
 struct map;                   /* map/map.h */
 struct proof_extra;           /* record/proof_extra.h */
 struct batch;                 /* record/batch.h */
@@ -124,6 +125,8 @@ TALLY_NODISCARD enum tally_err ledger_apply(struct ledger *ledger, struct bytes 
                                             bool verified,
                                             struct ledger_block_result *ret_result,
                                             struct tally_diag *diag);
+/* Where it looks for the batches of a block that was verified. For any thread. */
+struct shelf *ledger_shelf(const struct ledger *ledger);
 /* Write what was applied since the last flush in one store_put. Errors: as store_put. */
 TALLY_NODISCARD enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag);
 

@@ -11,6 +11,7 @@
 #include "ledger/ledger_entries.h"
 #include "ledger/ledger_state.h"
 #include "ledger/locators.h"
+#include "ledger/shelf.h"
 #include "map/map.h"
 #include "merkle/merkle.h"
 #include "record/batch.h"
@@ -22,6 +23,7 @@
 struct ledger {
     struct store *store;
     struct ledger_state *state;
+    struct shelf *shelf;
     struct arena *results;           /* what callers see, until the next flush */
     struct arena *block;             /* the decoded block that is being applied */
     struct arena *scratch;           /* one event or record */

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "ledger/shelf.h"
 #include "note/checkpoint.h"
 #include "note/note.h"
 #include "receipt/receipt.h"
@@ -22,15 +23,33 @@ static bool faultless(const struct body *body)
     return true;
 }
 
+static bool verify_events(const struct tally_hash *ledger_id, struct buffer *block,
+                          struct shelf *shelf, struct tally_diag *diag)
+{
+    struct arena *arena = NULL;
+    struct body body = {0};
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK)
+        err = body_decode(block_body(buffer_bytes(block)), NULL, NULL, ledger_id, arena, &body,
+                          diag);
+    if (err == TALLY_OK && faultless(&body)) err = body_verify(&body, ledger_id, arena, diag);
+    ASSERT(err != TALLY_E_NO_MEMORY);
+    if (err != TALLY_OK || !faultless(&body)) {
+        arena_close(arena);
+        return false;
+    }
+    shelf_put(shelf, body.parts, body.parts_count, arena, block);
+    return true;
+}
+
 bool job_verify(const struct tally_hash *ledger_id, const struct node_action *verify,
-                struct arena *arena, struct tally_diag *diag)
+                struct shelf *shelf, struct tally_diag *diag)
 {
     const struct bytes block = buffer_bytes(verify->verify.block);
     struct block_header header;
-    struct body body = {0};
-    enum tally_err err = block_header_decode(block, &header, diag);
 
-    if (err != TALLY_OK) return false;
+    if (block_header_decode(block, &header, diag) != TALLY_OK) return false;
     if (!verify->verify.leader_known) {
         tally_diag_set(diag, "block %llu names a leader that is no member",
                        (unsigned long long)header.index);
@@ -50,10 +69,7 @@ bool job_verify(const struct tally_hash *ledger_id, const struct node_action *ve
     case BLOCK_EVENTS:
         break;
     }
-    err = body_decode(block_body(block), ledger_id, arena, &body, diag);
-    if (err == TALLY_OK && faultless(&body)) err = body_verify(&body, ledger_id, arena, diag);
-    ASSERT(err != TALLY_E_NO_MEMORY);
-    return err == TALLY_OK && faultless(&body);
+    return verify_events(ledger_id, verify->verify.block, shelf, diag);
 }
 
 static struct bytes copy_bytes(uint8_t *room, size_t *at, struct bytes from)
@@ -249,32 +265,49 @@ static void first_results(const struct ledger_event_result *results, uint32_t co
     }
 }
 
-enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_id,
-                           struct bytes bytes, struct arena *arena,
-                           struct job_ingress *ret_ingress, struct tally_diag *diag)
+static enum tally_err ask_ledger(struct store *store, const struct batch *batch,
+                                 struct arena *arena, struct job_ingress *ret_ingress,
+                                 struct tally_diag *diag)
 {
     struct job_ingress ingress = {0};
     struct ledger_event_result *results;
-    struct batch batch;
-    enum tally_err err = batch_check(bytes, ledger_id, arena, &batch, diag);
+    enum tally_err err;
 
-    if (err != TALLY_OK) return err;
-    results = arena_zalloc(arena, batch.events_count, sizeof *results);
+    results = arena_zalloc(arena, batch->events_count, sizeof *results);
     if (results == NULL) return TALLY_E_NO_MEMORY;
-    ingress.events_count = batch.events_count;
-    err = ledger_ingress(store, &batch, arena, &ingress.known, results, diag);
+    ingress.events_count = batch->events_count;
+    err = ledger_ingress(store, batch, arena, &ingress.known, results, diag);
     if (err == TALLY_E_UNKNOWN_KEY || err == TALLY_E_SIGNERS) {
         ingress.refused = err;
         err = TALLY_OK;
     }
     if (err != TALLY_OK) return err;
     if (ingress.known) {
-        ingress.events = arena_zalloc(arena, batch.events_count, sizeof *ingress.events);
+        ingress.events = arena_zalloc(arena, batch->events_count, sizeof *ingress.events);
         if (ingress.events == NULL) return TALLY_E_NO_MEMORY;
-        first_results(results, batch.events_count, &ingress);
+        first_results(results, batch->events_count, &ingress);
     }
     *ret_ingress = ingress;
     return TALLY_OK;
+}
+
+enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_id,
+                           struct buffer *batch, struct shelf *shelf, struct arena *arena,
+                           struct job_ingress *ret_ingress, struct tally_diag *diag)
+{
+    struct arena *own = NULL;
+    enum tally_err err = arena_open(0, &own);
+    struct body_part *part = err == TALLY_OK ? arena_zalloc(own, 1, sizeof *part) : NULL;
+
+    ASSERT(part != NULL);
+    err = batch_check(buffer_bytes(batch), ledger_id, own, &part->batch, diag);
+    part->events_count = part->batch.events_count;
+    if (err == TALLY_OK) err = ask_ledger(store, &part->batch, arena, ret_ingress, diag);
+    if (err == TALLY_OK && !ret_ingress->known && ret_ingress->refused == TALLY_OK)
+        shelf_put(shelf, part, 1, own, batch);
+    else
+        arena_close(own);
+    return err;
 }
 
 /* The size that a signed note of ours states. */

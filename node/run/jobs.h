@@ -18,9 +18,9 @@
 #include "store/store.h"
 
 /* VERIFY: is the block its leader's, its body the one it names, and every signature in it good?
- * Allocates from `arena`. */
+ * Then its batches go to the shelf. */
 bool job_verify(const struct tally_hash *ledger_id, const struct node_action *verify,
-                struct arena *arena, struct tally_diag *diag);
+                struct shelf *shelf, struct tally_diag *diag);
 
 /* The blocks and the hard state of a WRITE, in one batch: durable afterwards, unless they are
  * to be `carried` by the witness. What that says before and after is the caller's. Errors: as
@@ -68,12 +68,13 @@ struct job_ingress {
     enum tally_err
         refused; /* what ledger_ingress said: for the leader to confirm; the diag has why */
 };
-/* Check an append against limits, signatures and applied state. Errors: as batch_check, and
- * those of reading; an error of ledger_ingress that newer state may take back is `refused`. */
+/* Check an append against limits, signatures and applied state; a new one goes to the shelf.
+ * Errors: as batch_check, and those of reading; an error of ledger_ingress that newer state may
+ * take back is `refused`. */
 TALLY_NODISCARD enum tally_err job_ingress(struct store *store,
                                            const struct tally_hash *ledger_id,
-                                           struct bytes batch, struct arena *arena,
-                                           struct job_ingress *ret_ingress,
+                                           struct buffer *batch, struct shelf *shelf,
+                                           struct arena *arena, struct job_ingress *ret_ingress,
                                            struct tally_diag *diag);
 
 /* The proof file of a record under a published checkpoint that covers it.

@@ -161,10 +161,7 @@ void run_perform(struct run *run)
     }
     run->actions.count = 0;
     /* Last: others have begun with the rest. */
-    for (size_t i = 0; i < light_count; i++) {
-        run_action(run, &light[i], run->light);
-        arena_reset(run->light, 0);
-    }
+    for (size_t i = 0; i < light_count; i++) run_action(run, &light[i]);
 }
 
 void run_peer_message(struct run *run, uint32_t from, struct bytes bytes)

@@ -145,7 +145,6 @@ struct run {
     struct node *node;          /* the loop's */
     struct log_limit log_limit; /* of the node's own lines; the loop's */
     struct node_actions actions;
-    struct arena *light; /* for work that the loop does itself */
     uint64_t started_ms;
     char ledger_name[LIMIT_NAME_SIZE + 1];
 
@@ -379,7 +378,7 @@ void run_on_wake(void *context);
 /* perform.c: begin what node_step asked for; empties run->actions. */
 void run_perform(struct run *run);
 /* Do what is a worker's, and release the action. Any thread with an arena. */
-void run_action(struct run *run, struct node_action *action, struct arena *arena);
+void run_action(struct run *run, struct node_action *action);
 /* perform.c: a message of a member, as it came from the network. The loop. */
 void run_peer_message(struct run *run, uint32_t from, struct bytes bytes);
 

@@ -161,7 +161,6 @@ void *run_loop_main(void *context)
     struct run *run = context;
     uint64_t tick_ms = 0;
 
-    if (arena_open(0, &run->light) != TALLY_OK) abort();
     run_watch_open(run);
     pthread_mutex_lock(&run->turn);
     while (!atomic_load(&run->stopping)) {
@@ -182,6 +181,5 @@ void *run_loop_main(void *context)
     }
     pthread_mutex_unlock(&run->turn);
     run_watch_close(run);
-    arena_close(run->light);
     return NULL;
 }

@@ -132,14 +132,15 @@ void *run_apply_main(void *context)
 
 /* ---- workers ---- */
 
-static void verify_block(struct run *run, const struct node_action *action, struct arena *arena)
+static void verify_block(struct run *run, const struct node_action *action)
 {
     struct inbox *inbox = run_inbox_new(NODE_VERIFIED);
     struct tally_diag diag = {{0}};
 
     inbox->event.verified.index = action->verify.index;
     inbox->event.verified.term = action->verify.term;
-    inbox->event.verified.ok = job_verify(&run->publish.ledger_id, action, arena, &diag);
+    inbox->event.verified.ok =
+        job_verify(&run->publish.ledger_id, action, ledger_shelf(run->ledger), &diag);
     if (!inbox->event.verified.ok) {
         run_log(run, RUN_LOG_ERROR, "block_refused", "block=%llu why=\"%s\"",
                 (unsigned long long)action->verify.index, diag.text);
@@ -177,16 +178,16 @@ static void read_blocks(struct run *run, const struct node_action *action)
     }
 }
 
-void run_action(struct run *run, struct node_action *action, struct arena *arena)
+void run_action(struct run *run, struct node_action *action)
 {
-    if (action->type == NODE_VERIFY) verify_block(run, action, arena);
+    if (action->type == NODE_VERIFY) verify_block(run, action);
     if (action->type == NODE_READ) read_blocks(run, action);
     if (action->type == NODE_ANSWER_APPEND) serve_append_answer(run, action);
     if (action->type == NODE_ANSWER_WAIT) serve_wait_answer(run, action);
     node_action_release(action);
 }
 
-static void do_work(struct run *run, struct work *work, struct arena *arena)
+static void do_work(struct run *run, struct work *work)
 {
     switch (work->kind) {
     case WORK_REQUEST:
@@ -205,21 +206,17 @@ static void do_work(struct run *run, struct work *work, struct arena *arena)
     case WORK_ACTION:
         break;
     }
-    run_action(run, &work->action, arena);
+    run_action(run, &work->action);
 }
 
 static void work_through(struct run *run, struct queue *queue)
 {
-    struct arena *arena = NULL;
     struct work *work;
 
-    if (arena_open(0, &arena) != TALLY_OK) abort();
     while ((work = queue_pop(queue, UINT64_MAX)) != NULL) {
-        do_work(run, work, arena);
+        do_work(run, work);
         free(work);
-        arena_reset(arena, 0);
     }
-    arena_close(arena);
 }
 
 void *run_worker_main(void *context)

@@ -126,14 +126,15 @@ static void answer_append(struct run *run, struct served_request *request,
     serve_answer(request, &response);
 }
 
-static void serve_append(struct run *run, struct served_request *request)
+static void serve_batch(struct run *run, struct served_request *request, struct buffer *batch)
 {
     const struct rpc_append *append = &request->rpc.append;
     struct tally_diag diag = {{0}};
     struct job_ingress ingress;
     struct inbox *inbox;
-    enum tally_err err = job_ingress(run->store, &run->publish.ledger_id, append->batch,
-                                     request->arena, &ingress, &diag);
+    enum tally_err err =
+        job_ingress(run->store, &run->publish.ledger_id, batch, ledger_shelf(run->ledger),
+                    request->arena, &ingress, &diag);
 
     if (err == TALLY_OK && append->ack == TALLY_ACK_PROOF &&
         ingress.events_count > NODE_PROOF_EVENTS_MAX) {
@@ -157,8 +158,7 @@ static void serve_append(struct run *run, struct served_request *request)
     }
     inbox = run_inbox_new(NODE_APPEND);
     inbox->request = request;
-    inbox->batch = buffer_copy(append->batch);
-    ASSERT(inbox->batch != NULL);
+    inbox->batch = buffer_hold(batch);
     inbox->event.append.handle = (uint64_t)(uintptr_t)request;
     inbox->event.append.batch = inbox->batch;
     inbox->event.append.events_count = ingress.events_count;
@@ -167,6 +167,15 @@ static void serve_append(struct run *run, struct served_request *request)
     request->refused = diag;
     inbox->event.append.deadline_ms = request->arrived_ms + append->timeout_ms;
     run_post(run, inbox);
+}
+
+static void serve_append(struct run *run, struct served_request *request)
+{
+    struct buffer *batch = buffer_copy(request->rpc.append.batch);
+
+    ASSERT(batch != NULL);
+    serve_batch(run, request, batch);
+    buffer_release(batch);
 }
 
 void serve_append_answer(struct run *run, const struct node_action *action)

@@ -226,18 +226,15 @@ static void do_verify(struct machine *machine, const struct node_action *action)
 {
     struct node_event event = {.type = NODE_VERIFIED};
     struct tally_diag diag = {{0}};
-    struct arena *arena = NULL;
-    const enum tally_err err = arena_open(0, &arena);
 
-    ASSERT(err == TALLY_OK);
     event.verified.index = action->verify.index;
     event.verified.term = action->verify.term;
-    event.verified.ok = job_verify(&machine->publish.ledger_id, action, arena, &diag);
+    event.verified.ok =
+        job_verify(&machine->publish.ledger_id, action, ledger_shelf(machine->ledger), &diag);
     if (!event.verified.ok) {
         world_violation(machine->world, CHECK_NODES, "node %u refuses an honest block: %s",
                         machine->index + 1, diag.text);
     }
-    arena_close(arena);
     if (!machine_crashes(machine, CRASH_VERIFIED)) machine_step(machine, &event);
 }
 

@@ -107,8 +107,8 @@ static void request_append(struct machine *machine, const struct client *client,
 
     err = arena_open(0, &arena);
     ASSERT(err == TALLY_OK);
-    err = job_ingress(machine->store, &machine->publish.ledger_id, buffer_bytes(client->batch),
-                      arena, &ingress, &diag);
+    err = job_ingress(machine->store, &machine->publish.ledger_id, client->batch,
+                      ledger_shelf(machine->ledger), arena, &ingress, &diag);
     if (err == TALLY_E_CORRUPT) {
         machine_break(machine, diag.text);
         arena_close(arena);
