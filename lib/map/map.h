@@ -46,12 +46,19 @@ TALLY_NODISCARD enum tally_err map_prove(struct map *map, uint64_t number,
                                          const struct map_leaf *leaves, size_t count,
                                          struct bytes_writer *writer);
 
-/* Keep the tree as it is now in a file. The one that map_load() opened gets what is new, and is
- * written anew when most of it is old. Not synced: what a power cut leaves of it is noticed.
- * Errors: TALLY_E_IO, TALLY_E_CORRUPT; then the file is gone. */
+/* Keep the tree as it is now in a file, durably. The one that map_load() opened gets what is
+ * new, and is written anew when most of it is old. A map that has the file open is not
+ * disturbed.
+ *   goes_on   is asked every few MiB; may be NULL
+ *   ret_size  of the file, for map_load()
+ * Errors: TALLY_E_IO, TALLY_E_CORRUPT, TALLY_E_BUSY (it was not to go on), TALLY_E_NO_MEMORY;
+ * the file then has the trees that it had. */
 TALLY_NODISCARD enum tally_err map_save(struct map *map, const char *path,
-                                        struct tally_diag *diag);
-/* An empty map gets the tree of this root. False: the file does not have it. */
-TALLY_NODISCARD bool map_load(struct map *map, const char *path, const struct tally_hash *root);
+                                        bool (*goes_on)(void *context), void *context,
+                                        uint64_t *ret_size, struct tally_diag *diag);
+/* An empty map gets the tree with which the file had this size. Whether that is the right one
+ * its root says. False: there is none. */
+enum { MAP_FILE_END = 0 }; /* the size that it has now */
+TALLY_NODISCARD bool map_load(struct map *map, const char *path, uint64_t size);
 
 #endif

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -20,7 +21,7 @@
 #include "crypto/hash.h"
 #include "map/map_internal.h"
 
-enum { HEAD = 16, SIDE = TALLY_HASH_BYTES + 8, END = HEAD + SIDE + 8, BUFFER = 1 << 20 };
+enum { HEAD = 16, SIDE = TALLY_HASH_BYTES + 8, END = HEAD + SIDE + 8, BUFFER = 4 << 20 };
 enum { NODE_MAX = BUCKET_MAX * sizeof(struct map_leaf) };
 _Static_assert((int)NODE_MAX >= 2 * SIDE, "leaves take more than sides");
 
@@ -125,7 +126,7 @@ bool map_fetch(struct map *map, const struct map_leaf *leaves, size_t count)
     return whole;
 }
 
-bool map_load(struct map *map, const char *path, const struct tally_hash *root)
+bool map_load(struct map *map, const char *path, uint64_t size)
 {
     struct map_file file = {.fd = open(path, O_RDONLY | O_CLOEXEC)};
     uint8_t end[END];
@@ -136,14 +137,15 @@ bool map_load(struct map *map, const char *path, const struct tally_hash *root)
 
     ASSERT(map->root.node == NULL && map->file.fd < 0);
     if (file.fd < 0) return false;
-    if (fstat(file.fd, &status) != 0 || status.st_size < END ||
-        !file_read_at(file.fd, end, sizeof end, (uint64_t)status.st_size - END) ||
+    if (fstat(file.fd, &status) != 0) goto other;
+    file.size = (uint64_t)status.st_size;
+    if (size == MAP_FILE_END) size = file.size;
+    if (size < END || !file_read_at(file.fd, end, sizeof end, size - END) ||
         memcmp(bytes_get(&reader, HEAD), head, HEAD) != 0)
         goto other;
     side = get_side(&reader);
-    file.size = (uint64_t)status.st_size;
     file.whole = bytes_get_u64(&reader);
-    if (!hash_equal(&side.hash, root) || read_node(&file, &side, 0, &room) == NULL) goto other;
+    if (read_node(&file, &side, 0, &room) == NULL) goto other;
     map->root = side;
     map->file = file;
     return true;
@@ -159,6 +161,8 @@ struct saver {
     struct map *map;
     int fd;
     bool whole; /* not only what the file lacks */
+    bool (*goes_on)(void *context);
+    void *context;
     enum tally_err err;
     uint64_t at; /* in the file, of what is written next */
     size_t used; /* of the buffer */
@@ -167,9 +171,13 @@ struct saver {
 
 static void flush(struct saver *saver)
 {
+    if (saver->err == TALLY_OK && saver->goes_on != NULL && !saver->goes_on(saver->context))
+        saver->err = TALLY_E_BUSY;
     if (saver->err == TALLY_OK &&
         !file_write_on(saver->fd, bytes_of(saver->buffer, saver->used)))
         saver->err = TALLY_E_IO;
+    /* Piece by piece: all at once would keep those waiting who sync other files. */
+    if (saver->err == TALLY_OK && fdatasync(saver->fd) != 0) saver->err = TALLY_E_IO;
     saver->used = 0;
 }
 
@@ -235,36 +243,60 @@ static void save_all(struct saver *saver)
     flush(saver);
 }
 
-enum tally_err map_save(struct map *map, const char *path, struct tally_diag *diag)
+/* Is it the file that the map has open? And is most of it still in use, or would a second one
+ * take much of the space that is left? */
+static bool may_add(const struct map_file *file, const char *path)
 {
-    const bool whole = map->file.fd < 0 || map->file.size / 2 > map->file.whole;
+    struct stat open, named;
+    struct statvfs disk;
+
+    if (file->fd < 0 || fstat(file->fd, &open) != 0 || stat(path, &named) != 0 ||
+        open.st_dev != named.st_dev || open.st_ino != named.st_ino)
+        return false;
+    return file->size / 2 <= file->whole ||
+           (fstatvfs(file->fd, &disk) == 0 && disk.f_bavail * disk.f_frsize / 2 < file->size);
+}
+
+static void save_to(struct saver *saver, const char *path)
+{
+    saver->fd = open(path, O_WRONLY | O_CLOEXEC | (saver->whole ? O_CREAT | O_TRUNC : 0), 0600);
+    if (saver->fd < 0) {
+        saver->err = TALLY_E_IO;
+        return;
+    }
+    saver->at = (uint64_t)lseek(saver->fd, 0, SEEK_END);
+    (void)pthread_mutex_lock(&saver->map->lock);
+    save_all(saver);
+    (void)pthread_mutex_unlock(&saver->map->lock);
+    if (close(saver->fd) != 0) saver->err = TALLY_E_IO;
+}
+
+enum tally_err map_save(struct map *map, const char *path, bool (*goes_on)(void *context),
+                        void *context, uint64_t *ret_size, struct tally_diag *diag)
+{
+    const bool whole = !may_add(&map->file, path);
     struct saver *saver;
     enum tally_err err;
     char new_path[4096];
 
-    if (map->root.filed != 0) return TALLY_OK; /* nothing changed */
-    if (snprintf(new_path, sizeof new_path, "%s%s", path, whole ? ".new" : "") >=
-        (int)sizeof new_path)
+    if (snprintf(new_path, sizeof new_path, "%s.new", path) >= (int)sizeof new_path)
         return TALLY_E_IO;
     saver = calloc(1, sizeof *saver);
     if (saver == NULL) return TALLY_E_NO_MEMORY;
     saver->map = map;
     saver->whole = whole;
-    saver->fd = open(new_path, O_WRONLY | O_CLOEXEC | (whole ? O_CREAT | O_TRUNC : 0), 0600);
-    if (saver->fd < 0)
-        saver->err = TALLY_E_IO;
-    else
-        saver->at = (uint64_t)lseek(saver->fd, 0, SEEK_END);
-    (void)pthread_mutex_lock(&map->lock);
-    if (saver->err == TALLY_OK) save_all(saver);
-    (void)pthread_mutex_unlock(&map->lock);
-    if (saver->fd >= 0 && close(saver->fd) != 0) saver->err = TALLY_E_IO;
+    saver->goes_on = goes_on;
+    saver->context = context;
+    save_to(saver, whole ? new_path : path);
     err = saver->err;
+    *ret_size = saver->at;
     free(saver);
     if (err == TALLY_OK && whole && rename(new_path, path) != 0) err = TALLY_E_IO;
-    if (err == TALLY_OK) return TALLY_OK;
-    tally_diag_set(diag, "%s: %s", new_path, err == TALLY_E_IO ? strerror(errno) : "damaged");
+    if (err == TALLY_OK) return whole ? file_sync_directory(path, diag) : TALLY_OK;
+    tally_diag_set(diag, "%s: %s", whole ? new_path : path,
+                   err == TALLY_E_IO     ? strerror(errno)
+                   : err == TALLY_E_BUSY ? "broken off"
+                                         : "damaged");
     (void)unlink(new_path);
-    (void)unlink(path);
     return err;
 }

@@ -202,8 +202,10 @@ enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag)
     if (err == TALLY_OK) err = renew_say_kept(ledger);
     if (err == TALLY_OK) err = ledger_map_note(ledger, diag);
     if (err == TALLY_OK) err = state_flush(ledger->state, diag);
-    if (err == TALLY_OK) ledger->flushed = ledger->applied.block;
-    return err;
+    if (err != TALLY_OK) return err;
+    ledger->flushed = ledger->applied.block;
+    keeper_flushed(ledger->keeper, ledger->map);
+    return TALLY_OK;
 }
 
 uint64_t ledger_applied(const struct ledger *ledger)
@@ -250,6 +252,7 @@ void ledger_close(struct ledger *ledger)
 {
     if (ledger == NULL) return;
     ledger_map_stop(ledger);
+    keeper_close(ledger->keeper);
     state_close(ledger->state);
     arena_close(ledger->results);
     arena_close(ledger->block);
@@ -270,7 +273,9 @@ static enum tally_err open_empty(struct store *store, struct ledger **ret_ledger
     ledger->store = store;
     ledger->map = map_open();
     ledger->shelf = shelf_open();
-    err = ledger->shelf == NULL ? TALLY_E_NO_MEMORY : state_open(store, &ledger->state);
+    ledger->keeper = keeper_open(store);
+    err = ledger->shelf == NULL || ledger->keeper == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    if (err == TALLY_OK) err = state_open(store, &ledger->state);
     if (err == TALLY_OK) err = arena_open(0, &ledger->results);
     if (err == TALLY_OK) err = arena_open(0, &ledger->block);
     if (err == TALLY_OK) err = arena_open(0, &ledger->scratch);

@@ -3,8 +3,8 @@
  * What it is    apply: a pure function from (state so far, block) to (records, state). Every
  *               replica applies the same blocks and gets the same tree; every committed byte
  *               string has exactly one outcome (table in docs/formats.md).
- * Never does    no clock, no randomness, no threads, no network. It reads the store and writes
- *               it through one store_put per ledger_flush.
+ * Never does    let a clock, randomness or threads reach a result. It reads the store and
+ *               writes it through one store_put per ledger_flush.
  * Who calls it  The apply thread owns a `struct ledger`. The ledger_read_* functions below need
  *               only the store; they are thread-safe and see what the last flush wrote.
  * Ownership     Results live in the ledger's arena until the next ledger_flush.
@@ -95,14 +95,13 @@ TALLY_NODISCARD enum tally_err ledger_create_block(struct store *store,
  * TALLY_E_CORRUPT, TALLY_E_NO_MEMORY, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_open(struct store *store, struct ledger **ret_ledger,
                                            struct tally_diag *diag);
-/* Of a large ledger, what proofs of the present are made of is still being read when it is
- * open. Wait for that; applying a block does it, too. Errors: TALLY_E_CORRUPT (it is not what
- * was written), TALLY_E_IO. */
+/* What proofs of the present are made of is in a file beside the store (map_keeper.h). Without
+ * that, it is still being read when a large ledger is open. Wait for it; applying a block does,
+ * too. Errors: TALLY_E_CORRUPT (it is not what was written), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_wait(struct ledger *ledger, struct tally_diag *diag);
 bool ledger_is_reading(const struct ledger *ledger); /* would it wait? Thread-safe. */
-/* Keep that in a file beside the store: a start that finds it has nothing to read before. After
- * the last flush. Errors: TALLY_E_IO, TALLY_E_CORRUPT; nothing but time is lost. */
-TALLY_NODISCARD enum tally_err ledger_save(struct ledger *ledger, struct tally_diag *diag);
+/* True once for each time that the file could not be written. */
+bool ledger_start_is_slow(struct ledger *ledger, struct tally_diag *ret_why);
 void ledger_close(struct ledger *ledger); /* NULL is accepted; what is not flushed is dropped */
 
 /* A later version of this program keeps more of each record than an earlier one. When something
@@ -119,7 +118,7 @@ TALLY_NODISCARD enum tally_err ledger_renew(struct store *store, bool *ret_renew
  * *ret_result lives until the next ledger_flush.
  * Errors: TALLY_E_INVALID (not the next block), TALLY_E_LEVEL (an event in it begins a feature
  * level that this program does not know), TALLY_E_CORRUPT (state in the store), TALLY_E_BUSY
- * (the file of ledger_save() was damaged and is gone: open the ledger again), TALLY_E_IO,
+ * (the file of the map was damaged and is gone: open the ledger again), TALLY_E_IO,
  * TALLY_E_NO_MEMORY; after any of them the ledger must be closed. */
 TALLY_NODISCARD enum tally_err ledger_apply(struct ledger *ledger, struct bytes block,
                                             bool verified,

@@ -71,6 +71,20 @@ struct bytes codec_key_map(void)
     return bytes_of("map", 3);
 }
 
+struct bytes codec_key_map_file(void)
+{
+    return bytes_of("map file", 8);
+}
+
+void codec_key_map_note(uint64_t number, struct entry_key *ret_key)
+{
+    struct bytes_writer writer = begin(ret_key);
+
+    bytes_put_text(&writer, "note");
+    bytes_put_u64(&writer, number);
+    end(ret_key, &writer);
+}
+
 static const struct tally_hash no_hash;
 
 size_t codec_locator_put(const struct locator *locator, const uint16_t *failed,

@@ -12,6 +12,8 @@
  *   META     "applied"                struct applied
  *            "level"                  u32: the feature level that a program must know
  *            "map"                    the root of the map over STATE, from feature level 3 on
+ *            "map file"               its size u64, the first note that it lacks u64
+ *            "note", number u64       leaves of the map that changed: map_keeper.h
  *
  * Decoders return false for bytes that the encoders do not make: the store is damaged.
  * Thread-safe; decoded values borrow from the bytes. */
@@ -44,6 +46,8 @@ struct bytes codec_key_applied(void);
 struct bytes codec_key_level(void);
 struct bytes codec_key_kept(void);
 struct bytes codec_key_map(void);
+struct bytes codec_key_map_file(void);
+void codec_key_map_note(uint64_t number, struct entry_key *ret_key);
 
 /* Where a record's bytes are. */
 enum locator_form {

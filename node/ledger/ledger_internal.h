@@ -11,6 +11,7 @@
 #include "ledger/ledger_entries.h"
 #include "ledger/ledger_state.h"
 #include "ledger/locators.h"
+#include "ledger/map_keeper.h"
 #include "ledger/shelf.h"
 #include "map/map.h"
 #include "merkle/merkle.h"
@@ -37,8 +38,9 @@ struct ledger {
     const struct tally_hash *expected_hash; /* ... and its hash; size 0: not known */
     struct govern govern;           /* its ledger id is zeros until genesis is applied */
     struct map *map;                /* readers may prove by it */
+    struct map_keeper *keeper;      /* has it on the disk */
     bool mapped;                    /* it has the entries: from feature level 3 on */
-    struct ledger_mapping *mapping; /* they are being read; the three are its own until then */
+    struct ledger_mapping *mapping; /* they are being read; the four are its own until then */
     atomic_bool reading;            /* that goes on */
 };
 

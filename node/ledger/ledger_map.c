@@ -2,10 +2,8 @@
  * name from feature level 3 on. */
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/assert.h"
 #include "crypto/hash.h"
@@ -110,14 +108,6 @@ static enum tally_err read_stored(const struct ledger *ledger, const atomic_bool
     return err;
 }
 
-static bool put(struct map *map, struct leaves *leaves)
-{
-    const bool done = map_put(map, leaves->items, leaves->count);
-
-    free(leaves->items);
-    return done;
-}
-
 /* Is there a map at the level of the ledger? */
 static enum tally_err has_map(struct ledger *ledger, bool *ret_has, struct tally_diag *diag)
 {
@@ -138,7 +128,10 @@ static enum tally_err read_map(struct ledger *ledger, const atomic_bool *stop,
     struct leaves stored = {.count = 0};
     const enum tally_err err = read_stored(ledger, stop, &stored, diag);
 
-    ledger->mapped = put(ledger->map, &stored) && err == TALLY_OK;
+    ledger->mapped = map_put(ledger->map, stored.items, stored.count) && err == TALLY_OK;
+    free(stored.items);
+    if (ledger->mapped && stored.count > 0 && (stop == NULL || !atomic_load(stop)))
+        keeper_renew(ledger->keeper, ledger->map);
     return err;
 }
 
@@ -181,53 +174,23 @@ static enum tally_err check_map(struct ledger *ledger, struct tally_diag *diag)
     return TALLY_OK;
 }
 
-/* ---- from one start to the next ---- */
+/* ---- at a start ---- */
 
-/* Who cannot write the store takes no file: `tallyd check` is to read all entries, and a node
- * could not put damage right. */
-static bool file_path(const struct ledger *ledger, char ret_path[4096])
-{
-    const char *const store = store_path(ledger->store);
-
-    return store != NULL && snprintf(ret_path, 4096, "%s.map", store) < 4096;
-}
-
-/* False: there is none, or it is not as of the last flush. */
-static bool load_map(struct ledger *ledger)
+/* Afterwards the ledger is `mapped`, if its keeper has the map. */
+static enum tally_err load_map(struct ledger *ledger, struct tally_diag *diag)
 {
     struct tally_hash noted;
-    char path[4096];
+    struct map *map = NULL;
+    enum tally_err err = read_noted(ledger, &noted, diag);
 
-    if (!file_path(ledger, path) || read_noted(ledger, &noted, NULL) != TALLY_OK ||
-        !map_load(ledger->map, path, &noted))
-        return false;
+    if (err == TALLY_OK) err = keeper_restore(ledger->keeper, &noted, &map, diag);
+    if (map == NULL) return err;
+    map_close(ledger->map);
+    ledger->map = map;
     ledger->mapped = true;
     keep_boundary(ledger);
-    return true;
+    return TALLY_OK;
 }
-
-enum tally_err ledger_save(struct ledger *ledger, struct tally_diag *diag)
-{
-    const enum tally_err err = ledger_is_reading(ledger) ? TALLY_OK : ledger_wait(ledger, diag);
-    char path[4096];
-
-    if (err != TALLY_OK || ledger->mapping != NULL || !ledger->mapped ||
-        !file_path(ledger, path))
-        return err;
-    return map_save(ledger->map, path, diag);
-}
-
-/* Without it, a start reads all entries. */
-static enum tally_err give_up_file(const struct ledger *ledger, struct tally_diag *diag)
-{
-    char path[4096];
-
-    if (file_path(ledger, path) && unlink(path) == 0)
-        tally_diag_set(diag, "%s was damaged, and is made again", path);
-    return TALLY_E_BUSY;
-}
-
-/* ---- at a start ---- */
 
 static void *read_beside(void *context)
 {
@@ -245,7 +208,8 @@ enum tally_err ledger_map_restore(struct ledger *ledger, struct tally_diag *diag
     bool has = false;
     enum tally_err err = has_map(ledger, &has, diag);
 
-    if (err != TALLY_OK || !has || load_map(ledger)) return err;
+    if (err == TALLY_OK && has) err = load_map(ledger, diag);
+    if (err != TALLY_OK || !has || ledger->mapped) return err;
     if (ledger->applied.size > LARGE) {
         ledger->mapping = calloc(1, sizeof *ledger->mapping);
         if (ledger->mapping == NULL) return TALLY_E_NO_MEMORY;
@@ -304,16 +268,28 @@ enum tally_err ledger_map_follow(struct ledger *ledger, struct tally_diag *diag)
     }
     if (err != TALLY_OK || !has) return err;
     state_written(ledger->state, add, &written);
-    return put(ledger->map, &written) ? TALLY_OK : give_up_file(ledger, diag);
+    err = keeper_note(ledger->keeper, ledger->state, written.items, written.count);
+    if (err == TALLY_OK && !map_put(ledger->map, written.items, written.count)) {
+        keeper_give_up(ledger->keeper, diag);
+        err = TALLY_E_BUSY;
+    }
+    free(written.items);
+    return err;
 }
 
 enum tally_err ledger_map_note(struct ledger *ledger, struct tally_diag *diag)
 {
     struct tally_hash root;
-    const enum tally_err err = ledger_map_follow(ledger, diag);
+    enum tally_err err = ledger_map_follow(ledger, diag);
 
+    if (err == TALLY_OK) err = keeper_flush(ledger->keeper, ledger->state);
     if (err != TALLY_OK || !ledger->mapped) return err;
     map_root(ledger->map, &root);
     return state_set(ledger->state, STORE_META, codec_key_map(),
                      bytes_of(root.bytes, sizeof root.bytes));
+}
+
+bool ledger_start_is_slow(struct ledger *ledger, struct tally_diag *ret_why)
+{
+    return ledger->mapping == NULL && keeper_failed(ledger->keeper, ret_why);
 }

@@ -255,6 +255,16 @@ enum tally_err state_add(struct ledger_state *state, enum store_family family, s
     return TALLY_OK;
 }
 
+enum tally_err state_erase(struct ledger_state *state, enum store_family family,
+                           struct bytes key)
+{
+    const enum tally_err err = state_add(state, family, key, (struct bytes){0});
+
+    ASSERT(family != STORE_STATE && !dropped(state, family));
+    if (err == TALLY_OK) state->puts[state->puts_count - 1].erase = true;
+    return err;
+}
+
 static enum tally_err note_written(struct ledger_state *state, size_t put)
 {
     if (state->written_count == state->written_room) {

@@ -39,6 +39,9 @@ TALLY_NODISCARD enum tally_err state_set(struct ledger_state *state, enum store_
 /* Write a key that was never written before and is not read before the next flush. */
 TALLY_NODISCARD enum tally_err state_add(struct ledger_state *state, enum store_family family,
                                          struct bytes key, struct bytes value);
+/* Remove a key that is neither read nor written before the next flush; not of STORE_STATE. */
+TALLY_NODISCARD enum tally_err state_erase(struct ledger_state *state, enum store_family family,
+                                           struct bytes key);
 /* A topic as it is now. Its key is neither read nor written otherwise. */
 struct state_topic {
     struct topic topic; /* zeros when it was never written */

@@ -189,11 +189,3 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
     err = run_path(run->config->data, "witness", path, diag);
     return err == TALLY_OK ? witness_use_journal(run->witness, path, diag) : err;
 }
-
-void run_files_save(struct run *run)
-{
-    struct tally_diag diag = {{0}};
-
-    if (run->stopped_by != 0 && !run->read_only && ledger_save(run->ledger, &diag) != TALLY_OK)
-        run_log(run, RUN_LOG_WARNING, "next_start_slow", "why=\"%s\"", diag.text);
-}

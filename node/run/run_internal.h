@@ -275,8 +275,6 @@ TALLY_NODISCARD enum tally_err run_halt_check(const char *data, struct tally_dia
  * the node is open. Errors: as run_open. */
 TALLY_NODISCARD enum tally_err run_files_open(struct run *run, struct arena *arena,
                                               struct tally_diag *diag);
-/* At a stop, when nothing is applied any more: what makes the next start fast. */
-void run_files_save(struct run *run);
 
 /* run_threads.c: heartbeats and blocks come before what the calling thread does. */
 void run_step_back(void);

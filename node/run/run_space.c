@@ -173,22 +173,28 @@ static bool restore(struct run *run)
     return err == TALLY_OK;
 }
 
+static bool removed(const char *data, const char *name)
+{
+    char path[4096];
+
+    return run_path(data, name, path, NULL) == TALLY_OK && unlink(path) == 0;
+}
+
 enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
 {
     const char *data = run->config->data;
     struct space *space = &run->space.now;
     enum space_act act = SPACE_KEEP;
     uint64_t available = 0;
-    char map[4096];
     enum tally_err err;
 
     space->ballast = run_ballast_whole(data);
     if (!space->ballast) (void)release(data); /* half of one: it was being made */
     err = run_space_available(data, &available, diag);
-    if (err == TALLY_OK) err = run_path(data, "db.map", map, diag);
     if (err != TALLY_OK) return err;
     /* What only makes a start faster goes first. */
-    if (available < SPACE_GOOD_FROM && unlink(map) == 0) return run_space_begin(run, diag);
+    if (available < SPACE_GOOD_FROM && (removed(data, "db.map.new") || removed(data, "db.map")))
+        return run_space_begin(run, diag);
     run->read_only = !space_begin(space, available, &act);
     if (run->read_only) {
         run_log(run, RUN_LOG_WARNING, "read_only", "available=%lluMiB needed=%lluMiB",

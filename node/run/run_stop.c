@@ -103,7 +103,7 @@ static void *end_anyway(void *context)
 
 /* Long reads and slow disks may keep a thread. A node may end anywhere without losing anything,
  * so it waits for them no longer than its members miss a leader. */
-static void with_patience(struct run *run, void (*step)(struct run *run))
+static void stop_in_time(struct run *run)
 {
     struct patience patience = {.run = run};
     pthread_t thread;
@@ -111,7 +111,8 @@ static void with_patience(struct run *run, void (*step)(struct run *run))
 
     (void)sem_init(&patience.done, 0, 0);
     bounded = run->loop_started && pthread_create(&thread, NULL, end_anyway, &patience) == 0;
-    step(run);
+    stop_threads(run);
+    close_network(run);
     (void)sem_post(&patience.done);
     if (bounded) (void)pthread_join(thread, NULL);
     (void)sem_destroy(&patience.done);
@@ -120,9 +121,7 @@ static void with_patience(struct run *run, void (*step)(struct run *run))
 void run_close(struct run *run)
 {
     if (run == NULL) return;
-    with_patience(run, stop_threads);
-    run_files_save(run); /* takes the time that it takes */
-    with_patience(run, close_network);
+    stop_in_time(run);
     witness_close(run->witness);
     ledger_close(run->ledger);
     store_close(run->store);

@@ -94,6 +94,8 @@ static void apply_blocks(struct run *run, const struct node_action *action)
                   action->apply.verified, &inbox->applied, &diag);
 
     if (err != TALLY_OK) run_fatal(run, "apply_failed", err, &diag);
+    if (ledger_start_is_slow(run->ledger, &diag))
+        run_log(run, RUN_LOG_WARNING, "next_start_slow", "why=\"%s\"", diag.text);
     atomic_store(&run->time_ms, ledger_time_ms(run->ledger));
     atomic_store(&run->applied, ledger_applied(run->ledger));
     for (size_t i = 0; i < inbox->applied.count; i++) {

@@ -44,8 +44,9 @@ struct store {
     _Atomic uint64_t last, truncations;
     struct store_hard_state hard_state;
     atomic_bool short_checks; /* store_short_checks() was called */
-    bool puts_missing;        /* before one that is there; set when it is opened */
-    char *path;               /* store_path() */
+    atomic_bool spares_space;
+    bool puts_missing; /* before one that is there; set when it is opened */
+    char *path;        /* store_path() */
     /* What was written or read last. One of before a truncation counts no more. */
     pthread_mutex_t held_lock;
     struct {

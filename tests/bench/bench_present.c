@@ -303,13 +303,12 @@ static void measure_proofs(struct ledger_run *run, uint64_t versions)
            median(size), median(make), median(check));
 }
 
-/* ---- a start after a stop, and after a kill ---- */
+/* ---- a start with the file of the map, and without ---- */
 
 static uint64_t open_again(struct ledger_run *run)
 {
-    const uint64_t begin_ms = clock_monotonic_ms();
-
     ledger_close(run->ledger);
+    const uint64_t begin_ms = clock_monotonic_ms();
     ASSERT(ledger_open(run->store, &run->ledger, NULL) == TALLY_OK);
     ASSERT(ledger_wait(run->ledger, NULL) == TALLY_OK);
     return clock_monotonic_ms() - begin_ms;
@@ -333,23 +332,18 @@ static uint64_t add_events(struct ledger_run *run, uint32_t count)
 
 static void measure_start(struct ledger_run *run)
 {
-    uint64_t begin_ms, saved_ms;
     char map[4096];
 
     ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
-    (void)snprintf(map, sizeof map, "%s.map", store_path(run->store));
-    (void)unlink(map);
-    printf("a start after a kill takes %" PRIu64 " ms, ", open_again(run));
-    begin_ms = clock_monotonic_ms();
-    ASSERT(ledger_save(run->ledger, NULL) == TALLY_OK);
-    saved_ms = clock_monotonic_ms() - begin_ms;
-    printf("after a stop %" PRIu64 " ms and %" PRIu64 " to save the map\n", open_again(run),
-           saved_ms);
+    printf("a start takes %" PRIu64 " ms\n", open_again(run));
     find_end(run);
     printf("events, one by one: the first takes %" PRIu64 " ms", add_events(run, 1));
     for (uint32_t i = 0; i < 4; i++) printf(", 500 take %" PRIu64 " ms", add_events(run, 500));
-    printf("\n");
     ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
+    (void)open_again(run); /* nobody writes the file any more */
+    (void)snprintf(map, sizeof map, "%s.map", store_path(run->store));
+    (void)unlink(map);
+    printf("\na start without the file of the map takes %" PRIu64 " ms\n", open_again(run));
 }
 
 int main(int argc, char **argv)

@@ -6,7 +6,6 @@ import os
 import signal
 import subprocess
 import tempfile
-import time
 
 import support
 from support import Cluster, check, model
@@ -35,26 +34,6 @@ def stopped_while_it_hangs(cluster):
         return log.read(), status, result.json()["index"]
 
 
-def stopped_while_it_saves(cluster):
-    """Its map takes longer than all else may: a pipe that nobody reads for a while is in the place of the file."""
-    pipe, began = cluster.path("n1.data", "db.map.new"), time.monotonic()
-    os.mkfifo(pipe)
-    with open(cluster.path("n1.pid"), encoding="utf-8") as file:
-        os.kill(int(file.read()), signal.SIGTERM)
-    support.until(lambda: time.monotonic() > began + 4, "longer than a stop waits for threads")
-    with open(pipe, "rb") as file:
-        check(file.read(11) == b"tally map 1", "something else is saved")
-        file.read()
-    support.until(lambda: " stopped " in last_line(cluster) or "cut_short" in last_line(cluster), "it ends")
-    check(" stopped " in last_line(cluster), "its last line is: " + last_line(cluster))
-    os.unlink(cluster.path("n1.data", "db.map"))
-
-
-def last_line(cluster):
-    with open(cluster.path("n1.log"), encoding="utf-8") as log:
-        return log.read().splitlines()[-1]
-
-
 class Lone(Cluster):
     def wait_alone(self):
         support.until(lambda: (self.status() or {}).get("leader"), "the node leads")
@@ -74,7 +53,6 @@ def main():
             cluster.local("restart", "--node=n1")
             cluster.wait()
             check("model/before" in cluster.records(cluster.urls[0])[index], "record %d is lost" % index)
-            stopped_while_it_saves(cluster)
             print("a node whose threads go on ends all the same; nothing is lost")
 
 

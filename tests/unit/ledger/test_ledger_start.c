@@ -1,7 +1,6 @@
 /* Goal: a large ledger is open before its map is read, and nobody notices: the next checkpoint
  * has the root that it should have, and damage is found before one is made. Method: a ledger
  * with so many records that the map is read beside it, started again. */
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,6 +45,12 @@ static void teardown(void)
     folder_remove(folder);
 }
 
+static void read_map(void)
+{
+    ledger_run_restart(&run);
+    ck_assert_int_eq(ledger_wait(run.ledger, NULL), TALLY_OK);
+}
+
 START_TEST(goes_on_where_it_ended)
 {
     const struct fixture_spec spec = {
@@ -62,36 +67,22 @@ START_TEST(goes_on_where_it_ended)
 }
 END_TEST
 
-/* A node that was stopped has its map in a file: it may go on at once, and does so from there.
- * One that ends in another way finds an older file, and does not take it. */
+/* Once it has read its map it has a file, and goes on at once, however it ends. */
 START_TEST(map_in_a_file)
 {
     struct fixture_spec spec = {.type = EVENT_MODEL_CREATED, .who = FIXTURE_AUTHOR};
     char subject[32];
 
+    read_map();
     for (unsigned i = 0; i < 6; i++) {
-        const bool saved = i % 2 == 0;
-
-        if (saved) ck_assert_int_eq(ledger_save(run.ledger, NULL), TALLY_OK);
         ledger_run_restart(&run);
-        if (saved) ck_assert(!ledger_is_reading(run.ledger));
+        ck_assert(!ledger_is_reading(run.ledger));
         snprintf(subject, sizeof subject, "model/n%u", i);
         spec.subject = subject;
         ck_assert(ledger_run_event(&run, &spec, NULL)->allowed);
         ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
     }
     ledger_run_audit(&run);
-}
-END_TEST
-
-/* One that was killed has read its map, and is stopped before it applies anything. */
-START_TEST(stopped_idle)
-{
-    ledger_run_restart(&run);
-    while (ledger_is_reading(run.ledger)) (void)sched_yield();
-    ck_assert_int_eq(ledger_save(run.ledger, NULL), TALLY_OK);
-    ledger_run_restart(&run);
-    ck_assert(!ledger_is_reading(run.ledger));
 }
 END_TEST
 
@@ -108,7 +99,7 @@ START_TEST(damaged_file)
     struct tally_diag diag;
     size_t size = 0;
 
-    ck_assert_int_eq(ledger_save(run.ledger, NULL), TALLY_OK);
+    read_map();
     snprintf(path, sizeof path, "%s.map", store_path(run.store));
     ck_assert_int_eq(file_read(path, SIZE_MAX, &data, &size, NULL), TALLY_OK);
     memset(data + 16, 0, size - 16 - END); /* a start looks at the rest */
@@ -152,7 +143,6 @@ int main(void)
     tcase_add_loop_test(tcase, goes_on_where_it_ended, 0, 2);
     tcase_add_test(tcase, damage_is_found);
     tcase_add_test(tcase, map_in_a_file);
-    tcase_add_test(tcase, stopped_idle);
     tcase_add_test(tcase, damaged_file);
     suite_add_tcase(suite, tcase);
     return check_main(suite);

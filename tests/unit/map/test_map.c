@@ -197,16 +197,19 @@ static void folder_close(void)
     folder_remove(folder);
 }
 
+static enum tally_err save(struct map *map)
+{
+    return map_save(map, path, NULL, NULL, &(uint64_t){0}, NULL);
+}
+
 /* The map of another process. */
 static struct map *saved(struct map *map)
 {
-    struct tally_hash root;
     struct map *loaded = map_open();
 
-    map_root(map, &root);
-    ck_assert_int_eq(map_save(map, path, NULL), TALLY_OK);
+    ck_assert_int_eq(save(map), TALLY_OK);
     map_close(map);
-    ck_assert(map_load(loaded, path, &root));
+    ck_assert(map_load(loaded, path, MAP_FILE_END));
     return loaded;
 }
 
@@ -251,7 +254,7 @@ START_TEST(goes_on)
             size = file_size();
             map_keep(map, turn);
         } else {
-            ck_assert_int_eq(map_save(map, path, NULL), TALLY_OK); /* and it goes on */
+            ck_assert_int_eq(save(map), TALLY_OK); /* and it goes on */
             check_proof(map, turn - 1, &old, LEAVES_MAX);
         }
         check_proof(map, turn, &list, LEAVES_MAX);
@@ -276,7 +279,7 @@ START_TEST(damaged_file)
     for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 1);
     ck_assert(map_put(map, leaves, LEAVES));
     map_root(map, &root);
-    ck_assert_int_eq(map_save(map, path, NULL), TALLY_OK);
+    ck_assert_int_eq(save(map), TALLY_OK);
     for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 2);
     ck_assert(map_put(map, leaves, LEAVES));
     map_root(map, &next_root);
@@ -290,7 +293,7 @@ START_TEST(damaged_file)
 
         folder_flip(path, at, bit);
         map = map_open();
-        if (map_load(map, path, &root)) {
+        if (map_load(map, path, MAP_FILE_END)) {
             map_keep(map, 1);
             const enum tally_err err = map_prove(map, 1, &leaf, 1, &writer);
 
@@ -322,15 +325,13 @@ START_TEST(file_with_a_hole)
     enum { LEAVES = 400, HOLE = 1024 };
     static struct map_leaf leaves[LEAVES];
     struct map *map = map_open();
-    struct tally_hash root;
     uint32_t noticed = 0;
     uint8_t *whole = NULL;
     size_t size = 0;
 
     for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 1);
     ck_assert(map_put(map, leaves, LEAVES));
-    map_root(map, &root);
-    ck_assert_int_eq(map_save(map, path, NULL), TALLY_OK);
+    ck_assert_int_eq(save(map), TALLY_OK);
     map_close(map);
     ck_assert_int_eq(file_read(path, SIZE_MAX, &whole, &size, NULL), TALLY_OK);
     for (size_t at = 0; at + 2 * HOLE < size; at += HOLE / 2) {
@@ -341,7 +342,7 @@ START_TEST(file_with_a_hole)
         ck_assert_int_eq(file_write(path, bytes_of(holed, size), 0600, NULL), TALLY_OK);
         free(holed);
         map = map_open();
-        ck_assert(map_load(map, path, &root));
+        ck_assert(map_load(map, path, MAP_FILE_END));
         for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 2);
         noticed += !map_put(map, leaves, LEAVES);
         map_close(map);
@@ -351,7 +352,7 @@ START_TEST(file_with_a_hole)
 }
 END_TEST
 
-/* What is left of an older one would only take space. */
+/* The older one stays. */
 START_TEST(no_place_to_save)
 {
     struct map *map = saved(map_open_with(1)), *next = map_open_with(2);
@@ -359,8 +360,8 @@ START_TEST(no_place_to_save)
 
     snprintf(in_the_way, sizeof in_the_way, "%s.new", path);
     ck_assert_int_eq(mkdir(in_the_way, 0700), 0);
-    ck_assert_int_eq(map_save(next, path, NULL), TALLY_E_IO);
-    ck_assert_uint_eq(file_size(), 0);
+    ck_assert_int_eq(save(next), TALLY_E_IO);
+    ck_assert_uint_gt(file_size(), 0);
     ck_assert_int_eq(rmdir(in_the_way), 0);
     map_close(map);
     map_close(next);
