@@ -83,33 +83,25 @@ enum tally_err store_collect_add(struct store_collect *collect, struct bytes fra
         *ret_more = false;
         return TALLY_OK;
     }
-    if (collect->size + data.size > collect->capacity) {
-        const size_t capacity = 2 * (collect->size + data.size);
-        uint8_t *grown = realloc(collect->data, capacity);
-
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        collect->data = grown;
-        collect->capacity = capacity;
-    }
-    if (collect->count == collect->blocks_capacity) {
-        const size_t capacity =
-            collect->blocks_capacity == 0 ? 16 : 2 * collect->blocks_capacity;
-        struct store_block *grown = realloc(collect->blocks, capacity * sizeof *grown);
+    if (collect->count == collect->room) {
+        const size_t room = collect->room == 0 ? 16 : 2 * collect->room;
+        struct buffer **grown = realloc(collect->blocks, room * sizeof *grown);
 
         if (grown == NULL) return TALLY_E_NO_MEMORY;
         collect->blocks = grown;
-        collect->blocks_capacity = capacity;
+        collect->room = room;
     }
-    if (data.size > 0) memcpy(collect->data + collect->size, data.data, data.size);
-    collect->blocks[collect->count++] =
-        (struct store_block){.index = index, .data = {NULL, data.size}};
+    collect->blocks[collect->count] = buffer_copy(data);
+    if (collect->blocks[collect->count] == NULL) return TALLY_E_NO_MEMORY;
+    collect->count++;
     collect->size += data.size;
     *ret_more = collect->count < collect->count_max && collect->size < collect->size_max;
     return TALLY_OK;
 }
 
-enum tally_err store_collect_give(struct store_collect *collect,
-                                  struct store_block **ret_blocks, size_t *ret_count)
+/* The one allocation of store_read. */
+static enum tally_err collect_give(const struct store_collect *collect,
+                                   struct store_block **ret_blocks, size_t *ret_count)
 {
     const size_t head = collect->count * sizeof(struct store_block);
     uint8_t *memory = malloc(head + collect->size + 1);
@@ -118,10 +110,11 @@ enum tally_err store_collect_give(struct store_collect *collect,
 
     ASSERT(collect->count > 0);
     if (memory == NULL) return TALLY_E_NO_MEMORY;
-    memcpy(memory, collect->blocks, head);
-    if (collect->size > 0) memcpy(memory + head, collect->data, collect->size);
     for (size_t i = 0; i < collect->count; i++) {
-        blocks[i].data.data = memory + at;
+        const struct buffer *block = collect->blocks[i];
+
+        memcpy(memory + at, block->data, block->size);
+        blocks[i] = (struct store_block){collect->from + i, bytes_of(memory + at, block->size)};
         at += blocks[i].data.size;
     }
     *ret_blocks = blocks;
@@ -129,9 +122,9 @@ enum tally_err store_collect_give(struct store_collect *collect,
     return TALLY_OK;
 }
 
-void store_collect_free(struct store_collect *collect)
+static void collect_free(struct store_collect *collect)
 {
-    free(collect->data);
+    for (size_t i = 0; i < collect->count; i++) buffer_release(collect->blocks[i]);
     free(collect->blocks);
     *collect = (struct store_collect){0};
 }
@@ -179,7 +172,7 @@ enum tally_err store_append(struct store *store, const struct store_append *appe
         ASSERT(append->blocks[i].index == last + 1 + i); /* the core leaves no holes */
     }
     if (last < before) {
-        store->last = last; /* before the counter: see store_read */
+        store->last = last; /* before the counter: see collect_read */
         store->truncations++;
     }
     err = store->ops->append(store, append, before, diag);
@@ -206,9 +199,10 @@ struct store_hard_state store_hard_state(struct store *store)
     return store->hard_state;
 }
 
-enum tally_err store_read(struct store *store, uint64_t from, size_t count_max, size_t size_max,
-                          struct store_block **ret_blocks, size_t *ret_count,
-                          struct tally_diag *diag)
+/* Errors: as store_read; then there is nothing to free. */
+static enum tally_err collect_read(struct store *store, uint64_t from, size_t count_max,
+                                   size_t size_max, struct store_collect *ret_collect,
+                                   struct tally_diag *diag)
 {
     ASSERT(count_max > 0);
     for (;;) {
@@ -221,13 +215,29 @@ enum tally_err store_read(struct store *store, uint64_t from, size_t count_max, 
                            (unsigned long long)from, (unsigned long long)last);
             return TALLY_E_NOT_FOUND;
         }
-        err = store->ops->read(store, from,
-                               count_max <= last - from ? count_max : (size_t)(last - from + 1),
-                               size_max, ret_blocks, ret_count, diag);
+        *ret_collect = (struct store_collect){
+            .from = from,
+            .count_max = count_max <= last - from ? count_max : (size_t)(last - from + 1),
+            .size_max = size_max};
+        err = store->ops->read(store, ret_collect, diag);
+        if (err != TALLY_OK) collect_free(ret_collect);
         /* A block below `last` is missing: was it truncated since we read `last`? Then look
          * again; each turn needs another truncation. */
         if (err != TALLY_E_CORRUPT || store->truncations == truncations) return err;
     }
+}
+
+enum tally_err store_read(struct store *store, uint64_t from, size_t count_max, size_t size_max,
+                          struct store_block **ret_blocks, size_t *ret_count,
+                          struct tally_diag *diag)
+{
+    struct store_collect collect;
+    enum tally_err err = collect_read(store, from, count_max, size_max, &collect, diag);
+
+    if (err != TALLY_OK) return err;
+    err = collect_give(&collect, ret_blocks, ret_count);
+    collect_free(&collect);
+    return err;
 }
 
 static void keep(struct store *store, uint64_t index, uint64_t truncations,
@@ -253,9 +263,8 @@ enum tally_err store_hold(struct store *store, uint64_t index, struct buffer **r
                           struct tally_diag *diag)
 {
     const uint64_t truncations = store->truncations;
-    struct store_block *read = NULL;
+    struct store_collect collect;
     struct buffer *block = NULL;
-    size_t count = 0;
     enum tally_err err;
 
     (void)pthread_mutex_lock(&store->held_lock);
@@ -267,11 +276,10 @@ enum tally_err store_hold(struct store *store, uint64_t index, struct buffer **r
     (void)pthread_mutex_unlock(&store->held_lock);
     *ret_block = block;
     if (block != NULL) return TALLY_OK;
-    err = store_read(store, index, 1, 0, &read, &count, diag);
+    err = collect_read(store, index, 1, 0, &collect, diag);
     if (err != TALLY_OK) return err;
-    block = buffer_copy(read->data);
-    free(read);
-    if (block == NULL) return TALLY_E_NO_MEMORY;
+    block = buffer_hold(collect.blocks[0]);
+    collect_free(&collect);
     keep(store, index, truncations, block);
     *ret_block = block;
     return TALLY_OK;

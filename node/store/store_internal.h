@@ -7,6 +7,8 @@
 
 #include "store/store.h"
 
+struct store_collect;
+
 struct store_ops {
     void (*close)(struct store *store);
     /* `last` is the index of the last block before this step. */
@@ -14,9 +16,8 @@ struct store_ops {
                              uint64_t last, struct tally_diag *diag);
     enum tally_err (*mend)(struct store *store, const struct store_block *block,
                            struct tally_diag *diag);
-    /* Blocks as framed by store_frame; store.c checks them. */
-    enum tally_err (*read)(struct store *store, uint64_t from, size_t count_max,
-                           size_t size_max, struct store_block **ret_blocks, size_t *ret_count,
+    /* Give store_collect_add() the blocks from collect->from on, while it has room. */
+    enum tally_err (*read)(struct store *store, struct store_collect *collect,
                            struct tally_diag *diag);
     enum tally_err (*put)(struct store *store, const struct store_put *puts, size_t puts_count,
                           struct tally_diag *diag);
@@ -68,12 +69,11 @@ void store_frame(const struct store *store, uint64_t index, struct bytes data,
 TALLY_NODISCARD enum tally_err store_unframe(uint64_t index, struct bytes framed,
                                              struct bytes *ret_data, struct tally_diag *diag);
 
-/* Collects consecutive blocks into the one allocation that store_read gives. */
+/* Consecutive blocks that are being read. */
 struct store_collect {
-    uint8_t *data;
-    size_t size, capacity; /* of data */
-    struct store_block *blocks;
-    size_t count, blocks_capacity;
+    struct buffer **blocks;
+    size_t count, room;
+    size_t size; /* of all together */
     uint64_t from;
     size_t count_max, size_max;
 };
@@ -81,10 +81,5 @@ struct store_collect {
 TALLY_NODISCARD enum tally_err store_collect_add(struct store_collect *collect,
                                                  struct bytes framed, bool *ret_more,
                                                  struct tally_diag *diag);
-/* Give what was collected, at least one block, and free the rest. */
-TALLY_NODISCARD enum tally_err store_collect_give(struct store_collect *collect,
-                                                  struct store_block **ret_blocks,
-                                                  size_t *ret_count);
-void store_collect_free(struct store_collect *collect);
 
 #endif

@@ -196,17 +196,13 @@ static enum tally_err read_blocks(const struct mem_table *table, struct store_co
     return TALLY_OK;
 }
 
-static enum tally_err read_mem(struct store *store, uint64_t from, size_t count_max,
-                               size_t size_max, struct store_block **ret_blocks,
-                               size_t *ret_count, struct tally_diag *diag)
+static enum tally_err read_mem(struct store *store, struct store_collect *collect,
+                               struct tally_diag *diag)
 {
-    struct store_collect collect = {.from = from, .count_max = count_max, .size_max = size_max};
     struct store_mem *self = locked(store);
-    enum tally_err err = read_blocks(&self->tables[BLOCKS], &collect, diag);
+    enum tally_err err = read_blocks(&self->tables[BLOCKS], collect, diag);
 
     unlock(self);
-    if (err == TALLY_OK) err = store_collect_give(&collect, ret_blocks, ret_count);
-    store_collect_free(&collect);
     return err;
 }
 

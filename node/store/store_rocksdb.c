@@ -217,25 +217,21 @@ static size_t next_count(const struct store_collect *collect)
     return count == 0 ? 1 : count; /* the caller has room for one */
 }
 
-static enum tally_err read_rocksdb(struct store *store, uint64_t from, size_t count_max,
-                                   size_t size_max, struct store_block **ret_blocks,
-                                   size_t *ret_count, struct tally_diag *diag)
+static enum tally_err read_rocksdb(struct store *store, struct store_collect *collect,
+                                   struct tally_diag *diag)
 {
-    struct store_collect collect = {.from = from, .count_max = count_max, .size_max = size_max};
     enum tally_err err = TALLY_OK;
     bool more = true;
 
     while (more && err == TALLY_OK) {
         struct got got;
 
-        get_blocks(rocks(store), from + collect.count, next_count(&collect), &got);
+        get_blocks(rocks(store), collect->from + collect->count, next_count(collect), &got);
         for (size_t i = 0; i < got.count && more && err == TALLY_OK; i++) {
-            err = take_block(&got, i, &collect, &more, diag);
+            err = take_block(&got, i, collect, &more, diag);
         }
         got_free(&got);
     }
-    if (err == TALLY_OK) err = store_collect_give(&collect, ret_blocks, ret_count);
-    store_collect_free(&collect);
     return err;
 }
 

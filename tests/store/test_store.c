@@ -330,13 +330,12 @@ END_TEST
 /* The writer truncates between a reader's look at `last` and its read. */
 static const struct store_ops *real_ops;
 
-static enum tally_err read_late(struct store *late, uint64_t from, size_t count_max,
-                                size_t size_max, struct store_block **ret_blocks,
-                                size_t *ret_count, struct tally_diag *diag)
+static enum tally_err read_late(struct store *late, struct store_collect *collect,
+                                struct tally_diag *diag)
 {
     late->ops = real_ops;
     ck_assert_int_eq(append_range(4, 4, 5, "new"), TALLY_OK);
-    return real_ops->read(late, from, count_max, size_max, ret_blocks, ret_count, diag);
+    return real_ops->read(late, collect, diag);
 }
 
 START_TEST(truncated_during_a_read)

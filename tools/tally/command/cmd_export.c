@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "cli/out.h"
+#include "cli/pool.h"
 #include "cli/progress.h"
 #include "command/commands.h"
 #include "crypto/hash.h"
@@ -249,12 +250,50 @@ static enum tally_err fetch_page(struct exporter *exporter)
     return err;
 }
 
+/* The disk works while the next records are fetched, and has little left to do at the end. */
+struct syncer {
+    const char *directory;
+    struct pool *pool; /* NULL: it was not needed yet */
+    struct pool_group group;
+    uint64_t written; /* when it began last */
+    enum tally_err err;
+    struct tally_diag diag;
+};
+
+static void sync_beside(void *context)
+{
+    struct syncer *syncer = context;
+
+    syncer->err = export_dir_sync(syncer->directory, &syncer->diag);
+}
+
+static enum tally_err sync_wait(struct syncer *syncer, struct tally_diag *diag)
+{
+    if (syncer->pool != NULL) pool_wait(syncer->pool, &syncer->group);
+    if (syncer->err != TALLY_OK) *diag = syncer->diag;
+    return syncer->err;
+}
+
+static enum tally_err sync_when_due(struct syncer *syncer, uint64_t written,
+                                    struct tally_diag *diag)
+{
+    enum { SYNC_SIZE = 32 << 20 };
+
+    if (written - syncer->written < SYNC_SIZE) return TALLY_OK;
+    const enum tally_err err =
+        syncer->pool == NULL ? pool_open(1, &syncer->pool) : sync_wait(syncer, diag);
+    syncer->written = written;
+    if (err == TALLY_OK) pool_submit(syncer->pool, &syncer->group, sync_beside, syncer);
+    return err;
+}
+
 static enum tally_err download(struct exporter *exporter)
 {
     const uint64_t size = exporter->source.checkpoint.checkpoint.size;
     struct progress progress =
         progress_begin(exporter->cli->err, !cli_flag(exporter->cli, "json"), PROGRESS_RECORDS,
                        exporter->builder.size, clock_monotonic_ms());
+    struct syncer syncer = {.directory = exporter->directory};
     enum tally_err err = TALLY_OK;
 
     while (err == TALLY_OK && exporter->builder.size < size) {
@@ -262,8 +301,11 @@ static enum tally_err download(struct exporter *exporter)
 
         err = reuse(exporter, &found);
         if (err == TALLY_OK && !found) err = fetch_page(exporter);
+        if (err == TALLY_OK) err = sync_when_due(&syncer, exporter->written, &exporter->diag);
         progress_show(&progress, exporter->builder.size, size);
     }
+    if (sync_wait(&syncer, &exporter->diag) != TALLY_OK) err = syncer.err;
+    pool_close(syncer.pool);
     progress_end(&progress);
     return err;
 }

@@ -6,6 +6,7 @@
 #include "base/disk.h"
 #include "base/limits.h"
 #include "cli/out.h"
+#include "cli/pool.h"
 #include "command/commands.h"
 #include "command/present.h"
 #include "event/event_types.h"
@@ -28,6 +29,8 @@ struct reader {
     struct tally_client *client;
     struct arena *arena; /* for one record */
     struct denial_names names;
+    struct pool *pool;        /* NULL: no page was asked for ahead */
+    struct pool_group asking; /* meanwhile the client is the pool's */
 };
 
 /* Close it whatever happened. */
@@ -42,8 +45,14 @@ static enum tally_err reader_open(struct cli *cli, bool fresh, struct reader *re
     return err;
 }
 
+static void reader_wait(struct reader *reader)
+{
+    if (reader->pool != NULL) pool_wait(reader->pool, &reader->asking);
+}
+
 static void reader_close(struct reader *reader)
 {
+    pool_close(reader->pool);
     tally_client_close(reader->client);
     arena_close(reader->names.arena);
     arena_close(reader->arena);
@@ -86,6 +95,8 @@ static enum tally_err print_line(struct reader *reader, struct bytes bytes)
     err = record_event(record, arena, event, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     const struct event_type_info *info = event_type_info(event->type);
+    if (record->event.decision.failed_rules_count > 0)
+        reader_wait(reader); /* names of rules are asked for */
     (void)fprintf(cli->out, "%s %s by %s: %s\n", info == NULL ? "(cut)" : info->name,
                   event->subject, out_actor(event->actor),
                   denial_recorded(&reader->names, record, decision, sizeof decision));
@@ -222,13 +233,34 @@ const struct cli_command command_get = {
 
 /* ---- log ----------------------------------------------------------------------------- */
 
-/* Print one page. *left: records that may still be printed. */
+struct page {
+    struct tally_client *client;
+    struct tally_log_query query;
+    uint64_t left; /* records that may still be printed */
+    const struct tally_log_result *result;
+    enum tally_err err;
+    struct tally_diag diag;
+};
+
+static void ask_page(void *context)
+{
+    struct page *page = context;
+
+    page->query.limit = page->left < PAGE ? (uint32_t)page->left : PAGE;
+    page->err = tally_client_log(page->client, &page->query, &page->result, &page->diag);
+}
+
+static bool is_wanted(const struct page *page)
+{
+    return page->left > 0 && (page->query.to == 0 || page->query.from < page->query.to);
+}
+
 static enum tally_err print_page(struct reader *reader, const struct tally_log_result *result,
-                                 uint64_t *left)
+                                 uint64_t count)
 {
     struct cli *cli = reader->cli;
 
-    for (size_t i = 0; i<result->records_count && * left> 0; i++, (*left)--) {
+    for (size_t i = 0; i < count; i++) {
         const struct bytes record = bytes_of(result->records[i].data, result->records[i].size);
 
         arena_reset(reader->arena, ARENA_SIZE_MAX);
@@ -241,28 +273,36 @@ static enum tally_err print_page(struct reader *reader, const struct tally_log_r
                : cli_failf(cli, TALLY_E_IO, "cannot write the output");
 }
 
+/* The node reads the next page while one is printed, unless it may wait for new records. */
 static enum tally_err print_log(struct reader *reader, struct tally_log_query query)
 {
     struct cli *cli = reader->cli;
     const bool follow = cli_flag(cli, "follow");
-    uint64_t left = cli_number(cli, "limit", UINT64_MAX);
+    struct page next = {reader->client, query, .left = cli_number(cli, "limit", UINT64_MAX)};
+    enum tally_err err = TALLY_OK;
 
-    while (left > 0 && (query.to == 0 || query.from < query.to)) {
-        const struct tally_log_result *result = NULL;
-        struct tally_diag diag = {""};
+    for (bool more = is_wanted(&next), asked = false; more && err == TALLY_OK;) {
+        if (!asked) ask_page(&next);
+        if (next.err == TALLY_E_TIMEOUT && follow) continue; /* an election; nothing is lost */
+        if (next.err != TALLY_OK) return cluster_fail(cli, next.err, &next.diag);
+        const struct tally_log_result *result = next.result;
+        const uint64_t count =
+            result->records_count < next.left ? result->records_count : next.left;
+        const bool end = result->next >= result->size || result->next <= next.query.from;
 
-        query.limit = left < PAGE ? (uint32_t)left : PAGE;
-        enum tally_err err = tally_client_log(reader->client, &query, &result, &diag);
-        if (err == TALLY_E_TIMEOUT && follow) continue; /* an election; nothing is lost */
-        if (err != TALLY_OK) return cluster_fail(cli, err, &diag);
-        const bool end = result->next >= result->size || result->next <= query.from;
-        err = print_page(reader, result, &left);
-        query.from = result->next;
+        next.result = NULL;
+        next.left -= count;
+        next.query.from = result->next;
+        more = is_wanted(&next) && (follow || !end);
+        asked = more && !follow &&
+                (reader->pool != NULL || pool_open(1, &reader->pool) == TALLY_OK);
+        if (asked) pool_submit(reader->pool, &reader->asking, ask_page, &next);
+        err = print_page(reader, result, count);
+        reader_wait(reader);
         tally_client_result_free(result);
-        if (err != TALLY_OK) return err;
-        if (end && !follow) break;
     }
-    return TALLY_OK;
+    tally_client_result_free(next.result);
+    return err;
 }
 
 /* ---- log --complete ------------------------------------------------------------------ */

@@ -172,7 +172,7 @@ enum tally_err export_file_write(const char *directory, const char *path, struct
 
 /* The file system as a whole: an fsync for each of thousands of files takes longer than all
  * else. */
-static enum tally_err sync_all(const char *directory, struct tally_diag *diag)
+enum tally_err export_dir_sync(const char *directory, struct tally_diag *diag)
 {
     const int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const bool synced = fd >= 0 && syncfs(fd) == 0;
@@ -188,6 +188,6 @@ enum tally_err export_checkpoint_write(const char *directory, struct bytes note,
     char whole[DISK_PATH_MAX];
     enum tally_err err = join(directory, "checkpoint", whole, diag);
 
-    if (err == TALLY_OK) err = sync_all(directory, diag);
+    if (err == TALLY_OK) err = export_dir_sync(directory, diag);
     return err == TALLY_OK ? file_write(whole, note, 0644, diag) : err;
 }

@@ -38,8 +38,9 @@ TALLY_NODISCARD enum tally_err export_dir_foreign(const char *directory, struct 
  * that was there, until export_checkpoint_write. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err export_file_write(const char *directory, const char *path,
                                                  struct bytes data, struct tally_diag *diag);
-/* Make all that was put there last, then put the checkpoint that covers it. Errors: TALLY_E_IO.
- */
+/* Make all that was put there last. Errors: TALLY_E_IO; a later call may not tell it again. */
+TALLY_NODISCARD enum tally_err export_dir_sync(const char *directory, struct tally_diag *diag);
+/* The same, then put the checkpoint that covers it. */
 TALLY_NODISCARD enum tally_err export_checkpoint_write(const char *directory, struct bytes note,
                                                        struct tally_diag *diag);
 /* The last tiles of a tree of this size, as the directory has them: a builder that goes on from
