@@ -14,6 +14,7 @@
  *            "map"                    the root of the map over STATE, from feature level 3 on
  *            "map file"               its size u64, the first note that it lacks u64
  *            "note", number u64       leaves of the map that changed: map_keeper.h
+ *            "heap", number u64       the store's own: store/scattered.h
  *
  * Decoders return false for bytes that the encoders do not make: the store is damaged.
  * Thread-safe; decoded values borrow from the bytes. */

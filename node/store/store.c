@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "store/scattered.h"
 #include "store/store_internal.h"
 
 enum { CHECK_SIZE = 8, KEY_SIZE_MAX = 512 };
@@ -35,7 +36,7 @@ void store_frame(const struct store *store, uint64_t index, struct bytes data,
 {
     struct bytes_writer writer = bytes_writer(ret_frame, STORE_FRAME_SIZE);
     const enum frame_version version =
-        atomic_load(&store->short_checks) ? FRAME_SIPHASH : FRAME_SHA256;
+        atomic_load(&store->new_forms) ? FRAME_SIPHASH : FRAME_SHA256;
     uint8_t check[CHECK_SIZE];
 
     frame_check(version, index, data, check);
@@ -129,9 +130,9 @@ static void collect_free(struct store_collect *collect)
     *collect = (struct store_collect){0};
 }
 
-void store_short_checks(struct store *store)
+void store_new_forms(struct store *store)
 {
-    atomic_store(&store->short_checks, true);
+    atomic_store(&store->new_forms, true);
 }
 
 void store_begin(struct store *store, const struct store_ops *ops)
@@ -287,8 +288,8 @@ enum tally_err store_hold(struct store *store, uint64_t index, struct buffer **r
 
 enum tally_err store_whole(const struct store *store, struct tally_diag *diag)
 {
-    if (!store->puts_missing) return TALLY_OK;
-    tally_diag_set(diag, "a power cut took a part of what was derived from the blocks");
+    if (store->lacks == NULL) return TALLY_OK;
+    tally_diag_set(diag, "%s", store->lacks);
     return TALLY_E_CORRUPT;
 }
 
@@ -299,11 +300,15 @@ enum tally_err store_put(struct store *store, const struct store_put *puts, size
         ASSERT(puts[i].family < STORE_FAMILIES);
         ASSERT(puts[i].key.size > 0 && puts[i].key.size <= KEY_SIZE_MAX);
     }
-    return puts_count == 0 ? TALLY_OK : store->ops->put(store, puts, puts_count, diag);
+    if (puts_count == 0) return TALLY_OK;
+    if (store->scattered != NULL && atomic_load(&store->new_forms))
+        return scattered_put(store->scattered, store, puts, puts_count, diag);
+    return store->ops->put(store, puts, puts_count, diag);
 }
 
 enum tally_err store_clear(struct store *store, struct tally_diag *diag)
 {
+    if (store->scattered != NULL) scattered_clear(store->scattered);
     return store->ops->clear(store, diag);
 }
 
@@ -311,6 +316,9 @@ enum tally_err store_get(struct store *store, enum store_family family, struct b
                          struct store_value *ret_value, struct tally_diag *diag)
 {
     ASSERT(family < STORE_FAMILIES);
+    if (family == STORE_STATE && store->scattered != NULL &&
+        scattered_get(store->scattered, key, ret_value))
+        return TALLY_OK;
     return store->ops->get(store, family, key, ret_value, diag);
 }
 

@@ -60,6 +60,14 @@ enum store_family {
     STORE_FAMILIES,
 };
 
+/* Keys of STORE_STATE that are this letter and a hash, with values of this size, are put once
+ * and never erased. Scans may not see the newest of them (scattered.h). */
+enum {
+    STORE_SCATTERED_LETTER = 'e',
+    STORE_SCATTERED_KEY_SIZE = 33,
+    STORE_SCATTERED_VALUE_SIZE = 19
+};
+
 struct store_put {
     enum store_family family;
     struct bytes key; /* 1..512 bytes */
@@ -135,9 +143,9 @@ TALLY_NODISCARD enum tally_err store_hold(struct store *store, uint64_t index,
                                           struct buffer **ret_block, struct tally_diag *diag);
 /* Writer only: keep a block that was appended just now for those who read it next. */
 void store_keep(struct store *store, uint64_t index, struct buffer *block);
-/* Blocks get a check that is made faster from now on. Programs that know only feature levels
- * below 3 take such a block for damaged. Thread-safe. */
-void store_short_checks(struct store *store);
+/* From now on blocks get a check that is made faster, and scattered keys wait. Programs that
+ * know only feature levels below 3 can read neither. Thread-safe. */
+void store_new_forms(struct store *store);
 /* The folder of a store on disk; NULL: it is in memory, or nothing can be written. */
 const char *store_path(const struct store *store);
 /* Forget what is kept in memory of what is on the disk: later reads come from there, so that
@@ -149,8 +157,8 @@ void store_forget(struct store *store);
 void store_spare_space(struct store *store, bool spare);
 bool store_spares_space(const struct store *store);
 
-/* Are all puts there that came before the newest one? TALLY_E_CORRUPT: a power cut took some.
- * Then nothing that was put counts; the blocks do. */
+/* Are all puts there that came before the newest one? TALLY_E_CORRUPT: a power cut or damage
+ * took some. Then nothing that was put counts; the blocks do. */
 TALLY_NODISCARD enum tally_err store_whole(const struct store *store, struct tally_diag *diag);
 /* Apply all puts or none, in order. Errors: as store_append. */
 TALLY_NODISCARD enum tally_err store_put(struct store *store, const struct store_put *puts,

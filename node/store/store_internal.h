@@ -44,10 +44,11 @@ struct store {
     const struct store_ops *ops;
     _Atomic uint64_t last, truncations;
     struct store_hard_state hard_state;
-    atomic_bool short_checks; /* store_short_checks() was called */
+    atomic_bool new_forms; /* store_new_forms() was called */
     atomic_bool spares_space;
-    bool puts_missing; /* before one that is there; set when it is opened */
-    char *path;        /* store_path() */
+    const char *lacks; /* why store_whole() fails, as found when it was opened; or NULL */
+    struct scattered *scattered; /* NULL: no key waits, as in memory */
+    char *path;                  /* store_path() */
     /* What was written or read last. One of before a truncation counts no more. */
     pthread_mutex_t held_lock;
     struct {

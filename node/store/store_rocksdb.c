@@ -448,7 +448,8 @@ static enum tally_err load_puts(struct store_rocksdb *self, struct tally_diag *d
         if (numbers[place] > self->puts) self->puts = numbers[place];
     }
     for (uint64_t number = self->puts; number > 0 && self->puts - number < PUT_PLACES; number--)
-        if (numbers[number % PUT_PLACES] != number) self->store.puts_missing = true;
+        if (numbers[number % PUT_PLACES] != number)
+            self->store.lacks = "a power cut took a part of what was derived from the blocks";
     return err;
 }
 

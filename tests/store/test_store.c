@@ -434,7 +434,7 @@ START_TEST(damaged_blocks_are_noticed)
     size_t count = 0;
 
     begin(MEM);
-    if (_i >= DAMAGES) store_short_checks(store);
+    if (_i >= DAMAGES) store_new_forms(store);
     ck_assert_int_eq(append_range(0, 1, 5, "x"), TALLY_OK);
     if (_i % DAMAGES == 0) ck_assert(store_mem_misdirect(store, 2));
     if (_i % DAMAGES == 1) ck_assert(store_mem_lose(store, 3));

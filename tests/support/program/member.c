@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "crypto/hash.h"
 #include "crypto/keyfile.h"
 #include "event/level.h"
 #include "ledger/ledger.h"
@@ -57,6 +56,33 @@ static struct store *store_anew(struct store *from, uint64_t last)
     return to;
 }
 
+struct search {
+    struct store *store;
+    enum store_family family;
+    bool found;
+};
+
+static bool find(void *context, struct bytes key, struct bytes value)
+{
+    struct search *search = context;
+    struct store_value there = {0};
+
+    search->found = store_get(search->store, search->family, key, &there, NULL) == TALLY_OK &&
+                    bytes_equal(bytes_of(there.data, there.size), value);
+    store_value_free(&there);
+    return search->found;
+}
+
+/* Key by key: scans of a store on disk do not see the scattered ones that wait. */
+static bool has_all_of(struct store *store, struct store *other, enum store_family family)
+{
+    struct search search = {.store = store, .family = family, .found = true};
+    struct tally_diag diag = {{0}};
+
+    must(store_scan_back(other, family, (struct bytes){0}, find, &search, &diag), &diag);
+    return search.found;
+}
+
 static int compare(const char *data)
 {
     static const char *const names[] = {"records", "nodes", "state", "index"};
@@ -71,10 +97,7 @@ static int compare(const char *data)
     must(ledger_open(kept, &ledger, &diag), &diag);
     anew = store_anew(kept, ledger_applied(ledger));
     for (enum store_family family = STORE_RECORDS; family < STORE_META; family++) {
-        const struct tally_hash one = ledger_run_family(kept, family);
-        const struct tally_hash other = ledger_run_family(anew, family);
-
-        if (hash_equal(&one, &other)) continue;
+        if (has_all_of(kept, anew, family) && has_all_of(anew, kept, family)) continue;
         (void)printf("%s: its %s are not those of its blocks\n", data, names[family]);
         status = EXIT_FAILURE;
     }
