@@ -23,6 +23,9 @@ enum {
      * once. */
     WAL_SIZE_MAX = 128 << 20,
     MERGE_TABLES = 16,
+    /* A table goes to the disk one piece after the other. All at once, it keeps the syncs of
+     * the log waiting for so long that a leader hands over. */
+    TABLE_PIECE_SIZE = 1 << 20,
     OPEN_FILES_MAX = 512,
     OPEN_FILES_MIN = 32,
     FLUSH_SIZE_MIN = 16 * 1024 * 1024,
@@ -83,7 +86,7 @@ static rocksdb_options_t *family_options(int family, rocksdb_cache_t *cache)
     rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
 
     options = with_text(options, "allow_fallocate=false;avoid_flush_during_shutdown=true;"
-                                 "max_bgerror_resume_count=0;"
+                                 "max_bgerror_resume_count=0;strict_bytes_per_sync=true;"
                                  "memtable_insert_with_hint_prefix_extractor="
                                  "rocksdb.FixedPrefix.1;"
                                  "track_and_verify_wals_in_manifest=true");
@@ -95,6 +98,7 @@ static rocksdb_options_t *family_options(int family, rocksdb_cache_t *cache)
     rocksdb_options_set_max_write_buffer_number(options, 4);
     rocksdb_options_set_db_write_buffer_size(options, (size_t)256 << 20);
     rocksdb_options_set_max_total_wal_size(options, WAL_SIZE_MAX);
+    rocksdb_options_set_bytes_per_sync(options, TABLE_PIECE_SIZE);
     rocksdb_options_set_target_file_size_base(options, (uint64_t)256 << 20);
     rocksdb_options_set_level0_file_num_compaction_trigger(options, MERGE_TABLES);
     rocksdb_options_set_level0_slowdown_writes_trigger(options, 64);
