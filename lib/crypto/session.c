@@ -20,7 +20,7 @@ _Static_assert(SESSION_MAC_KEY_BYTES <= crypto_generichash_KEYBYTES_MAX, "MAC ke
 
 /* The two highest bits of a counter. Who knows neither takes them for a part of the number. */
 #define COUNTER_READS_POLY (UINT64_C(1) << 62) /* the sender can check such tags */
-#define COUNTER_POLY (UINT64_C(1) << 63) /* this message has one */
+#define COUNTER_POLY       (UINT64_C(1) << 63) /* this message has one */
 
 static const char kdf_context[crypto_kdf_CONTEXTBYTES] = {'t', 'a', 'l', 'l',
                                                           'y', 'm', 'a', 'c'};
@@ -134,8 +134,8 @@ void session_wipe(struct session *session)
 /* Keyed BLAKE2b-256 over session id || u8 channel || u64 counter || payload. The head has a
  * fixed size, so no two messages share an input. */
 static void blake_tag(const uint8_t key[SESSION_MAC_KEY_BYTES],
-                        const uint8_t id[SESSION_ID_BYTES], uint32_t channel, uint64_t counter,
-                        const void *payload, size_t size, uint8_t ret_tag[SESSION_TAG_BYTES])
+                      const uint8_t id[SESSION_ID_BYTES], uint32_t channel, uint64_t counter,
+                      const void *payload, size_t size, uint8_t ret_tag[SESSION_TAG_BYTES])
 {
     uint8_t head[SESSION_ID_BYTES + 1 + 8];
     crypto_generichash_state state;

@@ -58,7 +58,7 @@ TALLY_NODISCARD enum tally_err map_save(struct map *map, const char *path,
                                         uint64_t *ret_size, struct tally_diag *diag);
 /* An empty map gets the tree with which the file had this size. Whether that is the right one
  * its root says. False: there is none. */
-enum { MAP_FILE_END = 0 }; /* the size that it has now */
-TALLY_NODISCARD bool map_load(struct map *map, const char *path, uint64_t size);
+enum { MAP_FILE_END = 0 }; /* becomes the size that it has now */
+TALLY_NODISCARD bool map_load(struct map *map, const char *path, uint64_t *size);
 
 #endif

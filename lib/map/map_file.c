@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -126,7 +125,7 @@ bool map_fetch(struct map *map, const struct map_leaf *leaves, size_t count)
     return whole;
 }
 
-bool map_load(struct map *map, const char *path, uint64_t size)
+bool map_load(struct map *map, const char *path, uint64_t *size)
 {
     struct map_file file = {.fd = open(path, O_RDONLY | O_CLOEXEC)};
     uint8_t end[END];
@@ -139,8 +138,8 @@ bool map_load(struct map *map, const char *path, uint64_t size)
     if (file.fd < 0) return false;
     if (fstat(file.fd, &status) != 0) goto other;
     file.size = (uint64_t)status.st_size;
-    if (size == MAP_FILE_END) size = file.size;
-    if (size < END || !file_read_at(file.fd, end, sizeof end, size - END) ||
+    if (*size == MAP_FILE_END) *size = file.size;
+    if (*size < END || !file_read_at(file.fd, end, sizeof end, *size - END) ||
         memcmp(bytes_get(&reader, HEAD), head, HEAD) != 0)
         goto other;
     side = get_side(&reader);
@@ -207,7 +206,9 @@ static uint64_t save(struct saver *saver, const struct side *side, uint32_t dept
 
     if (side->filed != 0 && !saver->whole) return side->filed;
     if (saver->err != TALLY_OK || hash_is_zero(&side->hash)) return 0;
+    (void)pthread_mutex_lock(&saver->map->lock);
     node = map_look(saver->map, side, depth, &room);
+    (void)pthread_mutex_unlock(&saver->map->lock);
     if (node == NULL) {
         saver->err = TALLY_E_CORRUPT;
         return 0;
@@ -243,18 +244,14 @@ static void save_all(struct saver *saver)
     flush(saver);
 }
 
-/* Is it the file that the map has open? And is most of it still in use, or would a second one
- * take much of the space that is left? */
+/* Is it the file that the map has open, and has it not doubled? */
 static bool may_add(const struct map_file *file, const char *path)
 {
     struct stat open, named;
-    struct statvfs disk;
 
-    if (file->fd < 0 || fstat(file->fd, &open) != 0 || stat(path, &named) != 0 ||
-        open.st_dev != named.st_dev || open.st_ino != named.st_ino)
-        return false;
-    return file->size / 2 <= file->whole ||
-           (fstatvfs(file->fd, &disk) == 0 && disk.f_bavail * disk.f_frsize / 2 < file->size);
+    return file->fd >= 0 && file->size / 2 <= file->whole && fstat(file->fd, &open) == 0 &&
+           stat(path, &named) == 0 && open.st_dev == named.st_dev &&
+           open.st_ino == named.st_ino;
 }
 
 static void save_to(struct saver *saver, const char *path)
@@ -265,9 +262,7 @@ static void save_to(struct saver *saver, const char *path)
         return;
     }
     saver->at = (uint64_t)lseek(saver->fd, 0, SEEK_END);
-    (void)pthread_mutex_lock(&saver->map->lock);
     save_all(saver);
-    (void)pthread_mutex_unlock(&saver->map->lock);
     if (close(saver->fd) != 0) saver->err = TALLY_E_IO;
 }
 
@@ -295,7 +290,7 @@ enum tally_err map_save(struct map *map, const char *path, bool (*goes_on)(void 
     if (err == TALLY_OK) return whole ? file_sync_directory(path, diag) : TALLY_OK;
     tally_diag_set(diag, "%s: %s", whole ? new_path : path,
                    err == TALLY_E_IO     ? strerror(errno)
-                   : err == TALLY_E_BUSY ? "broken off"
+                   : err == TALLY_E_BUSY ? "broken off, for want of space or by a stop"
                                          : "damaged");
     (void)unlink(new_path);
     return err;

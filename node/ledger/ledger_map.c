@@ -249,6 +249,7 @@ void ledger_map_stop(struct ledger *ledger)
     struct ledger_mapping *mapping = ledger->mapping;
 
     if (mapping == NULL) return;
+    keeper_stop(ledger->keeper);
     atomic_store(&mapping->stop, true);
     (void)pthread_join(mapping->thread, NULL);
     free(mapping);

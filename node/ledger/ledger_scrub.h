@@ -1,9 +1,8 @@
 /* ledger_scrub - is what is stored still what was written? One record after the other.
  *
  * The leaf is rebuilt from its block and compared with the stored leaf hash; every tree node
- * that this leaf completed is compared with the stored one. So a pass over all records has read
- * every block with records, every locator and every node of the tree. One thread owns a struct.
- */
+ * of a page or above that this leaf completed is compared with the stored one. So a pass over
+ * all records has read all that a receipt is made of. One thread owns a struct. */
 #ifndef LEDGER_LEDGER_SCRUB_H
 #define LEDGER_LEDGER_SCRUB_H
 

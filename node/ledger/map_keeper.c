@@ -10,6 +10,9 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 
+/* Each save that fails doubles the wait for the next. Then the notes are too many to keep. */
+enum { DUE_MAX = 8 * KEEPER_DUE };
+
 /* A tree in the file, and where the changes to it begin. */
 struct file_mark {
     uint64_t size;  /* of the file, when it was saved */
@@ -24,6 +27,7 @@ struct job {
     struct file_mark from, to;
     struct tally_hash root; /* at `to` */
     enum tally_err err;
+    struct tally_diag diag;
 };
 
 struct map_keeper {
@@ -51,9 +55,14 @@ struct map_keeper *keeper_open(struct store *store)
     return keeper;
 }
 
-static void break_off(struct map_keeper *keeper)
+void keeper_stop(struct map_keeper *keeper)
 {
     atomic_store(&keeper->closing, true);
+}
+
+static void break_off(struct map_keeper *keeper)
+{
+    keeper_stop(keeper);
     if (keeper->job.begun) (void)pthread_join(keeper->job.thread, NULL);
     keeper->job.begun = false;
 }
@@ -152,10 +161,12 @@ static bool put_changes(struct map *map, const struct changes *changes)
 }
 
 /* Behind `size` may be half a save, or one of what a power cut took from the store. Or the file
- * was written anew since: then its end counts. NULL: neither leads to `root`. */
-static struct map *bring_forward(const char *path, uint64_t size, const struct changes *changes,
-                                 const struct tally_hash *root)
+ * was written anew since: then its end counts, and becomes `size`. NULL: neither leads to
+ * `root`. */
+static struct map *bring_forward(const char *path, uint64_t *size,
+                                 const struct changes *changes, const struct tally_hash *root)
 {
+    const bool at_end = *size == MAP_FILE_END;
     struct map *map = map_open();
     struct tally_hash found;
 
@@ -164,7 +175,8 @@ static struct map *bring_forward(const char *path, uint64_t size, const struct c
         if (hash_equal(&found, root)) return map;
     }
     map_close(map);
-    return size == MAP_FILE_END ? NULL : bring_forward(path, MAP_FILE_END, changes, root);
+    *size = MAP_FILE_END;
+    return at_end ? NULL : bring_forward(path, size, changes, root);
 }
 
 static enum tally_err read_mark(struct store *store, struct file_mark *ret_mark,
@@ -189,11 +201,11 @@ enum tally_err keeper_restore(struct map_keeper *keeper, const struct tally_hash
     enum tally_err err = read_mark(keeper->store, &keeper->stored, diag);
     struct changes changes = {.next = keeper->stored.first};
 
+    keeper->mark = keeper->stored;
     if (err == TALLY_OK) err = read_changes(keeper->store, UINT64_MAX, &changes, diag);
     if (err == TALLY_OK)
-        *ret_map = bring_forward(keeper->path, keeper->stored.size, &changes, root);
+        *ret_map = bring_forward(keeper->path, &keeper->mark.size, &changes, root);
     keeper->filed = *ret_map != NULL;
-    keeper->mark = keeper->stored;
     keeper->next = changes.next;
     keeper->weight = changes.count + (changes.next - keeper->mark.first) * KEEPER_NOTE_WEIGHT;
     free(changes.items);
@@ -230,9 +242,10 @@ static void *save_beside(void *context)
 
     (void)pthread_setname_np(pthread_self(), "map");
     if (read_changes(keeper->store, job->to.first, &changes, NULL) == TALLY_OK)
-        map = bring_forward(keeper->path, job->from.size, &changes, &job->root);
-    job->err = map == NULL ? TALLY_E_CORRUPT
-                           : map_save(map, keeper->path, may_save, keeper, &job->to.size, NULL);
+        map = bring_forward(keeper->path, &job->from.size, &changes, &job->root);
+    job->err = map == NULL
+                   ? TALLY_E_CORRUPT
+                   : map_save(map, keeper->path, may_save, keeper, &job->to.size, &job->diag);
     map_close(map);
     free(changes.items);
     atomic_store(&job->done, true);
@@ -259,7 +272,11 @@ static void job_end(struct map_keeper *keeper)
     job->begun = false;
     if (job->err == TALLY_OK) {
         keeper->mark = job->to;
-    } else if (job->err != TALLY_E_BUSY) {
+        keeper->due = KEEPER_DUE;
+    } else if (job->err != TALLY_E_CORRUPT && keeper->due < DUE_MAX) {
+        keeper->failure = job->diag;
+        keeper->due *= 2;
+    } else {
         keeper->filed = false;
         keeper->weight = keeper->due;
     }
@@ -304,8 +321,11 @@ enum tally_err keeper_flush(struct map_keeper *keeper, struct ledger_state *stat
 
 void keeper_flushed(struct map_keeper *keeper, struct map *map)
 {
-    if (keeper->job.begun && atomic_load(&keeper->job.done)) job_end(keeper);
-    if (keeper->job.begun || keeper->weight < keeper->due || !may_save(keeper)) return;
+    if (keeper->job.begun) {
+        if (atomic_load(&keeper->job.done)) job_end(keeper);
+        return; /* its mark is stored before the file changes again */
+    }
+    if (keeper->weight < keeper->due || !may_save(keeper)) return;
     if (keeper->filed)
         job_begin(keeper, map);
     else

@@ -23,7 +23,8 @@ struct map_keeper;
 /* NULL without memory. That of a store without a path does nothing: `tallyd check` is to read
  * all entries, and a node that cannot write could not put damage right. */
 struct map_keeper *keeper_open(struct store *store);
-void keeper_close(struct map_keeper *keeper); /* breaks a save off; NULL is accepted */
+void keeper_stop(struct map_keeper *keeper);  /* saves are broken off; from any thread */
+void keeper_close(struct map_keeper *keeper); /* stops it; NULL is accepted */
 
 /* At a start: the map of the last flush, which has this root. *ret_map is NULL when the file
  * does not lead there. Errors, of the store: TALLY_E_CORRUPT, TALLY_E_IO. */
@@ -44,7 +45,7 @@ TALLY_NODISCARD enum tally_err keeper_flush(struct map_keeper *keeper,
                                             struct ledger_state *state);
 void keeper_flushed(struct map_keeper *keeper, struct map *map);
 
-/* True once for each time that no file could be written. */
+/* True once for each time that the file could not be written. */
 bool keeper_failed(struct map_keeper *keeper, struct tally_diag *ret_why);
 
 #endif

@@ -89,6 +89,7 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
                              : store_rocksdb_open(path, &run->store, diag);
     }
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* there was one: a key is here */
+    if (err == TALLY_OK && !run->read_only) run_space_spare(run);
     if (err == TALLY_OK && !run->read_only) err = restore_blocks(run, &witness.log, diag);
     if (err == TALLY_OK && !run->read_only) err = ledger_renew(run->store, &renewed, diag);
     if (renewed)

@@ -285,6 +285,8 @@ void *run_space_main(void *context);
 /* run_space.c. Before the database is opened: is there space for that? Sets run->read_only and
  * run->space. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err run_space_begin(struct run *run, struct tally_diag *diag);
+/* Once it is open: tell it whether space is short. */
+void run_space_spare(struct run *run);
 /* Bytes that are free for everyone, in the file system that holds the data directory. Errors:
  * TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err run_space_available(const char *data, uint64_t *ret_available,
@@ -375,7 +377,7 @@ void run_on_wake(void *context);
 
 /* perform.c: begin what node_step asked for; empties run->actions. */
 void run_perform(struct run *run);
-/* Do what is a worker's, and release the action. Any thread with an arena. */
+/* Do what is a worker's, and release the action. Any thread. */
 void run_action(struct run *run, struct node_action *action);
 /* perform.c: a message of a member, as it came from the network. The loop. */
 void run_peer_message(struct run *run, uint32_t from, struct bytes bytes);

@@ -245,6 +245,11 @@ static _Noreturn void end_writing(const struct run *run, uint64_t available)
     run_fatal(run, "space_gone", TALLY_E_IO, &diag);
 }
 
+void run_space_spare(struct run *run)
+{
+    store_spare_space(run->store, run->space.now.state != SPACE_GOOD);
+}
+
 /* One look; what is decided about the ballast. The figure and a release are under the lock:
  * whoever comes meanwhile wants to write, and waits for exactly that; and no figure of before a
  * release is taken for one of after it. */
@@ -266,6 +271,7 @@ static enum space_act look(struct run *run)
         say_released(run, available);
     }
     if (act == SPACE_END) end_writing(run, available);
+    if (run->space.now.state != before) run_space_spare(run);
     tell(run, before, available);
     pthread_mutex_unlock(&run->space.lock);
     return act;
@@ -317,20 +323,9 @@ static void look_read_only(struct run *run)
     run_fatal(run, "read_only", TALLY_E_IO, &diag);
 }
 
-static enum space_state state_now(struct run *run)
-{
-    enum space_state state;
-
-    pthread_mutex_lock(&run->space.lock);
-    state = run->space.now.state;
-    pthread_mutex_unlock(&run->space.lock);
-    return state;
-}
-
 void *run_space_main(void *context)
 {
     struct run *run = context;
-    bool spared = false;
 
     if (!run->read_only) {
         pthread_mutex_lock(&run->space.lock);
@@ -343,10 +338,6 @@ void *run_space_main(void *context)
             continue;
         }
         if (look(run) == SPACE_RESTORE) restore_when_due(run);
-        if (spared != (state_now(run) != SPACE_GOOD)) {
-            spared = !spared;
-            store_spare_space(run->store, spared);
-        }
     } while (run_rest(run, LOOK_MS));
     return NULL;
 }

@@ -122,12 +122,13 @@ bool scattered_get(struct scattered *scattered, struct bytes key, struct store_v
     uint8_t *value = NULL;
 
     (void)pthread_mutex_lock(&scattered->lock);
-    for (size_t i = bin->count; i-- > 0 && value == NULL;) {
+    for (size_t i = bin->count; i-- > 0;) {
         if (bin->tags[i] != tag || memcmp(bin->entries[i].key, key.data, key.size) != 0)
             continue;
         value = malloc(STORE_SCATTERED_VALUE_SIZE);
         ASSERT(value != NULL);
         memcpy(value, bin->entries[i].value, STORE_SCATTERED_VALUE_SIZE);
+        break;
     }
     (void)pthread_mutex_unlock(&scattered->lock);
     if (value == NULL) return false;

@@ -152,6 +152,10 @@ START_TEST(file_was_written_anew)
     keeper_renew(keeper, map);
     start_again();
     ck_assert_ptr_nonnull(map);
+    flush();
+    ck_assert_int_eq(truncate(path, file_size() + 1000), 0); /* now it does */
+    start_again();
+    ck_assert_ptr_nonnull(map);
 }
 END_TEST
 
@@ -178,6 +182,28 @@ START_TEST(little_space)
     store_spare_space(store, false);
     until_saved();
     ck_assert_int_gt(file_size(), size);
+}
+END_TEST
+
+/* The one that is there stays good, and grows no more. */
+START_TEST(no_second_file)
+{
+    const off_t whole = file_size();
+    struct tally_diag why;
+    char in_the_way[128];
+
+    snprintf(in_the_way, sizeof in_the_way, "%s.new", path);
+    ck_assert_int_eq(mkdir(in_the_way, 0700), 0);
+    while (!keeper_failed(keeper, &why)) {
+        (void)sched_yield();
+        change(notes() == 0 ? KEEPER_DUE : 0);
+    }
+    ck_assert_int_lt(file_size(), 3 * whole);
+    start_again();
+    ck_assert_ptr_nonnull(map);
+    ck_assert_int_eq(rmdir(in_the_way), 0);
+    until_saved();
+    ck_assert_int_eq(file_size(), whole);
 }
 END_TEST
 
@@ -213,6 +239,7 @@ int main(void)
     tcase_add_test(tcase, file_was_written_anew);
     tcase_add_test(tcase, older_file_is_not_taken);
     tcase_add_test(tcase, little_space);
+    tcase_add_test(tcase, no_second_file);
     tcase_add_test(tcase, file_cannot_be_written);
     suite_add_tcase(suite, tcase);
     return check_main(suite);

@@ -209,7 +209,7 @@ static struct map *saved(struct map *map)
 
     ck_assert_int_eq(save(map), TALLY_OK);
     map_close(map);
-    ck_assert(map_load(loaded, path, MAP_FILE_END));
+    ck_assert(map_load(loaded, path, &(uint64_t){MAP_FILE_END}));
     return loaded;
 }
 
@@ -293,7 +293,7 @@ START_TEST(damaged_file)
 
         folder_flip(path, at, bit);
         map = map_open();
-        if (map_load(map, path, MAP_FILE_END)) {
+        if (map_load(map, path, &(uint64_t){MAP_FILE_END})) {
             map_keep(map, 1);
             const enum tally_err err = map_prove(map, 1, &leaf, 1, &writer);
 
@@ -342,7 +342,7 @@ START_TEST(file_with_a_hole)
         ck_assert_int_eq(file_write(path, bytes_of(holed, size), 0600, NULL), TALLY_OK);
         free(holed);
         map = map_open();
-        ck_assert(map_load(map, path, MAP_FILE_END));
+        ck_assert(map_load(map, path, &(uint64_t){MAP_FILE_END}));
         for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 2);
         noticed += !map_put(map, leaves, LEAVES);
         map_close(map);

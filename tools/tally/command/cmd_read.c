@@ -290,7 +290,6 @@ static enum tally_err print_log(struct reader *reader, struct tally_log_query qu
             result->records_count < next.left ? result->records_count : next.left;
         const bool end = result->next >= result->size || result->next <= next.query.from;
 
-        next.result = NULL;
         next.left -= count;
         next.query.from = result->next;
         more = is_wanted(&next) && (follow || !end);
@@ -300,8 +299,9 @@ static enum tally_err print_log(struct reader *reader, struct tally_log_query qu
         err = print_page(reader, result, count);
         reader_wait(reader);
         tally_client_result_free(result);
+        if (err != TALLY_OK && asked && next.err == TALLY_OK)
+            tally_client_result_free(next.result);
     }
-    tally_client_result_free(next.result);
     return err;
 }
 
