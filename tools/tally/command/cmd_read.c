@@ -245,9 +245,10 @@ struct page {
 static void ask_page(void *context)
 {
     struct page *page = context;
+    struct tally_log_query query = page->query;
 
-    page->query.limit = page->left < PAGE ? (uint32_t)page->left : PAGE;
-    page->err = tally_client_log(page->client, &page->query, &page->result, &page->diag);
+    query.limit = page->left < PAGE ? (uint32_t)page->left : PAGE;
+    page->err = tally_client_log(page->client, &query, &page->result, &page->diag);
 }
 
 static bool is_wanted(const struct page *page)
