@@ -63,7 +63,8 @@ static bool count_key(void *context, struct bytes key, struct bytes value)
 enum tally_err ledger_scrub_rest(struct store *store, bool (*goes_on)(void *context),
                                  void *context, uint64_t *ret_keys, struct tally_diag *diag)
 {
-    static const enum store_family families[] = {STORE_STATE, STORE_INDEX, STORE_META};
+    static const enum store_family families[] = {STORE_NODES, STORE_STATE, STORE_INDEX,
+                                                 STORE_META};
     struct counted counted = {.goes_on = goes_on, .context = context};
     enum tally_err err = TALLY_OK;
 

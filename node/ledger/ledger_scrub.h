@@ -27,8 +27,8 @@ struct ledger_scrub {
 TALLY_NODISCARD enum tally_err ledger_scrub_next(struct store *store,
                                                  struct ledger_scrub *scrub,
                                                  struct arena *arena, struct tally_diag *diag);
-/* Read every key of the families that no record leads to: state, lists and meta. *ret_keys: how
- * many.
+/* Read every key of the families where not all are reached from a record: tree nodes, state,
+ * lists and meta. *ret_keys: how many.
  *   goes_on   called again and again; false: read no further. NULL is accepted
  * Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_scrub_rest(struct store *store,

@@ -121,6 +121,28 @@ START_TEST(damage_is_found)
 }
 END_TEST
 
+static uint64_t keys_scrubbed(void)
+{
+    uint64_t keys = 0;
+
+    ck_assert_int_eq(ledger_scrub_rest(run->store, NULL, NULL, &keys, NULL), TALLY_OK);
+    return keys;
+}
+
+/* Only older programs ask for the tree nodes within a page. */
+START_TEST(nodes_within_a_page_are_scrubbed)
+{
+    struct entry_key key;
+
+    grow_to(20);
+    const uint64_t keys = keys_scrubbed();
+    codec_key_node(CODEC_NODE_LEVEL, 0, &key);
+    const struct store_put put = {STORE_NODES, codec_bytes(&key), .erase = true};
+    ck_assert_int_eq(store_put(run->store, &put, 1, NULL), TALLY_OK);
+    ck_assert_uint_eq(keys_scrubbed(), keys - 1);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("locators");
@@ -129,6 +151,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, across_the_upgrade, 0, 3);
     tcase_add_loop_test(tcase, damage_is_found, 0, 4);
+    tcase_add_test(tcase, nodes_within_a_page_are_scrubbed);
     suite_add_tcase(suite, tcase);
     return check_main(suite);
 }
