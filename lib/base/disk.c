@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -69,4 +70,17 @@ bool disk_exists(const char *path)
     struct stat info;
 
     return lstat(path, &info) == 0;
+}
+
+enum tally_err disk_available(const char *path, uint64_t *ret_available,
+                              struct tally_diag *diag)
+{
+    struct statvfs status;
+
+    if (statvfs(path, &status) != 0) {
+        tally_diag_set(diag, "%s: its free space is not known: %s", path, strerror(errno));
+        return TALLY_E_IO;
+    }
+    *ret_available = (uint64_t)status.f_bavail * status.f_frsize;
+    return TALLY_OK;
 }

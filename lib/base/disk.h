@@ -1,4 +1,4 @@
-/* base/disk - whole files as base/file.h reads them, in an arena. Thread-safe. */
+/* base/disk - whole files as base/file.h reads them, in an arena; free space. Thread-safe. */
 #ifndef BASE_DISK_H
 #define BASE_DISK_H
 
@@ -26,5 +26,8 @@ TALLY_NODISCARD enum tally_err disk_read_note(const char *path, size_t size_max,
 /* Remove a file so that it stays removed; one that is not there is fine. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err disk_remove(const char *path, struct tally_diag *diag);
 bool disk_exists(const char *path);
+/* Bytes that are free for everyone in the file system of `path`. Errors: TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err disk_available(const char *path, uint64_t *ret_available,
+                                              struct tally_diag *diag);
 
 #endif

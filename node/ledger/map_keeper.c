@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/disk.h"
 #include "crypto/hash.h"
 
 /* Each save that fails doubles the wait for the next. Then the notes are too many to keep. */
@@ -217,8 +218,11 @@ enum tally_err keeper_restore(struct map_keeper *keeper, const struct tally_hash
 static bool may_save(void *context)
 {
     const struct map_keeper *keeper = context;
+    uint64_t available = 0;
 
-    return !atomic_load(&keeper->closing) && !store_spares_space(keeper->store);
+    return !atomic_load(&keeper->closing) &&
+           (disk_available(store_path(keeper->store), &available, NULL) != TALLY_OK ||
+            available >= KEEPER_SPACE_LEFT);
 }
 
 void keeper_renew(struct map_keeper *keeper, struct map *map)

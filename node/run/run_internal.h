@@ -287,10 +287,6 @@ void *run_space_main(void *context);
 TALLY_NODISCARD enum tally_err run_space_begin(struct run *run, struct tally_diag *diag);
 /* Once it is open: tell it whether space is short. */
 void run_space_spare(struct run *run);
-/* Bytes that are free for everyone, in the file system that holds the data directory. Errors:
- * TALLY_E_IO. */
-TALLY_NODISCARD enum tally_err run_space_available(const char *data, uint64_t *ret_available,
-                                                   struct tally_diag *diag);
 /* Before a write, on the thread that writes: if the space for it is gone, give the ballast
  * back. One system call. */
 void run_space_before_write(struct run *run);

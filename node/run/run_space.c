@@ -6,11 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/disk.h"
 #include "crypto/secret.h"
+#include "ledger/map_keeper.h"
 #include "run/run_internal.h"
 
 enum {
@@ -21,20 +22,9 @@ enum {
 };
 #define PLENTY_SIZE (4096 * SPACE_MIB)
 
+_Static_assert(KEEPER_SPACE_LEFT > SPACE_GOOD_FROM, "the map alone makes no node unfit");
+
 static const char ballast_name[] = "ballast";
-
-enum tally_err run_space_available(const char *data, uint64_t *ret_available,
-                                   struct tally_diag *diag)
-{
-    struct statvfs status;
-
-    if (statvfs(data, &status) != 0) {
-        tally_diag_set(diag, "%s: its free space is not known: %s", data, strerror(errno));
-        return TALLY_E_IO;
-    }
-    *ret_available = (uint64_t)status.f_bavail * status.f_frsize;
-    return TALLY_OK;
-}
 
 static unsigned long long mib(uint64_t size)
 {
@@ -111,7 +101,7 @@ static bool release(const char *data)
 enum tally_err run_ballast_init(const char *data, struct tally_diag *diag)
 {
     uint64_t available = 0;
-    enum tally_err err = run_space_available(data, &available, diag);
+    enum tally_err err = disk_available(data, &available, diag);
 
     if (err == TALLY_OK && available < SPACE_WHOLE_SIZE) {
         err = too_little(data, available, SPACE_WHOLE_SIZE, "a node", diag);
@@ -145,7 +135,7 @@ enum tally_err run_space_for_copy(const char *data, const char *folder, struct t
     char path[4096];
     enum tally_err err = run_path(data, folder, path, diag);
 
-    if (err == TALLY_OK) err = run_space_available(data, &available, diag);
+    if (err == TALLY_OK) err = disk_available(data, &available, diag);
     if (err != TALLY_OK) return err;
     needed += size_of_folder(path);
     if (available >= needed) return TALLY_OK;
@@ -190,7 +180,7 @@ enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
 
     space->ballast = run_ballast_whole(data);
     if (!space->ballast) (void)release(data); /* half of one: it was being made */
-    err = run_space_available(data, &available, diag);
+    err = disk_available(data, &available, diag);
     if (err != TALLY_OK) return err;
     /* What only makes a start faster goes first. */
     if (available < SPACE_GOOD_FROM && (removed(data, "db.map.new") || removed(data, "db.map")))
@@ -261,7 +251,7 @@ static enum space_act look(struct run *run)
 
     pthread_mutex_lock(&run->space.lock);
     before = run->space.now.state;
-    if (run_space_available(run->config->data, &available, NULL) == TALLY_OK) {
+    if (disk_available(run->config->data, &available, NULL) == TALLY_OK) {
         act = space_look(&run->space.now, available);
         if (available >= PLENTY_SIZE)
             atomic_store(&run->space.plenty_until_ms, clock_monotonic_ms() + PLENTY_MS);
@@ -287,8 +277,7 @@ bool run_space_gone(const struct run *run)
     uint64_t available = 0;
 
     /* Not whether the ballast is there: it may just have been given back. */
-    return !run->read_only &&
-           run_space_available(run->config->data, &available, NULL) == TALLY_OK &&
+    return !run->read_only && disk_available(run->config->data, &available, NULL) == TALLY_OK &&
            available < SPACE_OPEN_SIZE;
 }
 
@@ -314,8 +303,7 @@ static void look_read_only(struct run *run)
     struct tally_diag diag = {{0}};
     uint64_t available = 0;
 
-    if (run_space_available(run->config->data, &available, NULL) != TALLY_OK ||
-        available < needed)
+    if (disk_available(run->config->data, &available, NULL) != TALLY_OK || available < needed)
         return;
     run_log(run, RUN_LOG_INFO, "space_good", "available=%lluMiB", mib(available));
     run_again(run);

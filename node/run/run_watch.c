@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/disk.h"
 #include "net/page_net.h"
 #include "run/run_internal.h"
 
@@ -81,7 +82,7 @@ static void gather(struct run *run, const struct watch *watch, struct watch_figu
     for (size_t i = 0; i < WATCH_VERDICTS; i++)
         figures->verdicts[i] = atomic_load(&run->counted.verdicts[i]);
     for (size_t i = 0; i < WATCH_QUEUES; i++) figures->queues[i] = queue_count(queues[i]);
-    if (run_space_available(run->config->data, &figures->free_size, NULL) != TALLY_OK)
+    if (disk_available(run->config->data, &figures->free_size, NULL) != TALLY_OK)
         figures->free_size = 0;
 }
 

@@ -358,11 +358,5 @@ void store_forget(struct store *store)
 
 void store_spare_space(struct store *store, bool spare)
 {
-    atomic_store(&store->spares_space, spare);
     store->ops->spare_space(store, spare);
-}
-
-bool store_spares_space(const struct store *store)
-{
-    return atomic_load(&store->spares_space);
 }

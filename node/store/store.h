@@ -155,7 +155,6 @@ void store_forget(struct store *store);
  * merge. One that runs goes on. For all stores on disk of this process; writes nothing.
  * Thread-safe. */
 void store_spare_space(struct store *store, bool spare);
-bool store_spares_space(const struct store *store);
 
 /* Are all puts there that came before the newest one? TALLY_E_CORRUPT: a power cut or damage
  * took some. Then nothing that was put counts; the blocks do. */

@@ -45,8 +45,7 @@ struct store {
     _Atomic uint64_t last, truncations;
     struct store_hard_state hard_state;
     atomic_bool new_forms; /* store_new_forms() was called */
-    atomic_bool spares_space;
-    const char *lacks; /* why store_whole() fails, as found when it was opened; or NULL */
+    const char *lacks;     /* why store_whole() fails, as found when it was opened; or NULL */
     struct scattered *scattered; /* NULL: no key waits, as in memory */
     char *path;                  /* store_path() */
     /* What was written or read last. One of before a truncation counts no more. */

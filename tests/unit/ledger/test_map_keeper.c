@@ -4,6 +4,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "crypto/hash.h"
@@ -20,6 +21,15 @@ static struct ledger_state *state;
 static struct map_keeper *keeper;
 static struct map *map, *reference;
 static uint64_t turn;
+static atomic_int lacking; /* bytes of free space */
+
+/* In the place of libc's. */
+int statvfs(const char *restrict where, struct statvfs *restrict status)
+{
+    (void)where;
+    *status = (struct statvfs){.f_frsize = 1, .f_bavail = KEEPER_SPACE_LEFT - lacking};
+    return 0;
+}
 
 static void flush(void)
 {
@@ -92,6 +102,7 @@ static off_t file_size(void)
 
 static void setup(void)
 {
+    lacking = 0;
     folder_make(folder, sizeof folder);
     snprintf(database, sizeof database, "%s/db", folder);
     snprintf(path, sizeof path, "%s.map", database);
@@ -174,14 +185,29 @@ START_TEST(little_space)
 {
     const off_t size = file_size();
 
-    store_spare_space(store, true);
+    lacking = 1;
     for (int i = 0; i < 8; i++) change(MANY);
     start_again();
     ck_assert_ptr_nonnull(map);
     ck_assert_int_eq(file_size(), size);
-    store_spare_space(store, false);
+    lacking = 0;
     until_saved();
     ck_assert_int_gt(file_size(), size);
+}
+END_TEST
+
+/* At a start nobody else looks at the disk. */
+START_TEST(space_ends_while_it_is_written)
+{
+    struct tally_diag why;
+    char begun[128];
+
+    lacking = 1;
+    keeper_renew(keeper, map);
+    ck_assert(keeper_failed(keeper, &why));
+    ck_assert_ptr_nonnull(strstr(why.text, "for want of space"));
+    snprintf(begun, sizeof begun, "%s.new", path);
+    ck_assert(access(path, F_OK) != 0 && access(begun, F_OK) != 0);
 }
 END_TEST
 
@@ -239,6 +265,7 @@ int main(void)
     tcase_add_test(tcase, file_was_written_anew);
     tcase_add_test(tcase, older_file_is_not_taken);
     tcase_add_test(tcase, little_space);
+    tcase_add_test(tcase, space_ends_while_it_is_written);
     tcase_add_test(tcase, no_second_file);
     tcase_add_test(tcase, file_cannot_be_written);
     suite_add_tcase(suite, tcase);
