@@ -51,16 +51,25 @@ static void send_raft(struct node *node, const struct raft_message *raft, uint64
     action->send.message = message;
 }
 
+static void send_cosignature(struct node *node, uint32_t to)
+{
+    struct node_action *action = node_action_add(node->out, NODE_SEND);
+
+    action->send.to = to;
+    action->send.message = message_new(NODE_MESSAGE_COSIGNATURE);
+    action->send.message->cosignature = node->signature;
+}
+
+/* To the leader first: its clients wait. */
 void node_send_cosignature(struct node *node)
 {
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        if (node->peers[i].id == node->config.publish->self) continue;
-        struct node_action *action = node_action_add(node->out, NODE_SEND);
+    const uint32_t self = node->config.publish->self, leader = raft_leader(node->raft);
 
-        action->send.to = node->peers[i].id;
-        action->send.message = message_new(NODE_MESSAGE_COSIGNATURE);
-        action->send.message->cosignature = node->signature;
-    }
+    for (uint32_t i = 0; i < node->peers_count; i++)
+        if (node->peers[i].id == leader && leader != self) send_cosignature(node, leader);
+    for (uint32_t i = 0; i < node->peers_count; i++)
+        if (node->peers[i].id != leader && node->peers[i].id != self)
+            send_cosignature(node, node->peers[i].id);
 }
 
 /* ---- what the core wants done ---- */

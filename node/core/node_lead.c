@@ -113,7 +113,7 @@ static bool gather(const struct node *node, bool boundary)
  * else a heartbeat, now. */
 static void tell_boundary(struct node *node, bool proposed)
 {
-    struct raft_event event = {.type = RAFT_EVENT_TELL};
+    struct raft_event event = {.type = RAFT_EVENT_TELL, .tell_index = node->boundary_block};
 
     if (node->boundary_told == node->boundary_block ||
         raft_commit(node->raft) < node->boundary_block)

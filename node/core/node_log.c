@@ -9,7 +9,7 @@
 enum {
     APPLY_BLOCKS_MAX = 64, /* blocks in one APPLY job */
     APPLY_GATHER_MS = 20,  /* so long, and ... */
-    APPLY_GATHER = 16,     /* ... up to so many, they gather where nobody waits for them */
+    APPLY_GATHER = 4, /* ... up to so many, they gather; a proof may have to wait for them */
 };
 
 struct slot *node_slot(struct node *node, uint64_t index)

@@ -318,6 +318,14 @@ static enum publish_result add_to(struct publish *publish, struct candidate *can
     return result;
 }
 
+static bool is_ours(const struct publish *publish, const struct signer *signer)
+{
+    const struct publish_config *config = &publish->config;
+
+    return signer->id == config->self && config->keys != NULL &&
+           memcmp(signer->cosign_key, config->keys->cosign.public_key, SIGN_PUBLIC_BYTES) == 0;
+}
+
 enum publish_result publish_add(struct publish *publish,
                                 const struct publish_cosignature *cosignature)
 {
@@ -335,7 +343,8 @@ enum publish_result publish_add(struct publish *publish,
         hash_equal(&candidate->root, &cosignature->root)) {
         return PUBLISH_NOTHING;
     }
-    if (cosignature_verify(
+    if (!is_ours(publish, &publish->signers[place]) &&
+        cosignature_verify(
             publish->signers[place].cosign_key,
             publish_text(&publish->config, cosignature->size, &cosignature->root, room),
             cosignature->bytes, sizeof cosignature->bytes, NULL) != TALLY_OK) {

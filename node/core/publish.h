@@ -148,8 +148,8 @@ enum publish_result {
 enum publish_result publish_boundary(struct publish *publish, uint64_t size,
                                      const struct tally_hash *root);
 
-/* Add a cosignature, our own or another member's; one for a size not applied here yet is kept.
- */
+/* Add a cosignature; one for a size not applied here yet is kept. Another member's is verified.
+ * Our own is believed: it comes from publish_cosign(), never from a message. */
 enum publish_result publish_add(struct publish *publish,
                                 const struct publish_cosignature *cosignature);
 /* Try again what publish_add kept, after publish_boundary; PUBLISH_NOTHING when nothing came of

@@ -397,7 +397,7 @@ static void dispatch(struct raft *raft, const struct raft_event *event)
         raft_read_begin(raft);
         return;
     case RAFT_EVENT_TELL:
-        raft->heartbeat_at_ms = raft->now_ms;
+        if (raft->role == RAFT_LEADER) raft_tell(raft, event->tell_index);
         return;
     case RAFT_EVENT_REMEMBERED:
         on_remembered(raft, &event->lost);

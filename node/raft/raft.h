@@ -98,6 +98,9 @@ enum raft_message_type {
     RAFT_TIMEOUT_NOW = 8, /* the leader wants the receiver to campaign at once */
 };
 
+/* As the round of a HEARTBEAT: it is only news, and wants no answer. */
+#define RAFT_ROUND_NONE UINT64_MAX
+
 /* Fields not named for a type are zero. */
 struct raft_message {
     enum raft_message_type type;
@@ -117,8 +120,8 @@ struct raft_message {
     uint32_t entries_count;
     uint64_t commit; /* APPEND, HEARTBEAT: safe for the receiver to take over */
 
-    uint64_t round;     /* HEARTBEAT: counts rounds of reads; APPEND_REPLY: of the heartbeat
-                           that it answers, or 0 */
+    uint64_t round;     /* HEARTBEAT: counts rounds of reads, or RAFT_ROUND_NONE; APPEND_REPLY:
+                           of the heartbeat that it answers, or 0 */
     uint32_t successor; /* HEARTBEAT: the sender hands leadership to this member, or 0 */
     uint64_t wall_ms;   /* APPEND_REPLY: the sender's clock; for node/core, not for Raft */
 
@@ -140,7 +143,7 @@ enum raft_event_type {
     RAFT_EVENT_PEER_RESET, /* what was on its way to a peer is lost */
     RAFT_EVENT_TRANSFER,   /* hand leadership on; ignored by who does not lead */
     RAFT_EVENT_READ,       /* a leader's client wants to read what is committed now */
-    RAFT_EVENT_TELL,       /* a leader's peers should know the commit index now */
+    RAFT_EVENT_TELL,       /* who has this committed block should hear now that it is */
     RAFT_EVENT_REMEMBERED, /* a peer remembers more of us than we do, or: enough said what */
 };
 
@@ -183,6 +186,7 @@ struct raft_event {
             uint64_t first, last; /* last < first: failed */
             uint64_t size;
         } range_sent;
+        uint64_t tell_index;
         uint32_t peer;
         uint32_t transfer_to;  /* a voter; RAFT_NOBODY: whoever is furthest */
         struct raft_lost lost; /* REMEMBERED: what a peer had from us; index 0: enough of

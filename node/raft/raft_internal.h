@@ -169,6 +169,7 @@ void raft_on_range_sent(struct raft *raft, uint32_t to, uint64_t first, uint64_t
                         uint64_t size);
 void raft_peer_reset(struct raft *raft, uint32_t id);
 void raft_heartbeats(struct raft *raft);
+void raft_tell(struct raft *raft, uint64_t index);
 void raft_replicate(struct raft *raft);      /* fill every window */
 void raft_commit_advance(struct raft *raft); /* leader: count what is acknowledged */
 /* Follower: tell the leader how far we are. The message, or NULL: there is no leader. */

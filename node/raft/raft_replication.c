@@ -159,19 +159,33 @@ void raft_replicate(struct raft *raft)
     for (uint32_t i = 0; i < raft->peers_count; i++) feed(raft, &raft->peers[i]);
 }
 
+static void heartbeat(struct raft *raft, const struct raft_progress *peer, uint64_t round)
+{
+    struct raft_message *m = raft_message_add(raft, RAFT_HEARTBEAT, peer->id);
+
+    /* Who lost blocks acknowledges none, and must learn of the commit index all the same. */
+    m->commit = raft->commit < peer->received ? raft->commit : peer->received;
+    m->round = round;
+    m->successor = raft->transfer_until_ms > 0 ? raft->successor : RAFT_NOBODY;
+}
+
+void raft_tell(struct raft *raft, uint64_t index)
+{
+    for (uint32_t i = 0; i < raft->peers_count; i++) {
+        const struct raft_progress *peer = &raft->peers[i];
+
+        if (peer->id != raft->config.self && peer->received >= index)
+            heartbeat(raft, peer, RAFT_ROUND_NONE);
+    }
+}
+
 void raft_heartbeats(struct raft *raft)
 {
     for (uint32_t i = 0; i < raft->peers_count; i++) {
         struct raft_progress *peer = &raft->peers[i];
-        struct raft_message *m;
 
         if (peer->id == raft->config.self) continue;
-        m = raft_message_add(raft, RAFT_HEARTBEAT, peer->id);
-        /* Who lost blocks acknowledges none, and must learn of the commit index all the same.
-         */
-        m->commit = raft->commit < peer->received ? raft->commit : peer->received;
-        m->round = raft->round_sent;
-        m->successor = raft->transfer_until_ms > 0 ? raft->successor : RAFT_NOBODY;
+        heartbeat(raft, peer, raft->round_sent);
         if (peer->feed == RAFT_FEED_PROBE && peer->probe_sent) {
             peer->probe_sent = false;
             peer->probe_again = true;
@@ -389,6 +403,7 @@ void raft_on_heartbeat(struct raft *raft, const struct raft_message *m)
     raft->successor = m->successor;
     raft->successor_term = m->term;
     commit_to(raft, m->commit);
+    if (m->round == RAFT_ROUND_NONE) return;
     struct raft_message *reply = raft_acknowledge(raft);
     if (reply != NULL) reply->round = m->round;
 }

@@ -195,6 +195,24 @@ START_TEST(applied_when_committed)
 }
 END_TEST
 
+START_TEST(news_of_a_commit_is_not_answered)
+{
+    const struct raft_message news = {
+        .type = RAFT_HEARTBEAT, .term = 1, .commit = 2, .round = RAFT_ROUND_NONE};
+
+    lone_node_open(&lone, 0);
+    (void)hear_term_start(1);
+    lone_node_settle(&lone);
+    lone_node_forget(&lone);
+    lone_node_hear(&lone, lone.chain.leader, news, NULL);
+    ck_assert(lone_node_asked(&lone, NODE_APPLY));
+    ck_assert(!lone_node_sent(&lone, RAFT_APPEND_REPLY, 0));
+    heartbeat(2);
+    ck_assert(lone_node_sent(&lone, RAFT_APPEND_REPLY, 0));
+    lone_node_close(&lone);
+}
+END_TEST
+
 /* A bad block that is committed all the same is applied with a check of its own: it is Void. */
 START_TEST(bad_committed_block_is_checked_by_apply)
 {
@@ -431,6 +449,7 @@ static Suite *make_suite(void)
     tcase_add_test(tcase, smaller_tree_is_not_signed);
     tcase_add_test(tcase, applied_when_durable_and_checked);
     tcase_add_test(tcase, applied_when_committed);
+    tcase_add_test(tcase, news_of_a_commit_is_not_answered);
     tcase_add_test(tcase, bad_committed_block_is_checked_by_apply);
     tcase_add_test(tcase, truncated_block_is_not_durable);
     tcase_add_loop_test(tcase, clocks_are_put_back, 0, 2);

@@ -69,10 +69,32 @@ START_TEST(checkpoint_is_due)
     } else {
         ck_assert_ptr_nonnull(told);
         ck_assert_uint_eq(told->send.message->raft.commit, 3);
+        ck_assert_uint_eq(told->send.message->raft.round, RAFT_ROUND_NONE);
     }
+    ck_assert(!lone_node_sent(&lone, RAFT_HEARTBEAT, 3)); /* it may not have the block */
     lone_node_forget(&lone);
     lone_node_acknowledge(&lone, 3, 3);
     ck_assert(!lone_node_sent(&lone, RAFT_HEARTBEAT, 0)); /* once */
+    lone_node_close(&lone);
+}
+END_TEST
+
+/* Who had the block later than the majority hears of it when the first cosignatures do not suffice. */
+START_TEST(late_member_is_told_when_needed)
+{
+    const bool suffices = _i == 0;
+
+    lone_node_lead(&lone);
+    lone_node_rest(&lone);
+    lone_node_append(&lone, 1, lone_node_batch(&lone, "model/a"), lone.now_ms + 1000);
+    lone_node_settle(&lone);
+    lone_node_acknowledge(&lone, 2, 3);
+    lone_node_acknowledge(&lone, 3, 3);
+    lone_node_finish(&lone, NODE_APPLY, true);
+    if (suffices) lone_node_finish(&lone, NODE_SIGN, true);
+    lone_node_forget(&lone);
+    lone_node_cosign(&lone, 2);
+    ck_assert(lone_node_sent(&lone, RAFT_HEARTBEAT, 3) == !suffices);
     lone_node_close(&lone);
 }
 END_TEST
@@ -156,6 +178,7 @@ int main(void)
 
     tcase_add_loop_test(tcase, appends_gather, 0, 2);
     tcase_add_loop_test(tcase, checkpoint_is_due, 0, 4);
+    tcase_add_loop_test(tcase, late_member_is_told_when_needed, 0, 2);
     tcase_add_test(tcase, checkpoints_overlap);
     tcase_add_test(tcase, idle_ledger_begins_a_checkpoint);
     tcase_add_loop_test(tcase, checkpoint_waits_for_the_next_event, 0, 2);
