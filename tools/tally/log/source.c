@@ -12,7 +12,7 @@
 #include "wire/wire.h"
 
 enum {
-    SOURCE_AHEAD = 2,   /* pages */
+    SOURCE_AHEAD = 4,   /* pages */
     WAIT_MS = 2000,     /* at the node, for records that it has not applied yet */
     ASK_AGAIN_MS = 100, /* for a checkpoint with more cosignatures */
     VOTERS_MS = 1000,   /* at the node, for one with all */
