@@ -5,6 +5,8 @@
  * and the tree must have the roots that were signed. */
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +41,7 @@ struct check {
     const char *data;
     const struct run_check_config *config;
     struct run_checked *checked;
-    struct arena *arena; /* of one block or record */
+    struct arena *arena; /* of one block */
     struct arena *kept;  /* for the whole check */
     struct store *store;
     struct ledger *ledger;
@@ -247,26 +249,66 @@ static enum tally_err check_blocks(struct check *check)
 
 /* ---- records and what was signed ---- */
 
-static enum tally_err check_records(struct check *check)
+/* Records are looked at by a thread of their own for as long as the blocks take. */
+struct records {
+    struct store *store;
+    struct arena *arena;
+    struct ledger_scrub scrub;
+    atomic_bool enough;
+    enum tally_err err;
+    struct tally_diag diag;
+};
+
+static void next_record(struct records *records)
+{
+    records->err =
+        ledger_scrub_next(records->store, &records->scrub, records->arena, &records->diag);
+}
+
+static void *begin_records(void *context)
+{
+    struct records *records = context;
+
+    while (records->err == TALLY_OK && !atomic_load(&records->enough)) next_record(records);
+    return NULL;
+}
+
+static enum tally_err end_records(struct check *check, struct records *records)
 {
     const uint64_t all = ledger_size(check->ledger);
-    struct ledger_scrub scrub = {0};
-    enum tally_err err = TALLY_OK;
+    const uint64_t *done = &records->scrub.frontier.size;
 
-    while (err == TALLY_OK) {
-        err = ledger_scrub_next(check->store, &scrub, check->arena, check->diag);
-        if (scrub.frontier.size % PROGRESS_RECORDS == 0 || scrub.frontier.size == all) {
-            progress(check, "records", scrub.frontier.size, all);
-        }
+    for (; records->err == TALLY_OK; next_record(records))
+        if (*done % PROGRESS_RECORDS == 0 && *done < all)
+            progress(check, "records", *done, all);
+    if (*done == all) progress(check, "records", all, all);
+    check->checked->records = *done;
+    if (records->err != TALLY_E_NOT_FOUND) {
+        tally_diag_set(check->diag, "%s", records->diag.text);
+        return records->err;
     }
-    check->checked->records = scrub.frontier.size;
-    if (err != TALLY_E_NOT_FOUND) return err;
-    if (scrub.frontier.size != all) {
-        tally_diag_set(check->diag, "%llu of %llu records are there",
-                       (unsigned long long)scrub.frontier.size, (unsigned long long)all);
+    if (*done != all) {
+        tally_diag_set(check->diag, "%llu of %llu records are there", (unsigned long long)*done,
+                       (unsigned long long)all);
         return TALLY_E_CORRUPT;
     }
     return ledger_scrub_rest(check->store, NULL, NULL, &check->checked->keys, check->diag);
+}
+
+static enum tally_err check_blocks_and_records(struct check *check)
+{
+    struct records records = {.store = check->store};
+    pthread_t thread;
+    enum tally_err err = arena_open(0, &records.arena);
+
+    if (err != TALLY_OK) return err;
+    const bool beside = pthread_create(&thread, NULL, begin_records, &records) == 0;
+    err = check_blocks(check);
+    atomic_store(&records.enough, true);
+    if (beside) (void)pthread_join(thread, NULL);
+    if (err == TALLY_OK) err = end_records(check, &records);
+    arena_close(records.arena);
+    return err;
 }
 
 static enum tally_err check_root(struct check *check, const char *who, uint64_t size,
@@ -344,8 +386,7 @@ enum tally_err run_check(const char *data, const struct run_check_config *config
     if (err == TALLY_OK) err = check_files(&check);
     ret_checked->ballast = run_ballast_whole(data);
     if (err == TALLY_OK) err = check_open(&check);
-    if (err == TALLY_OK) err = check_blocks(&check);
-    if (err == TALLY_OK) err = check_records(&check);
+    if (err == TALLY_OK) err = check_blocks_and_records(&check);
     if (err == TALLY_OK) err = check_signed(&check);
     if (err == TALLY_OK && ret_checked->halted) {
         err = TALLY_E_SPLIT_VIEW;
