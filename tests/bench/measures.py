@@ -46,8 +46,8 @@ class Turns:
 @dataclasses.dataclass
 class Afterwards:
     """Of the ledger of one round."""
-    exported: float  # records a second
-    audited: float
+    audited: float  # records a second
+    read: dict[str, float]  # the same, by the command
     disk: float  # bytes of a stopped node's database for each byte of events
     syncs: float  # of the disk alone, in a second
 
@@ -70,12 +70,17 @@ def afterwards(cluster: Cluster, loads: list[Figures]) -> Afterwards:
     last = load_tally(cluster, (1, 1), 1, "--disk=" + cluster.dir)
     cluster.wait()
     count, log = records(cluster), cluster.path("log")
-    exported = timed(lambda: good("tally", "export", "--cluster=" + cluster.urls[0], "--ca=" + cluster.env["TALLY_CA"], log, timeout=3600))
+    node = ["--cluster=" + cluster.urls[0], "--ca=" + cluster.env["TALLY_CA"]]
+    os.sync()
+    took = {"tally export": timed(lambda: good("tally", "export", *node, log, timeout=3600)),
+            "tally log": timed(lambda: good("tally", "log", *node, timeout=3600))}
     audited = timed(lambda: good("tally", "audit", "--from-log=" + log, timeout=3600))
     cluster.local("stop")
+    took["tallyd check"] = timed(lambda: good("tallyd", "check", "--data=" + cluster.path("n1.data"), timeout=3600))
     stored = sum(file.stat().st_size for file in pathlib.Path(cluster.path("n1.data", "db")).iterdir())
     given = sum(load["events"] * load["event_bytes"] for load in [*loads, last])
-    return Afterwards(count / exported, count / audited, stored / given, last["disk"]["fdatasync_per_second"])
+    return Afterwards(count / audited, {command: count / seconds for command, seconds in took.items()}, stored / given,
+                      last["disk"]["fdatasync_per_second"])
 
 
 def beside_etcd(rounds: int, seconds: int) -> tuple[dict[Mode, Turns], list[Afterwards]]:
