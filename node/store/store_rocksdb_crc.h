@@ -1,7 +1,8 @@
 /* store_rocksdb_crc - RocksDB's CRC-32C, by the processor's instruction. For x86-64 only.
  *
- * Nothing of ours calls it: it has the name of rocksdb::crc32c::Extend(), and the dynamic linker
- * gives RocksDB the program's function before its own (docs/decisions/store-crc.md). Thread-safe. */
+ * Nothing of ours calls it: it has the name of rocksdb::crc32c::Extend(), and the dynamic
+ * linker gives RocksDB the program's function before its own (docs/decisions/store-crc.md).
+ * Thread-safe. */
 #ifndef STORE_STORE_ROCKSDB_CRC_H
 #define STORE_STORE_ROCKSDB_CRC_H
 

@@ -79,7 +79,7 @@ START_TEST(checkpoint_is_due)
 }
 END_TEST
 
-/* Who had the block later than the majority hears of it when the first cosignatures do not suffice. */
+/* Who got the block late hears of its commit when the first cosignatures do not suffice. */
 START_TEST(late_member_is_told_when_needed)
 {
     const bool suffices = _i == 0;

@@ -24,10 +24,10 @@ static uint64_t turn;
 static atomic_int lacking; /* bytes of free space */
 
 /* In the place of libc's. */
-int statvfs(const char *restrict where, struct statvfs *restrict status)
+int statvfs(const char *restrict file, struct statvfs *restrict buf)
 {
-    (void)where;
-    *status = (struct statvfs){.f_frsize = 1, .f_bavail = KEEPER_SPACE_LEFT - lacking};
+    (void)file;
+    *buf = (struct statvfs){.f_frsize = 1, .f_bavail = KEEPER_SPACE_LEFT - lacking};
     return 0;
 }
 
