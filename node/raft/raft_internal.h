@@ -7,7 +7,8 @@
  *   raft_election.c     pre-vote, vote, who may lead
  *   raft_transfer.c     handing leadership on
  *   raft_read.c         rounds of heartbeats that make reads safe
- *   raft_replication.c  AppendEntries on both sides, commit */
+ *   raft_replication.c  a leader's side of AppendEntries, commit
+ *   raft_follower.c     a follower's side of it */
 #ifndef RAFT_RAFT_INTERNAL_H
 #define RAFT_RAFT_INTERNAL_H
 
@@ -160,10 +161,6 @@ void raft_read_advance(struct raft *raft); /* leader: at the end of every step *
 
 /* raft_replication.c */
 void raft_lead(struct raft *raft);
-void raft_on_append(struct raft *raft, const struct raft_message *m,
-                    const struct raft_entry *entries,
-                    const struct raft_members *const *members);
-void raft_on_heartbeat(struct raft *raft, const struct raft_message *m);
 void raft_on_append_reply(struct raft *raft, const struct raft_message *m);
 void raft_on_range_sent(struct raft *raft, uint32_t to, uint64_t first, uint64_t last,
                         uint64_t size);
@@ -172,7 +169,13 @@ void raft_heartbeats(struct raft *raft);
 void raft_tell(struct raft *raft, uint64_t index);
 void raft_replicate(struct raft *raft);      /* fill every window */
 void raft_commit_advance(struct raft *raft); /* leader: count what is acknowledged */
-/* Follower: tell the leader how far we are. The message, or NULL: there is no leader. */
+
+/* raft_follower.c */
+void raft_on_append(struct raft *raft, const struct raft_message *m,
+                    const struct raft_entry *entries,
+                    const struct raft_members *const *members);
+void raft_on_heartbeat(struct raft *raft, const struct raft_message *m);
+/* Tell the leader how far we are. The message, or NULL: there is no leader. */
 struct raft_message *raft_acknowledge(struct raft *raft);
 void raft_acknowledge_more(struct raft *raft); /* if it is further than we told it */
 
