@@ -155,7 +155,7 @@ struct node {
     uint64_t term_block;     /* the TermStart block of that term */
     uint64_t boundary_block; /* newest boundary that we proposed in this term */
     uint64_t boundary_size;  /* its checkpoint's size once applied; 0: not yet */
-    uint64_t boundary_told;  /* the newest one that others know to be committed */
+    uint64_t boundary_told;  /* the newest one whose commit need not be told */
     uint64_t proposed_ms;    /* the newest block */
     uint64_t boundary_ms;    /* the newest boundary */
     bool boundary_wanted;    /* though nothing new is to be covered */

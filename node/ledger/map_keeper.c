@@ -325,6 +325,7 @@ enum tally_err keeper_flush(struct map_keeper *keeper, struct ledger_state *stat
 
 void keeper_flushed(struct map_keeper *keeper, struct map *map)
 {
+    if (keeper->path[0] == '\0') return;
     if (keeper->job.begun) {
         if (atomic_load(&keeper->job.done)) job_end(keeper);
         return; /* its mark is stored before the file changes again */

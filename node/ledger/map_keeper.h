@@ -18,7 +18,7 @@
 /* The file follows after so many leaves; each keeper_note() counts as some more. */
 enum { KEEPER_DUE = 16384, KEEPER_NOTE_WEIGHT = 8 };
 /* Bytes of the file system that it does not take: a save is broken off before. */
-enum { KEEPER_SPACE_LEFT = 400 << 20 };
+enum { KEEPER_SPACE_LEFT = 640 << 20 };
 
 struct map_keeper;
 

@@ -22,7 +22,8 @@ enum {
 };
 #define PLENTY_SIZE (4096 * SPACE_MIB)
 
-_Static_assert(KEEPER_SPACE_LEFT > SPACE_GOOD_FROM, "the map alone makes no node unfit");
+_Static_assert(KEEPER_SPACE_LEFT >= SPACE_WHOLE_SIZE,
+               "the map takes nothing that a node needs");
 
 static const char ballast_name[] = "ballast";
 

@@ -26,7 +26,7 @@ static atomic_int lacking; /* bytes of free space */
 /* In the place of libc's. */
 int statvfs(const char *restrict file, struct statvfs *restrict buf)
 {
-    (void)file;
+    ck_assert_str_eq(file, database);
     *buf = (struct statvfs){.f_frsize = 1, .f_bavail = KEEPER_SPACE_LEFT - lacking};
     return 0;
 }
@@ -211,6 +211,16 @@ START_TEST(space_ends_while_it_is_written)
 }
 END_TEST
 
+START_TEST(store_in_memory_has_no_file)
+{
+    store->path = NULL;
+    keeper_close(keeper);
+    keeper = keeper_open(store);
+    change(KEEPER_DUE);
+    ck_assert(!keeper_failed(keeper, &(struct tally_diag){""}));
+}
+END_TEST
+
 /* The one that is there stays good, and grows no more. */
 START_TEST(no_second_file)
 {
@@ -266,6 +276,7 @@ int main(void)
     tcase_add_test(tcase, older_file_is_not_taken);
     tcase_add_test(tcase, little_space);
     tcase_add_test(tcase, space_ends_while_it_is_written);
+    tcase_add_test(tcase, store_in_memory_has_no_file);
     tcase_add_test(tcase, no_second_file);
     tcase_add_test(tcase, file_cannot_be_written);
     suite_add_tcase(suite, tcase);
