@@ -318,6 +318,15 @@ static enum publish_result add_to(struct publish *publish, struct candidate *can
     return result;
 }
 
+static void keep(struct ahead *kept, const struct publish_cosignature *cosignature)
+{
+    const uint64_t newest = kept->count == 0 ? 0 : kept->items[kept->count - 1].size;
+
+    if (cosignature->size < newest) return;
+    if (cosignature->size > newest && kept->count < CANDIDATES) kept->count++;
+    kept->items[kept->count - 1] = *cosignature;
+}
+
 static bool is_ours(const struct publish *publish, const struct signer *signer)
 {
     const struct publish_config *config = &publish->config;
@@ -351,7 +360,7 @@ enum publish_result publish_add(struct publish *publish,
         return PUBLISH_REFUSED;
     }
     if (candidate != NULL) return add_to(publish, candidate, place, cosignature);
-    if (cosignature->size >= publish->kept[place].size) publish->kept[place] = *cosignature;
+    keep(&publish->kept[place], cosignature);
     return PUBLISH_NOTHING;
 }
 
@@ -360,16 +369,18 @@ enum publish_result publish_retry(struct publish *publish)
     enum publish_result result = PUBLISH_NOTHING;
 
     for (uint32_t i = 0; i < publish->signers_count; i++) {
-        struct publish_cosignature *kept = &publish->kept[i];
-        struct candidate *candidate;
-        enum publish_result one;
+        struct ahead *kept = &publish->kept[i];
 
-        if (kept->size == 0 || kept->size > publish->applied_size) continue;
-        candidate = candidate_find(publish, kept->size);
-        one = candidate == NULL ? PUBLISH_NOTHING : add_to(publish, candidate, i, kept);
-        kept->size = 0;
-        if (one == PUBLISH_DIVERGENT) return one;
-        if (one == PUBLISH_NEW || result == PUBLISH_NOTHING) result = one;
+        while (kept->count > 0 && kept->items[0].size <= publish->applied_size) {
+            struct candidate *candidate = candidate_find(publish, kept->items[0].size);
+            const enum publish_result one =
+                candidate == NULL ? PUBLISH_NOTHING
+                                  : add_to(publish, candidate, i, &kept->items[0]);
+
+            memmove(kept->items, kept->items + 1, --kept->count * sizeof kept->items[0]);
+            if (one == PUBLISH_DIVERGENT) return one;
+            if (one == PUBLISH_NEW || result == PUBLISH_NOTHING) result = one;
+        }
     }
     return result;
 }

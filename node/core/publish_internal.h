@@ -29,6 +29,13 @@ struct candidate {
     struct buffer *note;          /* published: the newest note; NULL: not yet */
 };
 
+/* One member's cosignatures of sizes that are not applied here yet, ascending. The oldest ones
+ * are needed first, also while newer ones keep coming; the last one is the newest of all. */
+struct ahead {
+    struct publish_cosignature items[CANDIDATES];
+    uint32_t count;
+};
+
 /* A publication policy, and who is who in it. */
 struct policy {
     struct trust trust;
@@ -53,8 +60,8 @@ struct publish {
     struct vkey log_vkey;
     struct sign_key ledger_key; /* the ledger's log key, if we hold it */
     struct candidate candidates[CANDIDATES];
-    struct publish_cosignature kept[SIGNERS_MAX]; /* of sizes not applied here; size 0: none */
-    uint64_t applied_size;                        /* of the newest boundary applied here */
+    struct ahead kept[SIGNERS_MAX];
+    uint64_t applied_size; /* of the newest boundary applied here */
     uint64_t published_size;
     struct buffer *change_note; /* see publish_take_change(); NULL: none, or taken */
     uint64_t change_note_size;

@@ -28,7 +28,8 @@ uint64_t publish_signed_by(const struct publish *publish, uint32_t member)
     uint64_t size = 0;
 
     if (place == publish->signers_count) return 0;
-    size = publish->kept[place].size;
+    const struct ahead *kept = &publish->kept[place];
+    if (kept->count > 0) size = kept->items[kept->count - 1].size;
     for (size_t k = 0; k < CANDIDATES; k++) {
         const struct candidate *candidate = &publish->candidates[k];
 

@@ -132,6 +132,31 @@ START_TEST(not_before_it_is_applied)
 }
 END_TEST
 
+/* A busy leader applies later than those who follow it, and may never catch up. It publishes
+ * all the same: each boundary, or where it is far behind, so many of them. */
+START_TEST(who_stays_behind_publishes)
+{
+    enum { BOUNDARIES = 200 };
+    static const struct {
+        uint64_t behind, unpublished_max;
+    } rows[] = {{2, 0}, {12, 0}, {50, 50}};
+    const uint64_t behind = rows[_i].behind;
+
+    begin();
+    for (uint64_t size = 1; size <= BOUNDARIES + behind; size++) {
+        if (size <= BOUNDARIES) ck_assert_int_eq(add(say(2, size, size)), PUBLISH_NOTHING);
+        ck_assert_uint_eq(publish_signed_by(publish, 2), size < BOUNDARIES ? size : BOUNDARIES);
+        if (size <= behind) continue;
+        apply(size - behind, size - behind);
+        (void)publish_retry(publish);
+        (void)add(say(1, size - behind, size - behind));
+        ck_assert_uint_le(size - behind - publish_size(publish), rows[_i].unpublished_max);
+    }
+    ck_assert_uint_eq(publish_size(publish), BOUNDARIES);
+    end();
+}
+END_TEST
+
 enum change { NONE, FLIPPED, OF_ANOTHER, OTHER_SIZE, OTHER_ROOT, SIZE_ZERO, STRANGER };
 
 static const struct {
@@ -363,6 +388,7 @@ static Suite *make_suite(void)
     tcase_add_test(tcase, majority_publishes);
     tcase_add_test(tcase, the_next_one_follows_a_change);
     tcase_add_test(tcase, not_before_it_is_applied);
+    tcase_add_loop_test(tcase, who_stays_behind_publishes, 0, 3);
     tcase_add_loop_test(tcase, what_is_no_cosignature, 0, sizeof shares / sizeof shares[0]);
     tcase_add_test(tcase, another_root_is_divergent);
     tcase_add_test(tcase, another_root_that_was_kept_is_divergent);
