@@ -2,6 +2,7 @@
 import dataclasses
 import os
 import pathlib
+import shutil
 import signal
 import sys
 import time
@@ -15,6 +16,7 @@ from support import Cluster, good, model, until
 SINGLES, BATCHES = (64, 1), (8, 64)
 MODES = [(1, 1), (8, 1), SINGLES, (400, 1), BATCHES, (32, 64)]
 NAMES = ("n1", "n2", "n3")
+AUDIT, READ_TURNS = "tally audit", 3
 SMALL = 50_000  # records
 FILLER_SIZE = 300  # bytes of the events that make a ledger large
 LAST_WORDS_S = 0.1  # answers of a dead leader may still be on their way; nobody campaigns so soon
@@ -66,15 +68,24 @@ def records(cluster: Cluster) -> int:
     return int(cluster.status()["nodes"][0]["records"])
 
 
+def read_all(cluster: Cluster) -> dict[str, float]:
+    """Seconds that each command takes for all records: the median of its turns."""
+    log, node = cluster.path("log"), ["--cluster=" + cluster.urls[0], "--ca=" + cluster.env["TALLY_CA"]]
+    commands = {"tally export": [*node, log], "tally log": node, AUDIT: ["--from-log=" + log], "tally report access": ["--from-log=" + log]}
+    took: dict[str, list[float]] = {command: [] for command in commands}
+    for _ in range(READ_TURNS):
+        shutil.rmtree(log, ignore_errors=True)
+        for command, options in commands.items():
+            os.sync()
+            took[command].append(timed(partial(good, *command.split(), *options, timeout=3600)))
+    return {command: median(seconds) for command, seconds in took.items()}
+
+
 def afterwards(cluster: Cluster, loads: list[Figures]) -> Afterwards:
     last = load_tally(cluster, (1, 1), 1, "--disk=" + cluster.dir)
     cluster.wait()
-    count, log = records(cluster), cluster.path("log")
-    node = ["--cluster=" + cluster.urls[0], "--ca=" + cluster.env["TALLY_CA"]]
-    os.sync()
-    took = {"tally export": timed(lambda: good("tally", "export", *node, log, timeout=3600)),
-            "tally log": timed(lambda: good("tally", "log", *node, timeout=3600))}
-    audited = timed(lambda: good("tally", "audit", "--from-log=" + log, timeout=3600))
+    count, took = records(cluster), read_all(cluster)
+    audited = took.pop(AUDIT)
     cluster.local("stop")
     took["tallyd check"] = timed(lambda: good("tallyd", "check", "--data=" + cluster.path("n1.data"), timeout=3600))
     stored = sum(file.stat().st_size for file in pathlib.Path(cluster.path("n1.data", "db")).iterdir())
