@@ -1,7 +1,6 @@
 /* A follower's side of AppendEntries (Ongaro 3.5). */
 #include <string.h>
 
-#include "base/assert.h"
 #include "raft/raft_internal.h"
 
 enum { EARLY_SIZE = 256 * 1024 }; /* of a follower's blocks that wait for its disk */
