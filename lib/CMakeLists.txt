@@ -29,10 +29,11 @@ foreach(payload ${payloads})
 endforeach()
 file(CONFIGURE OUTPUT ${generated}/event/event_type_table.h CONTENT "${table}\n" @ONLY)
 
-file(GLOB sources CONFIGURE_DEPENDS base/*.c crypto/*.c merkle/*.c note/*.c artifact/*.c artifact/*/*.c event/*.c event/*/*.c record/*.c receipt/*.c wire/*.c wire/*/*.c client/*.c policy/*.c service/*.c workflow/*.c
-  entry/*.c standing/*.c status/*.c map/map_proof.c govern/record.c govern/rules.c)
+file(GLOB sources CONFIGURE_DEPENDS base/*.c crypto/*.c merkle/*.c note/*.c artifact/*.c artifact/*/*.c event/*.c event/*/*.c record/*.c receipt/*.c wire/*.c wire/*/*.c client/*.c service/*.c workflow/*.c
+  governance/policy/*.c governance/state/*.c governance/state/*/*.c governance/authority/*.c governance/eligibility/*.c
+  governance/eligibility/*/*.c governance/proof/*.c map/map_proof.c governance/rules/record.c governance/rules/rules.c)
 # What libtally does not have.
-file(GLOB inner_sources CONFIGURE_DEPENDS map/*.c config/*.c govern/*.c govern/*/*.c)
+file(GLOB inner_sources CONFIGURE_DEPENDS map/*.c config/*.c governance/rules/*.c governance/rules/*/*.c)
 list(REMOVE_ITEM inner_sources ${sources})
 add_library(tally_objects OBJECT ${sources})
 target_include_directories(tally_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/include)

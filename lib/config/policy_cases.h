@@ -20,7 +20,7 @@
 
 #include "base/arena.h"
 #include "config/config.h"
-#include "policy/policy_decide.h"
+#include "governance/policy/policy_decide.h"
 
 enum { POLICY_CASES_MAX = 1024 };
 

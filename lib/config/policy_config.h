@@ -17,7 +17,7 @@
 
 #include "base/arena.h"
 #include "config/config.h"
-#include "policy/policy.h"
+#include "governance/policy/policy.h"
 
 /* Where a rule and its clauses are in the file. */
 struct policy_rule_place {

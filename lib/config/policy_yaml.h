@@ -6,7 +6,7 @@
 
 #include "base/arena.h"
 #include "config/config.h"
-#include "policy/policy.h"
+#include "governance/policy/policy.h"
 
 /* Fields of tables. */
 #define POLICY_YAML_TEXT(name, structure, member, needed)                                      \

@@ -7,9 +7,10 @@
  * the next level.
  *
  *   level 1   root keys sign the genesis, and nothing after it
- *   level 2   root keys speak for the ledger (lib/govern/people/roots.c)
+ *   level 2   root keys speak for the ledger (lib/governance/rules/people/roots.c)
  *   level 3   what is said of bytes reaches as far as its speaker's name for them; votes hold
- *             when they are given (lib/standing); members have keys for TLS, and one log key
+ *             when they are given (lib/governance/eligibility); members have keys for TLS, and
+ *             one log key
  *
  * Pure; thread-safe. */
 #ifndef EVENT_LEVEL_H

@@ -20,7 +20,7 @@ enum {
 };
 _Static_assert(1 << PROOF_EXTRA_PATH_MAX >= LIMIT_BLOCK_EVENTS, "the longest batch path");
 
-/* An entry of the ledger's state, as entry/shown.h shows it. */
+/* An entry of the ledger's state, as governance/state/shown.h shows it. */
 struct shown_entry {
     struct bytes key, part; /* part.data NULL: there is none */
 };

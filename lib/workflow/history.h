@@ -11,7 +11,7 @@
 
 #include "base/arena.h"
 #include "event/event.h"
-#include "policy/policy.h"
+#include "governance/policy/policy.h"
 #include "workflow/cluster.h"
 
 struct json_t;

@@ -1,4 +1,4 @@
-#include "govern/ingress.h"
+#include "governance/rules/ingress.h"
 #include "ledger/ledger_internal.h"
 
 #include <string.h>

@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
-#include "entry/member.h"
-#include "standing/officers.h"
+#include "governance/authority/officers.h"
+#include "governance/state/member.h"
 
 /* event_check: there are at most LIMIT_PRINCIPAL_KEYS of them. */
 static enum tally_err enroll(struct ledger *ledger, const char *subject,

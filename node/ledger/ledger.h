@@ -23,7 +23,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "entry/people.h"
+#include "governance/state/people.h"
 #include "store/store.h"
 
 struct ledger;
@@ -285,8 +285,8 @@ TALLY_NODISCARD enum tally_err ledger_read_subject(struct store *store, const ch
                                                    struct ledger_subject *ret_subject,
                                                    struct tally_diag *diag);
 
-/* May these bytes run there, now (standing/standing.h)? The result lives in `arena`.
- * TALLY_E_NOT_FOUND: the environment, endpoint or version is not registered. */
+/* May these bytes run there, now (governance/eligibility/legacy/standing.h)? The result lives
+ * in `arena`. TALLY_E_NOT_FOUND: the environment, endpoint or version is not registered. */
 TALLY_NODISCARD enum tally_err ledger_check(struct store *store, struct arena *arena,
                                             const struct tally_check_query *query,
                                             struct tally_check_result *ret_result,
@@ -333,7 +333,7 @@ TALLY_NODISCARD enum tally_err ledger_approvals(struct store *store, struct aren
  *   event    encoded; any bytes
  *   time_ms  now; its record would have this time, or that of the newest record if it is later
  * ret_result->outcome is LEDGER_REPEATED when it is recorded already, else LEDGER_RECORDED and
- * the index is 0. *ret_slip: it would be denied, and for slips alone (govern/slip.h).
+ * the index is 0. *ret_slip: it would be denied, and for slips alone (governance/rules/slip.h).
  * Errors: those of batch_decode and ledger_ingress; TALLY_E_BUSY (blocks are applied faster
  * than can be looked at). */
 TALLY_NODISCARD enum tally_err ledger_ask(struct store *store, struct bytes event,

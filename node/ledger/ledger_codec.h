@@ -7,7 +7,7 @@
  *   RECORDS  index u64                leaf hash (tree node of level 0), struct locator
  *            index u64, 0 u8          those of the page that begins there: locators.h
  *   NODES    level u8, index u64      hash of a complete subtree
- *   STATE    lib/entry                of who may do what; entry.h has the keys
+ *   STATE    lib/governance/state                of who may do what; entry.h has the keys
  *   INDEX    list u64, chunk u64      LIST_CHUNK entries: record index u64, type u16
  *   META     "applied"                struct applied
  *            "level"                  u32: the feature level that a program must know
@@ -27,8 +27,8 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "entry/subject.h"
-#include "govern/decide.h"
+#include "governance/rules/decide.h"
+#include "governance/state/subject.h"
 #include "ledger/ledger.h"
 
 static inline struct bytes codec_bytes(const struct entry_key *key)

@@ -1,6 +1,6 @@
 #include "ledger/ledger_entries.h"
 
-#include "entry/subject.h"
+#include "governance/state/subject.h"
 
 static const enum store_family families[] = {
     [ENTRY_STATE] = STORE_STATE, [ENTRY_META] = STORE_META, [ENTRY_RECORD] = STORE_RECORDS};

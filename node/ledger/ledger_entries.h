@@ -3,7 +3,7 @@
 #ifndef LEDGER_LEDGER_ENTRIES_H
 #define LEDGER_LEDGER_ENTRIES_H
 
-#include "entry/entry.h"
+#include "governance/state/entry.h"
 #include "ledger/ledger_codec.h"
 #include "ledger/ledger_state.h"
 #include "store/store.h"

@@ -1,5 +1,5 @@
 #include "base/assert.h"
-#include "govern/ingress.h"
+#include "governance/rules/ingress.h"
 #include "ledger/ledger_internal.h"
 
 enum tally_err ledger_first_results(const struct entries *entries, const struct batch *batch,

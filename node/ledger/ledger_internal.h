@@ -5,7 +5,7 @@
 
 #include <stdatomic.h>
 
-#include "govern/govern.h"
+#include "governance/rules/govern.h"
 #include "ledger/ledger.h"
 #include "ledger/ledger_codec.h"
 #include "ledger/ledger_entries.h"

@@ -1,5 +1,5 @@
-/* The map over the entries that a ledger can show (entry/shown.h), which its StateRoot records
- * name from feature level 3 on. */
+/* The map over the entries that a ledger can show (governance/state/shown.h), which its
+ * StateRoot records name from feature level 3 on. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -7,9 +7,9 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "entry/governance.h"
-#include "entry/shown.h"
 #include "event/level.h"
+#include "governance/state/governance.h"
+#include "governance/state/shown.h"
 #include "ledger/ledger_internal.h"
 
 struct leaves {

@@ -1,5 +1,5 @@
 /* What a node asks of the entries as of the last flush. */
-#include "entry/member.h"
+#include "governance/state/member.h"
 #include "ledger/ledger_internal.h"
 #include "record/genesis.h"
 

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "entry/governance.h"
 #include "event/level.h"
+#include "governance/state/governance.h"
 
 static uint64_t first_of(uint64_t index)
 {

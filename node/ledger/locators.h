@@ -9,7 +9,7 @@
 #ifndef LEDGER_LOCATORS_H
 #define LEDGER_LOCATORS_H
 
-#include "entry/entry.h"
+#include "governance/state/entry.h"
 #include "ledger/ledger_codec.h"
 
 /* The records of a page are the leaves under one node of that level. */

@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "entry/member.h"
+#include "governance/state/member.h"
 #include "ledger/ledger_internal.h"
 #include "ledger/replay_internal.h"
 #include "record/genesis.h"

@@ -25,10 +25,10 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "govern/decide.h"
+#include "governance/eligibility/legacy/standing.h"
+#include "governance/rules/decide.h"
 #include "record/batch.h"
 #include "record/record.h"
-#include "standing/standing.h"
 
 struct ledger_replay;
 struct proof_extra; /* record/proof_extra.h */

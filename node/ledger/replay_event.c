@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "govern/ingress.h"
+#include "governance/rules/ingress.h"
 #include "ledger/replay_internal.h"
 
 /* ---- a batch, from its records ---- */

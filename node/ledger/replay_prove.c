@@ -1,8 +1,8 @@
 /* How many records were about each of some subjects, and which: told, and proven. */
 #include "crypto/hash.h"
-#include "entry/governance.h"
+#include "governance/proof/status.h"
+#include "governance/state/governance.h"
 #include "ledger/replay_internal.h"
-#include "status/status.h"
 
 enum tally_err replay_story(struct ledger_replay *replay, const char *subject,
                             uint64_t *ret_records, struct tally_diag *diag)

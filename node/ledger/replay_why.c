@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "govern/ingress.h"
+#include "governance/rules/ingress.h"
 #include "ledger/replay_internal.h"
 
 /* Of what was cut, the leaf shows the verdict and not what it was made of. */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "policy/policy_survey.h"
+#include "governance/policy/policy_survey.h"
 #include "support/ledger/policy_random.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

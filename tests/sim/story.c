@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "event/event.h"
-#include "policy/policy.h"
+#include "governance/policy/policy.h"
 #include "sim/world.h"
 #include "support/ledger/policy_run.h"
 

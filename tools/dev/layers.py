@@ -6,8 +6,8 @@ import pathlib
 import re
 import sys
 
-LIB = {"base", "crypto", "merkle", "map", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "workflow", "status",
-       "config", "policy", "entry", "standing", "govern"}
+LIB = {"base", "crypto", "merkle", "map", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "workflow",
+       "config", "policy", "state", "authority", "eligibility", "proof", "rules"}
 NODE = {"raft", "store", "ledger", "net", "core", "run"}
 TOOL = {"cli", "log", "explain", "submit", "report", "console", "command"}
 
@@ -23,11 +23,12 @@ MAY = {
     "lib/note": {"crypto", "merkle"},
     "lib/record": {"crypto", "merkle", "event"},
     "lib/receipt": {"crypto", "merkle", "note", "event", "record"},
-    "lib/policy": {"crypto", "event"},
-    "lib/entry": {"crypto", "map", "event"},
-    "lib/standing": {"crypto", "event", "policy", "entry"},
-    "lib/status": {"crypto", "map", "event", "record", "policy", "receipt", "note", "entry", "standing"},
-    "lib/govern": {"crypto", "event", "record", "policy", "receipt", "entry", "standing"},
+    "lib/governance/policy": {"crypto", "event"},
+    "lib/governance/state": {"crypto", "map", "event"},
+    "lib/governance/authority": {"crypto", "event", "policy", "state"},
+    "lib/governance/eligibility": {"crypto", "event", "policy", "state", "authority"},
+    "lib/governance/proof": {"crypto", "map", "event", "record", "policy", "receipt", "note", "state", "authority", "eligibility"},
+    "lib/governance/rules": {"crypto", "event", "record", "policy", "receipt", "state", "authority", "eligibility"},
     "lib/wire": {"crypto", "merkle", "note"},
     "lib/client": {"crypto", "merkle", "note", "event", "record", "receipt", "wire"},
     "lib/workflow": {"crypto", "merkle", "note", "artifact", "event", "record", "policy", "client"},
@@ -37,7 +38,7 @@ MAY = {
     "lib/python": set(),
     "node/raft": set(),
     "node/store": {"crypto"},
-    "node/ledger": {"crypto", "merkle", "map", "event", "record", "policy", "entry", "standing", "status", "govern", "store"},
+    "node/ledger": {"crypto", "merkle", "map", "event", "record", "policy", "state", "authority", "eligibility", "proof", "rules", "store"},
     "node/net": LIB | {"store", "ledger", "raft"},  # peer_codec encodes the messages of raft.h
     "node/core": LIB | {"raft", "store", "ledger", "net"},  # of net, the messages
     "node/run": LIB | NODE,
@@ -67,10 +68,10 @@ THIRD = {
     "jansson.h": r"(lib/(artifact/\w+|artifact|event|record|workflow)/\w+|tools/tally/\w+/\w+|node/main)\.c",
     "yaml.h": r"lib/config/\w+\.c",
     "popt.h": r"tools/tally/cli/cli\.c|node/main\.c",
-    "protobuf-c": r"lib/event/(rows/)?\w+\.[ch]|(lib/record|lib/client|lib/policy|node/net)/\w+\.c",
+    "protobuf-c": r"lib/event/(rows/)?\w+\.[ch]|(lib/record|lib/client|lib/governance/policy|node/net)/\w+\.c",
     "check.h": r"tests/.*",
 }
-GENERATED = r"(lib/event|lib/event/rows|lib/record|lib/client|lib/policy|node/net)/\w+\.c"
+GENERATED = r"(lib/event|lib/event/rows|lib/record|lib/client|lib/governance/policy|node/net)/\w+\.c"
 
 INCLUDE = re.compile(r'\s*#\s*include\s*([<"])([^>"]+)[>"]')
 
@@ -89,12 +90,12 @@ def folder_of(path):
 
 def fault(path, root, folder, kind, name):
     """What is wrong with this include, or None."""
-    first = name.split("/")[0]
+    first = name.removeprefix("governance/").split("/")[0]
     text = path.relative_to(root).as_posix()
     if name.endswith(".pb-c.h"):
         if folder == "tests" or re.fullmatch(GENERATED, text):
             return None
-        return "generated headers belong to .c files of lib/event, lib/record, lib/client, lib/policy and node/net"
+        return "generated headers belong to .c files of lib/event, lib/record, lib/client, lib/governance/policy and node/net"
     if kind == "<":
         if first in THIRD and folder != "tests" and not re.fullmatch(THIRD[first], text):
             return f"<{first}> may be included by {THIRD[first]}"

@@ -1,6 +1,6 @@
 /* What would become of this event? The question of a client, answered by the rules. */
 #include "crypto/hash.h"
-#include "govern/slip.h"
+#include "governance/rules/slip.h"
 #include "ledger/ledger_internal.h"
 
 enum { TRIES = 8 };

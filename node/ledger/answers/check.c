@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <tally/client.h>
 
+#include "governance/eligibility/legacy/standing.h"
+#include "governance/proof/status.h"
 #include "ledger/ledger_internal.h"
-#include "standing/standing.h"
-#include "status/status.h"
 
 /* ---- the question ---- */
 

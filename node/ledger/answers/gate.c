@@ -1,9 +1,9 @@
 #include "ledger/answers/gate.h"
 
-#include "govern/release/stages.h"
-#include "policy/policy_text.h"
-#include "standing/person.h"
-#include "standing/standing.h"
+#include "governance/authority/person.h"
+#include "governance/eligibility/legacy/standing.h"
+#include "governance/policy/policy_text.h"
+#include "governance/rules/release/stages.h"
 
 enum tally_err gate_open(const struct entries *entries, uint64_t index, uint64_t now_ms,
                          const char *person, struct gate *ret_gate)

@@ -7,7 +7,7 @@
 
 #include <tally/client.h>
 
-#include "govern/govern.h"
+#include "governance/rules/govern.h"
 
 struct gate {
     struct govern govern; /* with the policy in force */

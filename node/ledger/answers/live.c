@@ -3,10 +3,10 @@
 #include <tally/client.h>
 
 #include "crypto/hash.h"
-#include "entry/weights.h"
+#include "governance/eligibility/legacy/standing.h"
+#include "governance/state/legacy/weights.h"
 #include "ledger/answers/gate.h"
 #include "ledger/ledger_internal.h"
-#include "standing/standing.h"
 
 enum { PAGE = 256 }; /* endpoints that are looked at for one answer */
 

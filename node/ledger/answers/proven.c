@@ -1,7 +1,7 @@
 /* Answers that stand beside what proves them. */
-#include "entry/governance.h"
+#include "governance/proof/status.h"
+#include "governance/state/governance.h"
 #include "ledger/ledger_internal.h"
-#include "status/status.h"
 
 enum { MAP_PROOF_MAX = PROOF_EXTRA_SIZE_MAX };
 

@@ -3,7 +3,7 @@
 #ifndef SUPPORT_DECIDE_EXPECT_H
 #define SUPPORT_DECIDE_EXPECT_H
 
-#include "govern/decide.h"
+#include "governance/rules/decide.h"
 
 /* Decide, and demand that exactly these rules fail: ascending, 0 ends them; allowed when there
  * is none. */

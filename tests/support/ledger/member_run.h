@@ -5,7 +5,7 @@
 #define SUPPORT_MEMBER_RUN_H
 
 #include "event/ledger_config.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 #include "record/record.h"
 #include "support/ledger/ledger_run.h"
 

@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-#include "policy/policy_decide.h"
+#include "governance/policy/policy_decide.h"
 
 enum { POLICY_RANDOM_RULES = 16, POLICY_RANDOM_FACTS = 24, POLICY_RANDOM_PERSONS = 10 };
 

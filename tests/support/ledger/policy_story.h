@@ -6,7 +6,7 @@
 #ifndef SUPPORT_POLICY_STORY_H
 #define SUPPORT_POLICY_STORY_H
 
-#include "policy/policy_decide.h"
+#include "governance/policy/policy_decide.h"
 
 enum { STORY_NOW = 1000000, STORY_EVENT = 45 /* stage.transitioned */ };
 enum { ANN, BOB, CAT, BOT };

@@ -8,7 +8,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "event/level.h"
-#include "policy/policy.h"
+#include "governance/policy/policy.h"
 #include "support/ledger/policy_random.h"
 #include "support/ledger/standing_run.h"
 

@@ -6,8 +6,8 @@
 
 #include "base/assert.h"
 #include "event/level.h"
-#include "govern/rules.h"
-#include "policy/policy.h"
+#include "governance/policy/policy.h"
+#include "governance/rules/rules.h"
 
 static const char policy[] =
     "name: test\n"

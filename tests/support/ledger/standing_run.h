@@ -1,10 +1,10 @@
-/* standing_run - what people do in tests about standing (standing/standing.h), on the ledger of
- * stage_run. Each step that can be denied answers with the first rule that did it, or 0. One
- * thread. */
+/* standing_run - what people do in tests about standing
+ * (governance/eligibility/legacy/standing.h), on the ledger of stage_run. Each step that can be
+ * denied answers with the first rule that did it, or 0. One thread. */
 #ifndef SUPPORT_STANDING_RUN_H
 #define SUPPORT_STANDING_RUN_H
 
-#include "standing/standing.h"
+#include "governance/eligibility/legacy/standing.h"
 #include "support/ledger/stage_run.h"
 
 /* Any event, signed by its actor alone. */

@@ -12,7 +12,7 @@
 
 #include "cli/cli.h"
 #include "crypto/hash.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 #include "record/record_json.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"

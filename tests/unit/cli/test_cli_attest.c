@@ -11,7 +11,7 @@
 
 #include "base/base64.h"
 #include "crypto/hash.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 #include "record/record_json.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <tally/err.h>
 
-#include "policy/policy.h"
+#include "governance/policy/policy.h"
 #include "support/check_main.h"
 #include "support/command/audit_rows.h"
 #include "support/command/cli_run.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 #include "record/record_json.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"

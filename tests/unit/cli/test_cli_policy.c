@@ -6,7 +6,7 @@
 #include <tally/err.h>
 
 #include "cli/cli.h"
-#include "policy/policy.h"
+#include "governance/policy/policy.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 

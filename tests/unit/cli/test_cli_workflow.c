@@ -10,7 +10,7 @@
 #include "cli/out.h"
 #include "command/workflow_command.h"
 #include "crypto/hash.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 #include "record/record_json.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 #include "ledger/ledger.h"
 #include "record/genesis.h"
 #include "record/record.h"

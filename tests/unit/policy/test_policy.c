@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/file.h"
+#include "governance/policy/policy.h"
 #include "policy.pb-c.h"
-#include "policy/policy.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_random.h"
 

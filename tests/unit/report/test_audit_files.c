@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "crypto/hash.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 #include "log/tiles.h"
 #include "merkle/merkle.h"
 #include "support/check_main.h"

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 
 enum { LINE_SIZE = 4096 };
 

@@ -7,7 +7,7 @@
 #include "command/commands.h"
 #include "command/workflow_table.h"
 #include "explain/policy_load.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 
 enum { LINE_SIZE = 1024 };
 

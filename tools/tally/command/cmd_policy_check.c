@@ -6,8 +6,8 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "explain/policy_load.h"
-#include "policy/policy_survey.h"
-#include "policy/policy_text.h"
+#include "governance/policy/policy_survey.h"
+#include "governance/policy/policy_text.h"
 
 enum { TEXT_SIZE = 2048, WHERE_SIZE = 256 };
 

@@ -11,7 +11,7 @@
 #include "command/present.h"
 #include "event/event_types.h"
 #include "explain/denial.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 #include "log/cluster.h"
 #include "record/record.h"
 #include "record/record_json.h"

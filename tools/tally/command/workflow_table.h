@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "event/event_types.h"
-#include "policy/policy.h"
+#include "governance/policy/policy.h"
 
 /* "model create", the command that records such an event; NULL: only 'tally append' does. */
 const char *workflow_command_for(enum event_type type);

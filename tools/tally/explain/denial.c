@@ -4,9 +4,9 @@
 #include <stdio.h>
 
 #include "cli/out.h"
-#include "govern/rules.h"
+#include "governance/policy/policy_text.h"
+#include "governance/rules/rules.h"
 #include "log/cluster.h"
-#include "policy/policy_text.h"
 
 enum { POLICIES_SIZE_MAX = 32 * 1024 * 1024 };
 

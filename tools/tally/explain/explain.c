@@ -12,7 +12,7 @@
 #include "event/draft.h"
 #include "explain/policy_why.h"
 #include "explain/rule_text.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 #include "log/audit.h"
 
 enum { FILE_SIZE_MAX = 4 * LIMIT_EVENT_SIZE }; /* as 'tally append' reads it */

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "cli/out.h"
-#include "policy/policy_text.h"
+#include "governance/policy/policy_text.h"
 
 /* Their names and texts, made by tools/CMakeLists.txt from the YAML files. */
 struct pack {

@@ -5,7 +5,7 @@
 
 #include "cli/out.h"
 #include "explain/policy_load.h"
-#include "policy/policy_text.h"
+#include "governance/policy/policy_text.h"
 
 enum { PLACE_SIZE = 512 };
 

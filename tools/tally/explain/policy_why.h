@@ -5,7 +5,7 @@
 
 #include "cli/cli.h"
 #include "config/policy_config.h"
-#include "policy/policy_decide.h"
+#include "governance/policy/policy_decide.h"
 
 struct json_t;
 

@@ -1,6 +1,6 @@
 #include "explain/rule_text.h"
 
-#include "standing/person.h"
+#include "governance/authority/person.h"
 
 #include "base/text.h"
 #include "cli/out.h"

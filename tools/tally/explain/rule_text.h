@@ -2,11 +2,12 @@
 #ifndef EXPLAIN_RULE_TEXT_H
 #define EXPLAIN_RULE_TEXT_H
 
+#include "governance/policy/policy_text.h"
 #include "ledger/replay.h"
-#include "policy/policy_text.h"
 
 /* What was found where this rule failed: "it names 1f..; the newest change is 9c..". "" when
- * the rule's own sentence (govern/rules.h) is all that there is to say. Returns `to`. */
+ * the rule's own sentence (governance/rules/rules.h) is all that there is to say. Returns
+ * `to`. */
 const char *rule_text_found(const struct replay_decision *why, uint16_t rule,
                             char to[POLICY_TEXT_SIZE]);
 /* What let the actor do it while no policy was in force: "role author"; "" when nothing did.

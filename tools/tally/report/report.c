@@ -9,7 +9,7 @@
 #include "crypto/sign.h"
 #include "event/event_describe.h"
 #include "event/event_json.h"
-#include "govern/rules.h"
+#include "governance/rules/rules.h"
 
 enum { SIGNERS_SIZE = LIMIT_GENESIS_SIGNERS * 96, RULES_SIZE = 2048 };
 

@@ -13,7 +13,7 @@
 #include "event/member_line.h"
 #include "event/roles.h"
 #include "explain/packs.h"
-#include "policy/policy_gate.h"
+#include "governance/policy/policy_gate.h"
 #include "receipt/trust_file.h"
 
 static const char segment_rule[] = "'%.80s': use a-z 0-9 . _ -, and not only dots";

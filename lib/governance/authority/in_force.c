@@ -1,0 +1,136 @@
+#include "governance/authority/in_force.h"
+
+/* ---- what every event asks of it ---- */
+
+static bool names_event(const struct policy_rule *rule, uint32_t event)
+{
+    return (rule->match.events[0] | rule->match.events[1]) == 0 ||
+           (rule->match.events[event / 64] >> (event % 64) & 1) != 0;
+}
+
+static void add_events(const struct policy_rule *rule, uint64_t events[2])
+{
+    const bool every = (rule->match.events[0] | rule->match.events[1]) == 0;
+
+    events[0] |= every ? UINT64_MAX : rule->match.events[0];
+    events[1] |= every ? UINT64_MAX : rule->match.events[1];
+}
+
+/* Taint is what became of the inputs, too. */
+static bool asks_inputs(const struct policy_clause *clause)
+{
+    return clause->type == POLICY_CLAUSE_BASE_OK || clause->type == POLICY_CLAUSE_DATA_OK ||
+           (clause->type == POLICY_CLAUSE_STATE &&
+            (clause->state.states >> POLICY_STATE_TAINTED & 1) != 0);
+}
+
+/* Look once at what every event would ask of the policy. */
+static void survey(struct in_force *in_force)
+{
+    in_force->quorum_roles = 0;
+    in_force->fields[0] = in_force->fields[1] = 0;
+    in_force->evidence[0] = in_force->evidence[1] = 0;
+    in_force->inputs[0] = in_force->inputs[1] = 0;
+    for (uint32_t i = 0; i < in_force->policy.rules_count; i++) {
+        const struct policy_rule *rule = &in_force->policy.rules[i];
+
+        for (uint32_t k = 0; k < rule->clauses_count; k++) {
+            const struct policy_clause *clause = &rule->clauses[k];
+
+            if (clause->type == POLICY_CLAUSE_APPROVALS)
+                in_force->quorum_roles |= clause->approvals.roles;
+            if (clause->type == POLICY_CLAUSE_ACTOR_ROLE &&
+                names_event(rule, policy_event_of(EVENT_POLICY_PUBLISHED)))
+                in_force->quorum_roles |= clause->actor_roles;
+            if (clause->type == POLICY_CLAUSE_FIELD) add_events(rule, in_force->fields);
+            if (clause->type == POLICY_CLAUSE_EVIDENCE) add_events(rule, in_force->evidence);
+            if (asks_inputs(clause)) add_events(rule, in_force->inputs);
+        }
+    }
+}
+
+static enum tally_err load(const struct entries *entries, uint64_t version,
+                           struct in_force *in_force)
+{
+    struct bytes bytes = {0};
+    enum tally_err err;
+
+    in_force->version = 0;
+    arena_reset(in_force->arena, 0);
+    if (version == 0) return TALLY_OK;
+    err = policy_get(entries, version, &in_force->digest, &bytes);
+    if (err != TALLY_OK) return err;
+    bytes = arena_copy(in_force->arena, bytes);
+    if (bytes.data == NULL) return TALLY_E_NO_MEMORY;
+    err = policy_decode(bytes, in_force->arena, &in_force->policy, entries->diag);
+    if (err != TALLY_OK) return err == TALLY_E_NO_MEMORY ? err : TALLY_E_CORRUPT;
+    in_force->version = version;
+    survey(in_force);
+    return TALLY_OK;
+}
+
+/* ---- which one ---- */
+
+enum tally_err in_force_doubt(const struct entries *entries, const struct doubts *doubts,
+                              uint64_t version, bool *ret_in_doubt)
+{
+    struct policy_note note;
+    const enum tally_err err = policy_note_get(entries, version, &note);
+
+    return err == TALLY_OK ? doubt_record(entries, doubts, note.index, ret_in_doubt) : err;
+}
+
+enum tally_err in_force_stand_in(const struct entries *entries, const struct doubts *doubts,
+                                 uint64_t *version)
+{
+    enum { BACK_MAX = 64 };
+    bool in_doubt = doubts->from != 0;
+    enum tally_err err = TALLY_OK;
+
+    for (int i = 0; i < BACK_MAX && in_doubt && *version > 1 && err == TALLY_OK; i++) {
+        err = in_force_doubt(entries, doubts, *version, &in_doubt);
+        if (in_doubt) *version -= 1;
+    }
+    if (in_doubt && *version > 1) *version = 1; /* thieves have buried the others */
+    return err;
+}
+
+/* As far as times go. */
+static uint64_t newest_at(const struct governance *governance, uint64_t time_ms)
+{
+    const bool waits = governance->newest > 0 && time_ms < governance->effective_ms;
+
+    return governance->newest - (waits ? 1 : 0);
+}
+
+enum tally_err in_force_find(const struct entries *entries, const struct governance *governance,
+                             uint64_t time_ms, struct in_force *in_force)
+{
+    const struct doubts doubts = {.from = governance->doubt_from};
+    uint64_t version = newest_at(governance, time_ms);
+    enum tally_err err = TALLY_OK;
+
+    /* The same once for every theft and version. */
+    if (doubts.from != 0) {
+        if (in_force->asked != version || in_force->asked_thefts != governance->thefts) {
+            in_force->asked = in_force->answer = version;
+            in_force->asked_thefts = governance->thefts;
+            err = in_force_stand_in(entries, &doubts, &in_force->answer);
+        }
+        version = in_force->answer;
+    }
+    if (err != TALLY_OK || version == in_force->version) return err;
+    return load(entries, version, in_force);
+}
+
+enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,
+                                uint64_t *ret_version)
+{
+    struct governance governance = {0};
+    struct doubts doubts = {0};
+    enum tally_err err = governance_get(entries, &governance);
+
+    *ret_version = newest_at(&governance, time_ms);
+    doubts.from = governance.doubt_from;
+    return err == TALLY_OK ? in_force_stand_in(entries, &doubts, ret_version) : err;
+}

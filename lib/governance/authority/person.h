@@ -1,0 +1,27 @@
+/* person - what the roles of a principal let it do, and what an event makes of a principal.
+ * Pure; thread-safe. */
+#ifndef STANDING_PERSON_H
+#define STANDING_PERSON_H
+
+#include "event/event.h"
+#include "governance/policy/policy.h"
+#include "governance/state/people.h"
+
+/* Is `subject` the scope itself or below it? An empty scope covers everything. */
+bool role_covers(struct bytes scope, const char *subject);
+/* Is it the role of this name with exactly this scope? */
+bool role_is(const struct held_role *role, const char *name, const char *scope);
+/* That role among `count` roles, or NULL. */
+const struct held_role *role_find(const struct held_role *roles, uint32_t count,
+                                  const char *name, const char *scope);
+/* policy_role_bit() of the role; 0: the policy does not name it. */
+uint64_t role_bit(const struct policy *policy, const struct held_role *role);
+/* Does one of `count` roles allow to append the event at this time, while no policy is in
+ * force? *ret_expired: one would, but has expired. */
+bool roles_may(const struct held_role *roles, uint32_t count, const struct event *event,
+               uint64_t time_ms, bool *ret_expired);
+
+/* What an event about this principal, record `index`, makes of it. */
+void person_change(const struct event *event, uint64_t index, struct principal *principal);
+
+#endif

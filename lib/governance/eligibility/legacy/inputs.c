@@ -1,0 +1,53 @@
+#include "governance/eligibility/legacy/inputs.h"
+
+/* The worst that was said of one of them. */
+static enum policy_input input_of(const struct mark *mark)
+{
+    if (mark->status == MARK_REVOKED) return POLICY_INPUT_REVOKED;
+    if (mark->withdrawals > 0) return POLICY_INPUT_CONSENT_WITHDRAWN;
+    if (mark->quarantines > 0) return POLICY_INPUT_QUARANTINED;
+    if (mark->status == MARK_DEPRECATED) return POLICY_INPUT_DEPRECATED;
+    return mark->status == MARK_ADVISORY ? POLICY_INPUT_ADVISORY : POLICY_INPUT_FINE;
+}
+
+enum tally_err inputs_judge(const struct entries *entries, enum reach reach,
+                            struct inputs *inputs)
+{
+    enum tally_err err = TALLY_OK;
+
+    inputs->base = inputs->data = (enum policy_input)0;
+    inputs->deprecated = false;
+    for (uint32_t i = 0; i < inputs->lineage.count && err == TALLY_OK; i++) {
+        const struct ancestor *ancestor = &inputs->lineage.items[i];
+        enum policy_input *worst = ancestor->data ? &inputs->data : &inputs->base;
+        struct home said;
+
+        err = words_about(entries, &ancestor->root, reach, ancestor->house, &said);
+        if (err != TALLY_OK) return err;
+        if (input_of(&said.mark) > *worst) *worst = input_of(&said.mark);
+        if (said.mark.status == MARK_DEPRECATED) inputs->deprecated = true;
+    }
+    return err;
+}
+
+enum tally_err inputs_of(const struct entries *entries, const struct tally_hash *root,
+                         enum reach reach, uint64_t house, struct inputs *ret_inputs)
+{
+    const enum tally_err err = words_lineage(entries, root, reach, house, &ret_inputs->lineage);
+
+    return err == TALLY_OK ? inputs_judge(entries, reach, ret_inputs) : err;
+}
+
+bool inputs_tainted(const struct inputs *inputs)
+{
+    /* Only bases and versions are revoked, but their bytes can be called a data set, too. */
+    return inputs->base == POLICY_INPUT_REVOKED || inputs->data == POLICY_INPUT_REVOKED;
+}
+
+bool inputs_withdrawn(const struct inputs *inputs)
+{
+    return inputs->base == POLICY_INPUT_QUARANTINED ||
+           inputs->data == POLICY_INPUT_QUARANTINED ||
+           inputs->base == POLICY_INPUT_CONSENT_WITHDRAWN ||
+           inputs->data == POLICY_INPUT_CONSENT_WITHDRAWN;
+}

@@ -1,0 +1,94 @@
+#include "governance/policy/policy_words.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+_Static_assert(POLICY_EVENTS_COUNT < 128, "a rule has a bit for each type");
+
+#define WORD(value, name, word)  word,
+#define VALUE(value, name, word) value,
+const char *const policy_words[POLICY_WORDS_COUNT][POLICY_WORDS_MAX] = {
+    [POLICY_WORD_TIER] = {POLICY_TIER_TABLE(WORD) NULL},
+    [POLICY_WORD_KIND] = {POLICY_KIND_TABLE(WORD) NULL},
+    [POLICY_WORD_CLASS] = {POLICY_CLASS_TABLE(WORD) NULL},
+    [POLICY_WORD_ACTOR] = {POLICY_ACTOR_TABLE(WORD) NULL},
+    [POLICY_WORD_MEANING] = {POLICY_MEANING_TABLE(WORD) NULL},
+    [POLICY_WORD_EFFECT] = {POLICY_EFFECT_TABLE(WORD) NULL},
+    [POLICY_WORD_DISTINCT] = {POLICY_DISTINCT_TABLE(WORD) NULL},
+    [POLICY_WORD_EXCLUDE] = {POLICY_EXCLUDE_TABLE(WORD) NULL},
+    [POLICY_WORD_EVIDENCE] = {POLICY_EVIDENCE_TABLE(WORD) NULL},
+    [POLICY_WORD_VERDICT] = {POLICY_VERDICT_TABLE(WORD) NULL},
+    [POLICY_WORD_STATE] = {POLICY_STATE_TABLE(WORD) NULL},
+    [POLICY_WORD_SEVERITY] = {POLICY_SEVERITY_TABLE(WORD) NULL},
+    [POLICY_WORD_INPUT] = {POLICY_INPUT_TABLE(WORD) NULL},
+    [POLICY_WORD_OP] = {POLICY_OP_TABLE(WORD) NULL},
+};
+static const uint8_t values[POLICY_WORDS_COUNT][POLICY_WORDS_MAX] = {
+    [POLICY_WORD_TIER] = {POLICY_TIER_TABLE(VALUE) 0},
+    [POLICY_WORD_KIND] = {POLICY_KIND_TABLE(VALUE) 0},
+    [POLICY_WORD_CLASS] = {POLICY_CLASS_TABLE(VALUE) 0},
+    [POLICY_WORD_ACTOR] = {POLICY_ACTOR_TABLE(VALUE) 0},
+    [POLICY_WORD_MEANING] = {POLICY_MEANING_TABLE(VALUE) 0},
+    [POLICY_WORD_EFFECT] = {POLICY_EFFECT_TABLE(VALUE) 0},
+    [POLICY_WORD_DISTINCT] = {POLICY_DISTINCT_TABLE(VALUE) 0},
+    [POLICY_WORD_EXCLUDE] = {POLICY_EXCLUDE_TABLE(VALUE) 0},
+    [POLICY_WORD_EVIDENCE] = {POLICY_EVIDENCE_TABLE(VALUE) 0},
+    [POLICY_WORD_VERDICT] = {POLICY_VERDICT_TABLE(VALUE) 0},
+    [POLICY_WORD_STATE] = {POLICY_STATE_TABLE(VALUE) 0},
+    [POLICY_WORD_SEVERITY] = {POLICY_SEVERITY_TABLE(VALUE) 0},
+    [POLICY_WORD_INPUT] = {POLICY_INPUT_TABLE(VALUE) 0},
+    [POLICY_WORD_OP] = {POLICY_OP_TABLE(VALUE) 0},
+};
+
+uint32_t policy_word_value(enum policy_word kind, const char *word)
+{
+    for (size_t i = 0; policy_words[kind][i] != NULL; i++)
+        if (strcmp(policy_words[kind][i], word) == 0) return values[kind][i];
+    return 0;
+}
+
+const char *policy_word_text(enum policy_word kind, uint32_t value)
+{
+    for (size_t i = 0; policy_words[kind][i] != NULL; i++)
+        if (values[kind][i] == value) return policy_words[kind][i];
+    return "?";
+}
+
+uint32_t policy_word_bits(enum policy_word kind)
+{
+    uint32_t bits = 0;
+
+    for (size_t i = 0; policy_words[kind][i] != NULL; i++)
+        if (values[kind][i] < 32) bits |= UINT32_C(1) << values[kind][i];
+    return bits;
+}
+
+const struct event_type_info *policy_event(uint32_t number)
+{
+    ASSERT(number < POLICY_EVENTS_COUNT);
+    for (uint32_t i = 0; i < POLICY_EVENTS_COUNT; i++) { /* most stand in this order */
+        const struct event_type_info *info = event_types[(number + i) % POLICY_EVENTS_COUNT];
+
+        if (info->policy == number) return info;
+    }
+    UNREACHABLE("each number is that of one type");
+}
+
+uint32_t policy_event_facts(uint32_t number)
+{
+    return policy_event(number)->facts | FACT_DATA_CLASS | FACT_ACTOR_KIND;
+}
+
+uint32_t policy_event_of(enum event_type type)
+{
+    return event_type_info(type)->policy;
+}
+
+uint32_t policy_event_named(const char *name)
+{
+    const struct event_type_info *info = event_type_named(name);
+
+    return info == NULL ? POLICY_EVENTS_COUNT : info->policy;
+}

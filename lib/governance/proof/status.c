@@ -1,0 +1,93 @@
+#include "governance/proof/status.h"
+
+#include <stdlib.h>
+
+#include "governance/authority/in_force.h"
+#include "governance/state/governance.h"
+#include "governance/state/shown.h"
+
+enum tally_err status_find(const struct entries *entries,
+                           const struct standing_question *question,
+                           struct status_answer *ret_answer)
+{
+    struct governance governance = {0};
+    struct policy_note note = {.index = 0};
+    enum tally_err err = governance_get(entries, &governance);
+
+    *ret_answer = (struct status_answer){.config_version = governance.config,
+                                         .members_version = governance.members};
+    if (err == TALLY_OK)
+        err = in_force_version(entries, question->time_ms, &ret_answer->policy_version);
+    if (err == TALLY_OK && ret_answer->policy_version > 0)
+        err = policy_note_get(entries, ret_answer->policy_version, &note);
+    ret_answer->policy_digest = note.digest;
+    return err == TALLY_OK ? standing_find(entries, question, &ret_answer->standing) : err;
+}
+
+static const struct shown_entry *find(const struct status_notes *notes, struct bytes key)
+{
+    for (uint32_t i = 0; i < notes->count; i++) {
+        if (bytes_equal(notes->items[i].key, key)) return &notes->items[i];
+    }
+    return NULL;
+}
+
+static enum tally_err note(struct status_notes *notes, const struct entry_key *key,
+                           struct arena *arena, const struct shown_entry **ret_entry,
+                           struct tally_diag *diag)
+{
+    struct shown_entry *entry = &notes->items[notes->count];
+    struct bytes value = {0};
+    enum tally_err err;
+
+    if (notes->from == NULL) {
+        tally_diag_set(diag, "an entry that the answer needs is not in the proof");
+        return TALLY_E_PROOF;
+    }
+    if (notes->count == PROOF_EXTRA_SHOWN_MAX) {
+        tally_diag_set(diag, "the answer rests on more than %d entries", PROOF_EXTRA_SHOWN_MAX);
+        return TALLY_E_TOO_LARGE;
+    }
+    entry->key = arena_copy(arena, bytes_of(key->data, key->size));
+    if (entry->key.data == NULL) return TALLY_E_NO_MEMORY;
+    if (key->family != ENTRY_STATE || !shown(entry->key)) {
+        tally_diag_set(diag, "the answer asks for an entry that no proof shows: '%c'",
+                       key->data[0]);
+        return TALLY_E_INVALID;
+    }
+    err = notes->from->get(notes->from->context, key, arena, &value, diag);
+    if (err != TALLY_OK) return err;
+    entry->part = shown_part(entry->key, value);
+    notes->count++;
+    *ret_entry = entry;
+    return TALLY_OK;
+}
+
+static enum tally_err get(void *context, const struct entry_key *key, struct arena *arena,
+                          struct bytes *ret_value, struct tally_diag *diag)
+{
+    struct status_notes *notes = context;
+    const struct shown_entry *entry = find(notes, bytes_of(key->data, key->size));
+    const enum tally_err err = entry != NULL ? TALLY_OK : note(notes, key, arena, &entry, diag);
+
+    if (err != TALLY_OK || entry->part.data == NULL) return err;
+    *ret_value = shown_value(entry->key, entry->part, arena);
+    return ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+struct entries status_entries(struct status_notes *notes, struct arena *arena,
+                              struct tally_diag *diag)
+{
+    return (struct entries){.get = get, .context = notes, .arena = arena, .diag = diag};
+}
+
+struct map_leaf *status_leaves(const struct status_notes *notes, struct arena *arena)
+{
+    struct map_leaf *leaves = arena_zalloc(arena, notes->count, sizeof *leaves);
+
+    if (leaves == NULL) return NULL;
+    for (uint32_t i = 0; i < notes->count; i++)
+        shown_leaf(notes->items[i].key, notes->items[i].part, &leaves[i]);
+    qsort(leaves, notes->count, sizeof *leaves, map_compare);
+    return leaves;
+}

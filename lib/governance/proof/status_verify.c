@@ -1,0 +1,245 @@
+#include <stdlib.h>
+#include <tally/status.h>
+
+#include "crypto/hash.h"
+#include "governance/proof/status.h"
+#include "governance/state/governance.h"
+#include "governance/state/shown.h"
+#include "governance/state/subject.h"
+#include "receipt/receipt.h"
+#include "record/record.h"
+
+enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
+
+/* The public struct comes first: a pointer to it is one to the whole. */
+struct checked {
+    struct tally_status status;
+    struct arena *arena;
+    struct receipt_judge *judge;
+    struct tally_receipt *receipt;
+    struct status_notes notes;
+};
+
+void tally_status_free(struct tally_status *status)
+{
+    struct checked *checked = (struct checked *)status;
+
+    if (checked == NULL) return;
+    tally_receipt_free(checked->receipt);
+    receipt_judge_close(checked->judge);
+    arena_close(checked->arena);
+    free(checked);
+}
+
+/* A longer name is nobody's. */
+static enum tally_err check_name(const char *name, size_t size_max, struct tally_diag *diag)
+{
+    if (name == NULL || strlen(name) <= size_max) return TALLY_OK;
+    tally_diag_set(diag, "%.32s...: a name of more than %zu characters", name, size_max);
+    return TALLY_E_INVALID;
+}
+
+static enum tally_err check_query(const struct tally_check_query *query,
+                                  struct tally_diag *diag)
+{
+    enum tally_err err;
+
+    if (query->manifest_root == NULL || query->environment == NULL || query->endpoint != NULL) {
+        tally_diag_set(diag, "name the bytes and an environment");
+        return TALLY_E_INVALID;
+    }
+    err = check_name(query->environment, LIMIT_NAME_SIZE, diag);
+    if (err == TALLY_OK) err = check_name(query->model, LIMIT_SUBJECT_SIZE, diag);
+    return err == TALLY_OK ? check_name(query->version, LIMIT_SUBJECT_SIZE, diag) : err;
+}
+
+/* The proof's record must be the newest of its tree: later ones could say something else. */
+static enum tally_err find_map(const struct checked *checked, struct tally_hash *ret_root,
+                               struct tally_diag *diag)
+{
+    const struct tally_receipt *receipt = checked->receipt;
+    struct record *record = arena_alloc(checked->arena, sizeof *record);
+    enum tally_err err;
+
+    if (record == NULL) return TALLY_E_NO_MEMORY;
+    err = record_decode(bytes_of(receipt->record, receipt->record_size), checked->arena, record,
+                        diag);
+    if (err != TALLY_OK) return err;
+    if (record->kind != RECORD_STATE || receipt_extra(receipt)->shown_count == 0) {
+        tally_diag_set(diag, "it is a receipt, which shows the past: 'tally check --out' makes "
+                             "a proof of today");
+        return TALLY_E_PROOF;
+    }
+    if (receipt->index != receipt->size - 1) {
+        tally_diag_set(diag, "record %llu is not the newest of %llu",
+                       (unsigned long long)receipt->index, (unsigned long long)receipt->size);
+        return TALLY_E_PROOF;
+    }
+    *ret_root = record->state.map_root;
+    return TALLY_OK;
+}
+
+/* Are the entries those of the map? */
+static enum tally_err check_entries(struct checked *checked, const struct tally_hash *root,
+                                    struct tally_diag *diag)
+{
+    const struct proof_extra *extra = receipt_extra(checked->receipt);
+    struct status_notes *notes = &checked->notes;
+    const struct map_leaf *leaves;
+
+    for (uint32_t i = 0; i < extra->shown_count; i++) {
+        const struct shown_entry *entry = &extra->shown[i];
+
+        if (!shown(entry->key)) {
+            tally_diag_set(diag, "entry %u of the proof is none of a ledger", (unsigned)i);
+            return TALLY_E_MALFORMED;
+        }
+        notes->items[notes->count++] = *entry;
+    }
+    leaves = status_leaves(notes, checked->arena);
+    if (leaves == NULL) return TALLY_E_NO_MEMORY;
+    if (map_verify(root, leaves, notes->count, extra->map_proof)) return TALLY_OK;
+    tally_diag_set(diag, "its entries are not those that the ledger had");
+    return TALLY_E_PROOF;
+}
+
+/* Who the members are is known by the trust file: it must know of their last change, and not
+ * have expired by then. */
+static enum tally_err check_members(const struct checked *checked, uint64_t version,
+                                    struct tally_diag *diag)
+{
+    const struct trust *trust = receipt_judge_trust(checked->judge);
+
+    if (trust->expires_s != 0 && checked->receipt->time_ms / 1000 >= trust->expires_s) {
+        tally_diag_set(diag, "the trust file had expired when the proof was made");
+        return TALLY_E_STALE;
+    }
+    if (trust->config_version == 0 || trust->config_version >= version) return TALLY_OK;
+    tally_diag_set(diag,
+                   "the members are those of Config %llu, the trust file knows Config %llu: "
+                   "'tally trust update' brings it to today",
+                   (unsigned long long)version, (unsigned long long)trust->config_version);
+    return TALLY_E_STALE;
+}
+
+static enum tally_err answer(struct checked *checked, const struct tally_check_query *query,
+                             struct tally_diag *diag)
+{
+    const struct entries entries = status_entries(&checked->notes, checked->arena, diag);
+    struct standing_question question = {.environment = text_bytes(query->environment),
+                                         .version = query->version,
+                                         .model = query->model,
+                                         .time_ms = checked->receipt->time_ms};
+    struct status_answer *found = arena_zalloc(checked->arena, 1, sizeof *found);
+    struct tally_status *status = &checked->status;
+    enum tally_err err;
+
+    if (found == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(question.root.bytes, query->manifest_root, sizeof question.root.bytes);
+    err = status_find(&entries, &question, found);
+    if (err == TALLY_E_PROOF) {
+        tally_diag_set(diag, "the proof was made for another question: other bytes, or another "
+                             "environment, model or version");
+        return TALLY_E_MISMATCH;
+    }
+    if (err == TALLY_OK) err = check_members(checked, found->members_version, diag);
+    if (err == TALLY_OK)
+        err = standing_tell(&entries, &question, &found->standing, &status->answer);
+    if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;
+    status->answer.size = checked->receipt->size;
+    status->time_ms = checked->receipt->time_ms;
+    status->config_version = found->config_version;
+    status->policy_version = found->policy_version;
+    memcpy(status->policy_digest, found->policy_digest.bytes, sizeof status->policy_digest);
+    status->receipt = checked->receipt;
+    return TALLY_OK;
+}
+
+/* The file is good, and its entries are the ledger's. */
+static enum tally_err open_proof(struct bytes trust, struct bytes proof,
+                                 struct checked **ret_checked, struct tally_diag *diag)
+{
+    struct checked *checked = calloc(1, sizeof *checked);
+    enum tally_verdict verdict;
+    struct tally_hash root;
+    enum tally_err err;
+
+    *ret_checked = checked;
+    if (checked == NULL) return TALLY_E_NO_MEMORY;
+    err = arena_open(ARENA_SIZE_MAX, &checked->arena);
+    if (err == TALLY_OK) err = receipt_judge_open(trust, &checked->judge, diag);
+    if (err == TALLY_OK)
+        err = receipt_judge(checked->judge, proof, NULL, &verdict, &checked->receipt, diag);
+    if (err == TALLY_OK) err = find_map(checked, &root, diag);
+    return err == TALLY_OK ? check_entries(checked, &root, diag) : err;
+}
+
+enum tally_err tally_status_verify(const void *trust, size_t trust_size, const void *proof,
+                                   size_t proof_size, const struct tally_check_query *query,
+                                   struct tally_status **ret_status, struct tally_diag *diag)
+{
+    struct checked *checked = NULL;
+    enum tally_err err = check_query(query, diag);
+
+    if (err == TALLY_OK)
+        err = open_proof(bytes_of(trust, trust_size), bytes_of(proof, proof_size), &checked,
+                         diag);
+    if (err == TALLY_OK) err = answer(checked, query, diag);
+    if (err == TALLY_OK)
+        *ret_status = &checked->status;
+    else if (checked != NULL)
+        tally_status_free(&checked->status);
+    return err;
+}
+
+/* ---- all about a subject ---- */
+
+void tally_story_add(struct tally_story *story, const uint8_t *record, size_t size)
+{
+    struct topic topic = {.records = story->records};
+    struct tally_hash leaf;
+
+    hash_leaf(record, size, &leaf);
+    memcpy(topic.story.bytes, story->chain, sizeof story->chain);
+    topic_tell(&topic, &leaf);
+    story->records = topic.records;
+    memcpy(story->chain, topic.story.bytes, sizeof story->chain);
+}
+
+static enum tally_err read_story(struct checked *checked, const char *subject,
+                                 struct tally_story *ret_story, struct tally_diag *diag)
+{
+    const struct entries entries = status_entries(&checked->notes, checked->arena, diag);
+    struct governance governance = {0};
+    struct topic topic;
+    bool found;
+    enum tally_err err = governance_get(&entries, &governance);
+
+    if (err == TALLY_OK) err = check_members(checked, governance.members, diag);
+    if (err == TALLY_OK) err = topic_find(&entries, subject, strlen(subject), &found, &topic);
+    if (err == TALLY_E_PROOF) {
+        tally_diag_set(diag, "the proof was not made for %s", subject);
+        return TALLY_E_MISMATCH;
+    }
+    if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;
+    ret_story->records = topic.records;
+    memcpy(ret_story->chain, topic.story.bytes, sizeof ret_story->chain);
+    return TALLY_OK;
+}
+
+enum tally_err tally_story_verify(const void *trust, size_t trust_size, const void *proof,
+                                  size_t proof_size, const char *subject,
+                                  struct tally_story *ret_story, uint64_t *ret_time_ms,
+                                  struct tally_diag *diag)
+{
+    struct checked *checked = NULL;
+    enum tally_err err = check_name(subject, LIMIT_SUBJECT_SIZE, diag);
+
+    if (err == TALLY_OK)
+        err = open_proof(bytes_of(trust, trust_size), bytes_of(proof, proof_size), &checked,
+                         diag);
+    if (err == TALLY_OK) err = read_story(checked, subject, ret_story, diag);
+    if (err == TALLY_OK && ret_time_ms != NULL) *ret_time_ms = checked->receipt->time_ms;
+    if (checked != NULL) tally_status_free(&checked->status);
+    return err;
+}

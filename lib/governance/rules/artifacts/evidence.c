@@ -1,0 +1,196 @@
+#include "governance/rules/artifacts/evidence.h"
+
+#include "crypto/hash.h"
+#include "event/level.h"
+#include "governance/rules/govern.h"
+#include "governance/state/legacy/weights.h"
+
+enum { CATEGORY_LAST = 6, KIND_MODEL_CARD = 6, KIND_ANNEX_IV = 8, KIND_DPIA = 9 };
+
+/* enum policy_evidence_kind; 0: no policy can ask for it. */
+static uint8_t kind_of(const struct event *event)
+{
+    const uint32_t kind = event->judged.kind;
+
+    switch (event->type) {
+    case EVENT_EVALUATION_RECORDED:
+        return kind <= CATEGORY_LAST ? (uint8_t)kind : 0;
+    case EVENT_RISK_ASSESSED:
+        return POLICY_EVIDENCE_RISK;
+    case EVENT_ATTESTATION_ATTACHED:
+        if (kind == KIND_ANNEX_IV) return POLICY_EVIDENCE_ANNEX_IV;
+        if (kind == KIND_DPIA) return POLICY_EVIDENCE_DPIA;
+        return kind >= 1 && kind <= KIND_MODEL_CARD ? (uint8_t)(POLICY_EVIDENCE_OMS + kind - 1)
+                                                    : 0;
+    default:
+        return 0;
+    }
+}
+
+/* Result and AttestationVerdict of event.proto: what is neither passed nor failed decides
+ * nothing. A risk assessment has been made, or not. */
+static uint8_t verdict_of(const struct event *event, uint32_t level)
+{
+    enum { RESULT_PASSED = 1, RESULT_FAILED = 2, VERIFIED = 1, NOT_VERIFIED = 3 };
+    const bool attests = event->type == EVENT_ATTESTATION_ATTACHED;
+    const uint32_t verdict = event->judged.verdict;
+
+    if (event->type == EVENT_RISK_ASSESSED) return POLICY_VERDICT_PASSED;
+    if (attests && level >= LEVEL_STANDING && !event_is_compared(event))
+        return POLICY_VERDICT_INCONCLUSIVE;
+    if (verdict == (attests ? VERIFIED : RESULT_PASSED)) return POLICY_VERDICT_PASSED;
+    if (verdict == (attests ? NOT_VERIFIED : RESULT_FAILED)) return POLICY_VERDICT_FAILED;
+    return POLICY_VERDICT_INCONCLUSIVE;
+}
+
+bool evidence_adds(const struct event *event)
+{
+    return kind_of(event) != 0 && !hash_is_zero(&event->judged.manifest_root);
+}
+
+/* ---- places ---- */
+
+enum { RESULTS_OF_ONE_MAX = 64 };
+
+/* Where a new result about some bytes or weights goes. One principal has a part of the places,
+ * so that nobody alone can fill them. From feature level 3 on a result can take the place of an
+ * older one that decides nothing any more; and a test that failed always finds one, as long as
+ * there is any that did not fail. */
+struct places {
+    const struct entries *entries;
+    const struct tally_hash *about;
+    const struct result *newer; /* the new one, without its event */
+    uint32_t count, own;
+    uint64_t failed_index; /* of the newest of the same tests by the same actor that failed */
+    struct place {
+        uint32_t number;
+        uint64_t index;         /* UINT64_MAX: there is none */
+    } same, own_passed, passed; /* the oldest of each kind */
+};
+
+static void take_older(struct place *place, uint32_t number, const struct result *result)
+{
+    if (result->index >= place->index) return;
+    *place = (struct place){.number = number, .index = result->index};
+}
+
+static bool is_same_test(const struct result *a, const struct result *b)
+{
+    return a->kind == b->kind && a->house == b->house && bytes_equal(a->suite, b->suite);
+}
+
+/* Twice: what the second pass asks, the first one found. */
+static enum tally_err look_at_places(struct places *places, bool second)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < places->count && err == TALLY_OK; i++) {
+        struct result result;
+
+        err = result_get(places->entries, places->about, i, &result);
+        if (err != TALLY_OK) return err;
+        const bool failed = result.verdict == POLICY_VERDICT_FAILED;
+        const bool own = result.by.count > 0 && places->newer->by.count > 0 &&
+                         bytes_equal(result.by.items[0], places->newer->by.items[0]);
+        const bool same = own && is_same_test(&result, places->newer);
+
+        if (!second) {
+            if (own) places->own++;
+            if (same && failed && result.index > places->failed_index)
+                places->failed_index = result.index;
+            continue;
+        }
+        if (same && (!failed || places->newer->verdict == POLICY_VERDICT_FAILED ||
+                     result.index < places->failed_index))
+            take_older(&places->same, i, &result);
+        if (own && !failed) take_older(&places->own_passed, i, &result);
+        if (!failed) take_older(&places->passed, i, &result);
+    }
+    return err;
+}
+
+static enum tally_err find_place(const struct entries *entries, const struct tally_hash *about,
+                                 const struct result *newer, bool replaces,
+                                 uint32_t *ret_number, bool *ret_full)
+{
+    const struct place none = {.index = UINT64_MAX};
+    struct places places = {.entries = entries,
+                            .about = about,
+                            .newer = newer,
+                            .same = none,
+                            .own_passed = none,
+                            .passed = none};
+    const struct place *found = &places.same;
+    enum tally_err err = results_count(entries, about, &places.count);
+
+    *ret_number = places.count;
+    *ret_full = false;
+    if (err != TALLY_OK || places.count < RESULTS_OF_ONE_MAX) return err;
+    err = look_at_places(&places, false);
+    if (err != TALLY_OK || (places.count < RESULTS_MAX && places.own < RESULTS_OF_ONE_MAX))
+        return err;
+    if (replaces) err = look_at_places(&places, true);
+    if (found->index == UINT64_MAX && newer->verdict == POLICY_VERDICT_FAILED)
+        found = places.own < RESULTS_OF_ONE_MAX ? &places.passed : &places.own_passed;
+    *ret_full = found->index == UINT64_MAX;
+    *ret_number = found->number;
+    return err;
+}
+
+/* ---- a result ---- */
+
+static enum tally_err make_result(const struct govern *govern, const struct event *event,
+                                  const struct facts *facts, struct result *ret_result)
+{
+    *ret_result = (struct result){.event = event->hash,
+                                  .root = event->judged.manifest_root,
+                                  .kind = kind_of(event),
+                                  .verdict = verdict_of(event, facts->governance.level),
+                                  .time_ms = govern->time_ms,
+                                  .index = govern->index,
+                                  .by = facts->parties,
+                                  .suite = text_bytes(event->judged.suite)};
+    return house_of(&govern->entries, event->subject, &ret_result->house);
+}
+
+enum tally_err evidence_gather(const struct govern *govern, const struct event *event,
+                               struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const struct tally_hash *root = &event->judged.manifest_root;
+    const bool standing = facts->governance.level >= LEVEL_STANDING;
+    struct tally_hash weights;
+    struct result result;
+    uint32_t number;
+    bool full = false;
+    enum tally_err err = make_result(govern, event, facts, &result);
+
+    if (err == TALLY_OK)
+        err = find_place(entries, root, &result, standing, &facts->result_place,
+                         &facts->facts.results_full);
+    if (err != TALLY_OK || !standing) return err;
+    err = weights_in(entries, root, &weights);
+    if (err == TALLY_OK) err = find_place(entries, &weights, &result, true, &number, &full);
+    if (full) facts->facts.results_full = true;
+    return err;
+}
+
+/* What is said of the weights counts under every name of theirs. Below level 3 nothing is
+ * denied for want of a place there. */
+enum tally_err evidence_change(struct govern *govern, const struct event *event,
+                               const struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const struct tally_hash *root = &event->judged.manifest_root;
+    struct tally_hash weights;
+    struct result result;
+    uint32_t number;
+    bool full;
+    enum tally_err err = make_result(govern, event, facts, &result);
+
+    if (err == TALLY_OK) err = weights_in(entries, root, &weights);
+    if (err == TALLY_OK) err = result_put(entries, root, facts->result_place, &result);
+    if (err != TALLY_OK || hash_equal(&weights, root)) return err;
+    err = find_place(entries, &weights, &result, true, &number, &full);
+    return err != TALLY_OK || full ? err : result_put(entries, &weights, number, &result);
+}

@@ -1,0 +1,21 @@
+/* evidence - results about bytes that policies can ask for: evaluation.recorded, risk.assessed,
+ * attestation.attached. */
+#ifndef GOVERN_EVIDENCE_H
+#define GOVERN_EVIDENCE_H
+
+#include <stdbool.h>
+
+#include "governance/state/entry.h"
+
+struct event;
+struct facts;
+struct govern;
+
+/* Does the event add such a result? The other two are for those that do. */
+bool evidence_adds(const struct event *event);
+TALLY_NODISCARD enum tally_err evidence_gather(const struct govern *govern,
+                                               const struct event *event, struct facts *facts);
+TALLY_NODISCARD enum tally_err evidence_change(struct govern *govern, const struct event *event,
+                                               const struct facts *facts);
+
+#endif

@@ -1,0 +1,70 @@
+#include "governance/rules/decide.h"
+
+#include "base/assert.h"
+#include "governance/authority/person.h"
+#include "governance/rules/failures.h"
+
+static void check_actor(const struct decide_facts *facts, const struct event *event,
+                        struct failures *failures)
+{
+    bool expired;
+    const bool live = roles_may(facts->actor_roles, facts->actor_roles_count, event,
+                                facts->time_ms, &expired);
+
+    fail_if(failures, facts->signer_revoked, RULE_KEY_REVOKED);
+    fail_if(failures, facts->trust.suspended, RULE_SUSPENDED);
+    fail_if(failures, facts->trust.lock_out, RULE_LOCK_OUT);
+    fail_if(failures, facts->trust.unconfirmed, RULE_UNCONFIRMED);
+    fail_if(failures, facts->trust.too_deep, RULE_BASIS_LIMIT);
+    if (facts->root.speaks) {
+        roots_decide_may(event, failures);
+        return;
+    }
+    if (facts->governed.policy != NULL || facts->emergency.used) return; /* check_governed */
+    fail_if(failures, !live && !expired, RULE_ROLE_MISSING);
+    fail_if(failures, !live && expired, RULE_ROLE_EXPIRED);
+}
+
+/* The rules of the policy that fail, behind those of the ledger: their ids are larger. */
+static void ask_policy(const struct decide_governed *governed, struct decide_verdict *verdict)
+{
+    struct policy_decision decision;
+
+    if (governed->policy == NULL || governed->too_many) return;
+    policy_decide(governed->policy, governed->view, &decision, NULL);
+    for (uint32_t i = 0; i < decision.failed_count; i++) {
+        ASSERT(verdict->failed_count < DECIDE_FAILED_MAX);
+        verdict->failed[verdict->failed_count++] = decision.failed[i];
+    }
+}
+
+void decide(const struct decide_facts *facts, const struct event *event,
+            struct decide_verdict *ret_verdict)
+{
+    struct failures failures = {0};
+
+    check_actor(facts, event, &failures);
+    references_decide(facts, event, &failures);
+    subjects_decide(facts, event, &failures);
+    roots_decide(&facts->root, event, &failures);
+    marks_decide(&facts->mark, event, &failures);
+    objections_decide(&facts->objection, &failures);
+    stages_decide(&facts->stage, event, &failures);
+    deployments_decide(&facts->deploy, event, &failures);
+    emergencies_decide(&facts->emergency, event, &failures);
+    erasures_decide(&facts->erasure, event, &failures);
+    people_decide(facts, event, &failures);
+    if (event->type == EVENT_LEDGER_MEMBER_CHANGED) members_decide(&facts->change, &failures);
+    if (event->type == EVENT_POLICY_PUBLISHED)
+        policies_decide_publish(&facts->publish, &failures);
+    policies_decide(&facts->governed, &failures);
+
+    ret_verdict->failed_count = 0;
+    for (uint16_t rule = 1; failures.any && rule < RULES_MAX; rule++) {
+        if (failures.failed[rule] && rule_info(rule)->since <= facts->root.level)
+            ret_verdict->failed[ret_verdict->failed_count++] = rule;
+    }
+    /* In an emergency the policy is set aside; the rules above never are. */
+    if (!facts->emergency.used) ask_policy(&facts->governed, ret_verdict);
+    ret_verdict->allowed = ret_verdict->failed_count == 0;
+}

@@ -1,0 +1,78 @@
+/* decide - may this event be appended? The rules of the ledger, and the policy in force.
+ *
+ * What it is    decide() is one pure function from facts, event and time to a verdict. The
+ *               rooms of this folder look the facts up; `struct decide_X` is what room X tells.
+ *               Without a policy in force a table of roles says who may append what; with one,
+ *               the policy says so instead, and the other rules hold on: no policy can switch
+ *               them off.
+ * Never does    no look-up, no allocation, no clock: the same facts give the same verdict on
+ *               every replica, today and in ten years.
+ * Contract      The event passed batch_check and is authenticated: every signer's key is
+ *               enrolled, and the actor signed with the meaning that the type requires; of an
+ *               event without an actor, so many root keys as must sign together did.
+ * Read first    rules.h for what a denial can say, then decide(). Thread-safe. */
+#ifndef GOVERN_DECIDE_H
+#define GOVERN_DECIDE_H
+
+#include "governance/policy/policy_decide.h"
+#include "governance/rules/erasures.h"
+#include "governance/rules/legacy/marks.h"
+#include "governance/rules/legacy/objections.h"
+#include "governance/rules/people/members.h"
+#include "governance/rules/people/people.h"
+#include "governance/rules/people/policies.h"
+#include "governance/rules/people/roots.h"
+#include "governance/rules/references.h"
+#include "governance/rules/release/deployments.h"
+#include "governance/rules/release/emergencies.h"
+#include "governance/rules/release/stages.h"
+#include "governance/rules/rules.h"
+#include "governance/rules/subjects.h"
+#include "governance/state/people.h"
+
+enum { DECIDE_FAILED_MAX = RULES_MAX + POLICY_FAILED_MAX };
+_Static_assert((int)RULES_OF_POLICY == (int)POLICY_RULE_NO_PERMIT, "ids of rules");
+
+/* Everything a decision looks at beside the event itself. What an event's type does not need
+ * stays zero. */
+struct decide_facts {
+    uint64_t index;      /* that the event's record will have */
+    uint64_t time_ms;    /* of that record */
+    bool signer_revoked; /* the key of some signer is revoked */
+    const struct held_role *actor_roles;
+    uint32_t actor_roles_count;
+    const struct decide_ref *refs; /* event->refs_count of them */
+    struct decide_subject subject; /* of the event's subject */
+    struct decide_subject parent;  /* what decide_parent() names */
+    struct decide_subject base;    /* version.registered: the base model */
+    struct decide_subject run; /* version.registered: the run that made it, if it names one */
+    struct decide_key key;     /* key.*: the key it is about; key.rotated: the old one */
+    struct decide_root root;
+    struct decide_trust trust;
+    struct decide_change change;
+    struct decide_publish publish;
+    struct decide_governed governed;
+    struct decide_mark mark;
+    struct decide_objection objection;
+    struct decide_stage stage; /* approval.*, stage.transitioned */
+    struct decide_emergency emergency;
+    struct decide_erasure erasure;    /* erasure.*, hold.placed */
+    struct decide_deploy deploy;      /* alias.*, deployment.* but for deployment.observed */
+    bool results_full;                /* no result more about the subject's bytes can be kept */
+    struct decide_subject unit, site; /* principal.updated: what it names */
+    bool responsible_known; /* principal.updated: it names a registered person, or none */
+    struct decide_principal
+        principal; /* key.*, role.*: its subject; model.created, model.updated: the owner */
+};
+
+struct decide_verdict {
+    bool allowed; /* no rule failed */
+    uint16_t failed_count;
+    uint16_t failed[DECIDE_FAILED_MAX]; /* rule ids, ascending */
+};
+
+/* Decide. Every rule that fails is reported, not only the first one. */
+void decide(const struct decide_facts *facts, const struct event *event,
+            struct decide_verdict *ret_verdict);
+
+#endif

@@ -1,0 +1,233 @@
+#include "governance/rules/erasures.h"
+
+#include "crypto/hash.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+
+enum { RETENTION_TEN_YEARS = 2 };
+static const uint64_t ten_years_ms = UINT64_C(3653) * 24 * 60 * 60 * 1000;
+
+/* ---- facts ---- */
+
+/* Until when retention.set keeps what is below its subject. */
+static uint64_t keeps_until(const struct event *event, uint64_t now_ms)
+{
+    if (event->retention_set.keep_until_ms != 0) return event->retention_set.keep_until_ms;
+    return event->retention_set.retention == RETENTION_TEN_YEARS ? now_ms + ten_years_ms
+                                                                 : now_ms;
+}
+
+/* Holds on the subject and on every path above it; for an erasure also their retention. */
+static enum tally_err gather_duties(const struct entries *entries, const struct event *event,
+                                    struct facts *facts)
+{
+    const char *subject = event->subject;
+    const uint64_t now_ms = facts->facts.time_ms;
+    enum tally_err err = TALLY_OK;
+
+    for (const char *end = subject; *end != '\0' && err == TALLY_OK;) {
+        struct hold_list *holds = &facts->holds;
+        struct bytes path;
+        uint64_t until_ms = 0;
+
+        end += strcspn(end, "/");
+        path = bytes_of(subject, (size_t)(end - subject));
+        err = holds_get(entries, path, holds);
+        for (uint32_t i = 0; err == TALLY_OK && i < holds->count; i++) {
+            if (holds->items[i].until_ms == 0 || now_ms < holds->items[i].until_ms)
+                facts->facts.erasure.held = true;
+        }
+        if (err == TALLY_OK && event->type == EVENT_ERASURE_EXECUTED)
+            err = retention_get(entries, path, &until_ms);
+        if (err == TALLY_OK && now_ms < until_ms) facts->facts.erasure.retained = true;
+        if (*end == '/') end++;
+    }
+    return err;
+}
+
+/* ---- erasures ---- */
+
+/* Which of the commitments of `target` the event names; they stay in facts->commitments. */
+static enum tally_err gather_commitments(const struct entries *entries,
+                                         const struct tally_hash *target,
+                                         const struct event_erasure *said, struct facts *facts)
+{
+    struct decide_erasure *erasure = &facts->facts.erasure;
+    uint32_t known = 0;
+    const enum tally_err err =
+        commitments_get(entries, target, &facts->commitments, &facts->commitments_count);
+
+    if (err != TALLY_OK || facts->commitments == NULL) return err;
+    erasure->there = true;
+    for (uint32_t i = 0; i < facts->commitments_count; i++) {
+        const struct commitment *one = &facts->commitments[i];
+
+        for (uint32_t k = 0; k < said->commitments_count; k++) {
+            if (!hash_equal(&said->commitments[k], &one->hash)) continue;
+            known++;
+            if (one->erased) erasure->there = false;
+            if (facts->facts.time_ms < one->erase_not_before_ms) erasure->early = true;
+        }
+    }
+    erasure->known = known >= said->commitments_count;
+    return TALLY_OK;
+}
+
+static enum tally_err gather_requested(const struct entries *entries, const struct event *event,
+                                       struct facts *facts)
+{
+    const struct tally_hash *target = &event->erasure.event;
+    struct event_place place;
+    bool found = false;
+    const enum tally_err err = event_place_get(entries, target, &found, &place);
+
+    if (err != TALLY_OK || !found || !facts->subject_found || place.list != facts->subject.list)
+        return err;
+    return gather_commitments(entries, target, &event->erasure, facts);
+}
+
+static enum tally_err gather_executed(const struct entries *entries, const struct event *event,
+                                      struct facts *facts)
+{
+    struct event_place place;
+    bool found = false;
+    enum tally_err err = event_place_get(entries, &event->erasure.event, &found, &place);
+
+    if (err != TALLY_OK || !found || !facts->subject_found || place.list != facts->subject.list)
+        return err;
+    err = erasure_get(entries, &event->erasure.event, &facts->erasure_target);
+    if (err != TALLY_OK || hash_is_zero(&facts->erasure_target)) return err;
+    err = gather_commitments(entries, &facts->erasure_target, &event->erasure, facts);
+    return err == TALLY_OK ? gather_duties(entries, event, facts) : err;
+}
+
+enum tally_err erasures_gather(struct govern *govern, const struct event *event,
+                               struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    uint64_t until_ms;
+    enum tally_err err;
+
+    if (event->type == EVENT_RETENTION_SET) {
+        err = retention_get(entries, text_bytes(event->subject), &until_ms);
+        if (err != TALLY_OK) return err;
+        /* Root keys mend a typing error that would keep things for ever. */
+        facts->facts.erasure.shorter =
+            !facts->facts.root.speaks && keeps_until(event, facts->facts.time_ms) < until_ms;
+    }
+    if (event->type == EVENT_ERASURE_REQUESTED) return gather_requested(entries, event, facts);
+    if (event->type == EVENT_ERASURE_EXECUTED) return gather_executed(entries, event, facts);
+    if (event->type != EVENT_HOLD_PLACED)
+        return facts->governance.holds == 0 ? TALLY_OK : gather_duties(entries, event, facts);
+    err = holds_get(entries, text_bytes(event->hold_placed.scope), &facts->holds);
+    facts->facts.erasure.holds_full = facts->holds.count == HOLDS_MAX;
+    return err;
+}
+
+/* ---- the rules ---- */
+
+void erasures_decide(const struct decide_erasure *erasure, const struct event *event,
+                     struct failures *failures)
+{
+    const bool executes = event->type == EVENT_ERASURE_EXECUTED;
+
+    fail_if(failures, erasure->holds_full, RULE_HOLD_LIMIT);
+    fail_if(failures, erasure->shorter, RULE_RETENTION_SHORTER);
+    if (!executes && event->type != EVENT_ERASURE_REQUESTED) return;
+    fail_if(failures, !erasure->known, executes ? RULE_ERASURE_ABSENT : RULE_COMMITMENT_ABSENT);
+    fail_if(failures, erasure->known && !erasure->there, RULE_COMMITMENT_GONE);
+    fail_if(failures, executes && erasure->early, RULE_ERASURE_EARLY);
+    fail_if(failures, executes && erasure->held, RULE_HELD);
+    fail_if(failures, executes && erasure->retained, RULE_RETAINED);
+}
+
+/* ---- what it changes ---- */
+
+/* Keep what the event commits to, so that it can be asked to go. */
+static enum tally_err remember(const struct entries *entries, const struct event *event)
+{
+    const uint32_t count = event->commitments_count;
+    struct commitment *items;
+
+    if (count == 0) return TALLY_OK;
+    items = arena_zalloc(entries->arena, count, sizeof *items);
+    if (items == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count; i++) {
+        items[i].hash = event->commitments[i].hash;
+        items[i].erase_not_before_ms = event->commitments[i].erase_not_before_ms;
+    }
+    return commitments_put(entries, &event->hash, items, count);
+}
+
+static enum tally_err erase(const struct entries *entries, const struct event *event,
+                            struct facts *facts)
+{
+    for (uint32_t i = 0; i < facts->commitments_count; i++) {
+        struct commitment *one = &facts->commitments[i];
+
+        for (uint32_t k = 0; k < event->erasure.commitments_count; k++) {
+            if (hash_equal(&event->erasure.commitments[k], &one->hash)) one->erased = true;
+        }
+    }
+    return commitments_put(entries, &facts->erasure_target, facts->commitments,
+                           facts->commitments_count);
+}
+
+static enum tally_err place_hold(const struct entries *entries, const struct event *event,
+                                 struct facts *facts)
+{
+    const char *scope = event->hold_placed.scope;
+    struct hold_list *holds = &facts->holds;
+    enum tally_err err;
+
+    holds->items[holds->count].event = event->hash;
+    holds->items[holds->count++].until_ms = event->hold_placed.until_ms;
+    err = holds_put(entries, text_bytes(scope), holds);
+    facts->governance.holds++;
+    if (err == TALLY_OK) err = governance_put(entries, &facts->governance);
+    return err == TALLY_OK ? hold_scope_put(entries, event->subject, scope) : err;
+}
+
+/* The subject's registration is the event that placed it. */
+static enum tally_err release_hold(const struct entries *entries, const struct event *event,
+                                   struct facts *facts)
+{
+    struct hold_list *holds = &facts->holds;
+    struct bytes scope;
+    uint32_t kept = 0;
+    enum tally_err err = hold_scope_get(entries, event->subject, &scope);
+
+    if (err == TALLY_OK) err = holds_get(entries, scope, holds);
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < holds->count; i++) {
+        if (!hash_equal(&holds->items[i].event, &facts->subject.registration))
+            holds->items[kept++] = holds->items[i];
+    }
+    holds->count = kept;
+    facts->governance.holds--;
+    err = governance_put(entries, &facts->governance);
+    return err == TALLY_OK ? holds_put(entries, scope, holds) : err;
+}
+
+enum tally_err erasures_change(struct govern *govern, const struct event *event,
+                               struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const enum tally_err err = remember(entries, event);
+
+    if (err != TALLY_OK) return err;
+    switch (event->type) {
+    case EVENT_ERASURE_REQUESTED:
+        return erasure_put(entries, &event->hash, &event->erasure.event);
+    case EVENT_ERASURE_EXECUTED:
+        return erase(entries, event, facts);
+    case EVENT_HOLD_PLACED:
+        return place_hold(entries, event, facts);
+    case EVENT_HOLD_RELEASED:
+        return release_hold(entries, event, facts);
+    case EVENT_RETENTION_SET:
+        return retention_put(entries, event->subject, keeps_until(event, govern->time_ms));
+    default:
+        return TALLY_OK;
+    }
+}

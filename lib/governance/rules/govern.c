@@ -1,0 +1,192 @@
+#include "governance/rules/govern.h"
+
+#include "governance/rules/artifacts/evidence.h"
+#include "governance/rules/grounds.h"
+#include "governance/rules/legacy/weights.h"
+#include "governance/rules/release/votes.h"
+
+enum tally_err govern_open(struct govern *ret_govern)
+{
+    *ret_govern = (struct govern){.index = 0};
+    return arena_open(0, &ret_govern->policy.arena);
+}
+
+void govern_close(struct govern *govern)
+{
+    arena_close(govern->policy.arena);
+}
+
+/* ---- whose event it is ---- */
+
+/* All of them signed, so that there is room for them; only a second genesis, which nobody can
+ * append, may have more signers. */
+static bool add_party(struct parties *parties, struct bytes party)
+{
+    for (uint32_t i = 0; i < parties->count; i++) {
+        if (bytes_equal(parties->items[i], party)) return false;
+    }
+    if (parties->count == PARTIES_MAX) return false;
+    parties->items[parties->count++] = party;
+    return true;
+}
+
+/* Whoever signs for what another one does has done it, too. */
+static enum tally_err add_responsible(const struct entries *entries, const char *principal,
+                                      struct parties *parties)
+{
+    if (!add_party(parties, text_bytes(principal))) return TALLY_OK;
+    parties->items[parties->count - 1] = arena_copy(entries->arena, text_bytes(principal));
+    return parties->items[parties->count - 1].data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static enum tally_err gather_signers(const struct entries *entries, const struct batch *batch,
+                                     const struct event *event, struct facts *facts)
+{
+    const uint8_t meaning = event_actor_meaning(event->type);
+
+    facts->parties.count = 0;
+    if (facts->facts.root.speaks) return TALLY_OK; /* nobody's: no principal stands behind it */
+    (void)add_party(&facts->parties, text_bytes(event->actor));
+    if (event->on_behalf_of[0] != '\0')
+        (void)add_party(&facts->parties, text_bytes(event->on_behalf_of));
+    for (uint32_t i = 0; i < batch->signers_count; i++) {
+        struct ledger_key key;
+        bool found, in_doubt;
+        enum tally_err err = key_get(entries, batch->signers[i].key_id.bytes, &found, &key);
+
+        if (err != TALLY_OK) return err;
+        if (found && batch->signers[i].meaning == meaning &&
+            strcmp(key.principal, event->actor) == 0)
+            facts->actor_key = batch->signers[i].key_id;
+        if (found && batch->signers[i].meaning == MEANING_RESPONSIBILITY)
+            err = add_responsible(entries, key.principal, &facts->parties);
+        if (err != TALLY_OK) return err;
+        if (!found || key.revoked) {
+            facts->facts.signer_revoked = true;
+            continue;
+        }
+        err = doubt_record(entries, &facts->doubts, key.enrolled_index, &in_doubt);
+        if (err != TALLY_OK) return err;
+        if (in_doubt) facts->facts.trust.unconfirmed = true;
+    }
+    return TALLY_OK;
+}
+
+/* ---- facts ---- */
+
+static enum tally_err gather_actor(const struct entries *entries, const struct batch *batch,
+                                   const struct event *event, struct facts *facts)
+{
+    enum tally_err err = gather_signers(entries, batch, event, facts);
+    bool found;
+
+    if (err != TALLY_OK) return err;
+    facts->actor = (struct principal){0};
+    if (!facts->facts.root.speaks) {
+        err = principal_get(entries, event->actor, &found, &facts->actor);
+        if (err == TALLY_OK) err = people_gather_parties(entries, event, facts);
+    }
+    facts->facts.actor_roles = facts->actor.roles;
+    facts->facts.actor_roles_count = facts->actor.roles_count;
+    return err;
+}
+
+/* Each room looks at the events that it is about, and at no others. */
+static enum tally_err gather_rooms(struct govern *govern, const struct batch *batch,
+                                   const struct event *event, struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    enum tally_err err = references_gather(entries, event, facts);
+
+    if (err == TALLY_OK) err = people_gather(entries, event, facts);
+    if (err == TALLY_OK && evidence_adds(event)) err = evidence_gather(govern, event, facts);
+    if (err == TALLY_OK) err = stages_gather(govern, event, facts);
+    if (err == TALLY_OK) err = deployments_gather(govern, event, facts);
+    if (err == TALLY_OK) err = grounds_gather(govern, batch, event, facts);
+    if (err == TALLY_OK) err = people_gather_left(govern, event, facts);
+    if (err == TALLY_OK) err = marks_gather(govern, batch, event, facts);
+    if (err == TALLY_OK) err = objections_gather(govern, batch, event, facts);
+    if (err == TALLY_OK) err = emergencies_gather(govern, event, facts);
+    if (err == TALLY_OK) err = erasures_gather(govern, event, facts);
+    if (err == TALLY_OK && event->type == EVENT_LEDGER_MEMBER_CHANGED)
+        err = members_gather(govern, event, facts);
+    if (err == TALLY_OK && event->type == EVENT_LEDGER_UPGRADED)
+        err = members_gather_support(govern, event, &facts->facts.root.supported);
+    if (err == TALLY_OK && event->type == EVENT_ROOT_ROTATED)
+        err = roots_gather(entries, batch, event, &facts->facts.root);
+    if (err == TALLY_OK) err = votes_gather(govern, batch, event, facts);
+    return err == TALLY_OK ? policies_gather(govern, batch, event, facts) : err;
+}
+
+enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
+                             const struct event *event, struct facts *ret_facts)
+{
+    const struct entries *entries = &govern->entries;
+    struct facts *facts = ret_facts;
+    enum tally_err err = governance_get(entries, &facts->governance);
+
+    facts->facts = (struct decide_facts){.index = govern->index, .time_ms = govern->time_ms};
+    facts->inputs.lineage.count = facts->approvals_count = 0;
+    facts->inputs.base = facts->inputs.data = (enum policy_input)0;
+    facts->inputs.deprecated = false;
+    facts->stage = (struct stage){.approved = false};
+    facts->version = NULL;
+    if (err != TALLY_OK) return err;
+    facts->doubts = doubts_of(&facts->governance);
+    facts->facts.root.level = facts->governance.level;
+    facts->facts.root.speaks = event->actor[0] == '\0';
+    err = in_force_find(entries, &facts->governance, govern->time_ms, &govern->policy);
+    if (err == TALLY_OK) err = gather_actor(entries, batch, event, facts);
+    if (err == TALLY_OK)
+        err = topic_find(entries, event->subject, strlen(event->subject), &facts->subject_found,
+                         &facts->subject);
+    if (err == TALLY_OK) err = subjects_gather(entries, event, facts);
+    if (err != TALLY_OK || event->type == 0) return err; /* it was cut: nothing is left */
+    return gather_rooms(govern, batch, event, facts);
+}
+
+/* ---- what it changes ---- */
+
+/* Who carries the ledger, and by which rules. */
+static enum tally_err change_ledger(struct govern *govern, const struct event *event,
+                                    struct facts *facts)
+{
+    switch (event->type) {
+    case EVENT_LEDGER_MEMBER_CHANGED:
+        return members_change(govern, event, facts);
+    case EVENT_LEDGER_UPGRADED:
+        facts->governance.level = event->upgraded.level;
+        return governance_put(&govern->entries, &facts->governance);
+    case EVENT_ROOT_ROTATED:
+        return roots_change(govern, event);
+    case EVENT_POLICY_PUBLISHED:
+        return policies_change(govern, event, facts);
+    default:
+        return TALLY_OK;
+    }
+}
+
+enum tally_err govern_change(struct govern *govern, const struct event *event,
+                             struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    enum tally_err err = TALLY_OK;
+
+    /* event_check: there is one REL_CORRECTS; decide: it was not retracted yet. */
+    if (event_type_info(event->type)->effect == EFFECT_RETRACTS)
+        err =
+            retracted_put(entries, &event_ref(event, REL_CORRECTS)->event_hash, govern->index);
+    if (err == TALLY_OK && facts->basis != NULL)
+        err = basis_put(entries, govern->index, facts->basis);
+    if (err == TALLY_OK) err = marks_change(govern, event, facts);
+    if (err == TALLY_OK) err = objections_change(govern, event, facts);
+    if (err == TALLY_OK) err = stages_change(govern, event, facts);
+    if (err == TALLY_OK) err = deployments_change(govern, event, facts);
+    if (err == TALLY_OK) err = emergencies_change(govern, event, facts);
+    if (err == TALLY_OK) err = erasures_change(govern, event, facts);
+    if (err == TALLY_OK) err = subjects_change(govern, event, facts);
+    if (err == TALLY_OK) err = weights_change(govern, event);
+    if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(govern, event, facts);
+    if (err == TALLY_OK) err = people_change(govern, event, facts);
+    return err == TALLY_OK ? change_ledger(govern, event, facts) : err;
+}

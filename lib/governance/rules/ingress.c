@@ -1,0 +1,180 @@
+#include "governance/rules/ingress.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "event/level.h"
+#include "governance/rules/people/roots.h"
+#include "governance/state/governance.h"
+#include "governance/state/subject.h"
+
+/* ---- is it authentic? ---- */
+
+/* Whose signatures an event has, and in which sense. */
+static enum tally_err event_authentic(const struct entries *entries, const struct event *event,
+                                      const struct batch *batch, const struct ledger_key *keys)
+{
+    const uint8_t meaning = event_actor_meaning(event->type);
+    uint32_t by_actor = 0, by_other = 0;
+
+    for (uint32_t i = 0; i < batch->signers_count; i++) {
+        if (strcmp(keys[i].principal, event->actor) == 0 &&
+            batch->signers[i].meaning == meaning) {
+            by_actor++;
+        }
+        if (strcmp(keys[i].principal, event->on_behalf_of) == 0) by_other++;
+    }
+    if (by_actor != 1) {
+        tally_diag_set(entries->diag, "%s must sign once, by its own key, with meaning %s",
+                       event->actor, event_meaning_name(meaning));
+        return TALLY_E_SIGNERS;
+    }
+    if (event->on_behalf_of[0] != '\0' && by_other == 0) {
+        tally_diag_set(entries->diag, "%s, on whose behalf it is, has not signed",
+                       event->on_behalf_of);
+        return TALLY_E_SIGNERS;
+    }
+    return TALLY_OK;
+}
+
+/* Root keys have no principal. */
+static enum tally_err all_by_roots(const struct entries *entries, const struct batch *batch)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
+        if (batch->events[i].actor[0] != '\0') {
+            tally_diag_set(entries->diag,
+                           "some events of the batch have an actor, and others none");
+            return TALLY_E_SIGNERS;
+        }
+        err = roots_authentic(entries, &batch->events[i], batch);
+    }
+    return err;
+}
+
+/* The feature level that such an event begins with; of one that was cut nobody knows. */
+static uint32_t event_begins(const struct event *event)
+{
+    const struct event_type_info *info = event_type_info(event->type);
+
+    if (event->type == EVENT_LEDGER_MEMBER_CHANGED &&
+        (event->member_changed->new_log_key ||
+         sign_key_given(event->member_changed->member.tls_key)))
+        return LEVEL_STANDING;
+    return info == NULL ? 0 : info->level;
+}
+
+/* Does every program that takes part know the types, and their fields? */
+static enum tally_err types_known(const struct entries *entries, const struct batch *batch)
+{
+    uint32_t begins = 0;
+    struct governance governance;
+    enum tally_err err;
+
+    for (uint32_t i = 0; i < batch->events_count; i++) {
+        const uint32_t level = event_begins(&batch->events[i]);
+
+        if (level > begins) begins = level;
+    }
+    if (level_knows(0, begins)) return TALLY_OK;
+    err = governance_get(entries, &governance);
+    if (err != TALLY_OK || level_knows(governance.level, begins)) return err;
+    tally_diag_set(entries->diag, "such events begin with feature level %u; the ledger has %u",
+                   (unsigned)begins, (unsigned)governance.level);
+    return TALLY_E_MALFORMED;
+}
+
+enum tally_err ingress_authentic(const struct entries *entries, const struct batch *batch)
+{
+    struct ledger_key keys[LIMIT_GENESIS_SIGNERS];
+    enum tally_err err = types_known(entries, batch);
+
+    ASSERT(batch->signers_count <= LIMIT_GENESIS_SIGNERS);
+    if (err != TALLY_OK) return err;
+    if (batch->events[0].actor[0] == '\0') return all_by_roots(entries, batch);
+    for (uint32_t i = 0; i < batch->signers_count; i++) {
+        bool found;
+
+        err = key_get(entries, batch->signers[i].key_id.bytes, &found, &keys[i]);
+        if (err != TALLY_OK) return err;
+        if (!found) {
+            char key_id[65];
+
+            bytes_hex(batch->signers[i].key_id.bytes, 32, key_id);
+            tally_diag_set(entries->diag, "key %s is not enrolled in this ledger", key_id);
+            return TALLY_E_UNKNOWN_KEY;
+        }
+    }
+    for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
+        err = event_authentic(entries, &batch->events[i], batch, keys);
+    }
+    return err;
+}
+
+/* ---- is it new? ---- */
+
+static int compare_ids(const void *a, const void *b)
+{
+    const struct event *x = *(const struct event *const *)a;
+    const struct event *y = *(const struct event *const *)b;
+    const int order = memcmp(x->id, y->id, sizeof x->id);
+
+    return order != 0 ? order : strcmp(x->actor, y->actor);
+}
+
+/* Does the batch use one event id of one actor twice? */
+static enum tally_err has_twins(const struct batch *batch, struct arena *arena, bool *ret_twins)
+{
+    const struct event **sorted;
+    uint32_t rising = 1;
+
+    while (rising < batch->events_count &&
+           memcmp(batch->events[rising - 1].id, batch->events[rising].id, EVENT_ID_BYTES) < 0) {
+        rising++;
+    }
+    *ret_twins = false;
+    if (rising == batch->events_count) return TALLY_OK; /* the usual case */
+    sorted = arena_alloc(arena, batch->events_count * sizeof *sorted);
+    if (sorted == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < batch->events_count; i++) sorted[i] = &batch->events[i];
+    qsort(sorted, batch->events_count, sizeof *sorted, compare_ids);
+    for (uint32_t i = 1; i < batch->events_count; i++) {
+        if (compare_ids(&sorted[i - 1], &sorted[i]) == 0) *ret_twins = true;
+    }
+    return TALLY_OK;
+}
+
+enum tally_err ingress_known(const struct entries *entries, const struct batch *batch,
+                             enum ingress_ids *ret_known)
+{
+    struct event_id_newest newest = {0};
+    uint32_t used = 0, same = 0;
+    bool twins;
+    enum tally_err err = has_twins(batch, entries->arena, &twins);
+
+    for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
+        struct event_place place = {0};
+        bool id_found, hash_found = false;
+        uint64_t by_id = 0;
+
+        err = event_id_get(entries, batch->events[i].id, batch->events[i].actor, &newest,
+                           &id_found, &by_id);
+        if (err != TALLY_OK || !id_found) continue;
+        used++;
+        err = event_place_get(entries, &batch->events[i].hash, &hash_found, &place);
+        if (hash_found && by_id == place.index) same++;
+    }
+    if (err != TALLY_OK) return err;
+    *ret_known = INGRESS_CONFLICT;
+    if (used == 0 && !twins) *ret_known = INGRESS_NEW;
+    if (same == batch->events_count && !twins) *ret_known = INGRESS_KNOWN;
+    if (*ret_known == INGRESS_CONFLICT) {
+        tally_diag_set(entries->diag,
+                       "%u of the batch's %u event ids are used, %u of them by the same "
+                       "bytes%s",
+                       (unsigned)used, (unsigned)batch->events_count, (unsigned)same,
+                       twins ? "; and one id is in it twice" : "");
+    }
+    return TALLY_OK;
+}

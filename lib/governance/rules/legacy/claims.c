@@ -1,0 +1,240 @@
+#include "governance/rules/legacy/claims.h"
+
+#include "crypto/hash.h"
+#include "event/level.h"
+#include "governance/rules/govern.h"
+#include "governance/rules/subjects.h"
+#include "governance/state/legacy/weights.h"
+
+/* Whose claims are gathered: those of one house, or of everybody. */
+struct claims {
+    const struct entries *entries;
+    uint64_t house; /* 0: of everybody */
+    uint32_t level;
+    struct lineage *lineage;
+    bool full, merged_other;
+};
+
+/* The weights in some bytes; those that `event` registers (NULL: it registers none) may not be
+ * known yet (weights.c). */
+static enum tally_err weights_of(const struct entries *entries, const struct event *event,
+                                 const struct tally_hash *root, struct tally_hash *ret_name)
+{
+    const char *role = event == NULL ? NULL : event_type_info(event->type)->artifact;
+    const struct event_artifact *artifact = role == NULL ? NULL : event_artifact(event, role);
+    struct weights known;
+    bool found;
+    enum tally_err err = weights_in(entries, root, ret_name);
+
+    if (err != TALLY_OK || artifact == NULL || hash_is_zero(&artifact->weights) ||
+        !hash_equal(ret_name, root))
+        return err;
+    err = weights_get(entries, root, &found, &known);
+    if (!known.registered) weights_named(&artifact->weights, ret_name);
+    return err;
+}
+
+/* What was said that these bytes are built on; if by everybody, others with the same weights,
+ * too. */
+static enum tally_err add_said(struct claims *claims, const struct event *event,
+                               const struct tally_hash *root, uint64_t house)
+{
+    struct tally_hash name;
+    enum tally_err err =
+        lineage_add_of(claims->entries, root, house, claims->lineage, &claims->full);
+
+    if (err != TALLY_OK || house != 0 || claims->level < LEVEL_STANDING) return err;
+    err = weights_of(claims->entries, event, root, &name);
+    return err != TALLY_OK || hash_equal(&name, root)
+               ? err
+               : lineage_add_of(claims->entries, &name, 0, claims->lineage, &claims->full);
+}
+
+/* A public base is built on nothing. From feature level 3 on nobody changes that who registers
+ * its bytes as a version of his, on as much as a lineage holds. */
+static enum tally_err add_root(struct claims *claims, const struct ancestor *ancestor)
+{
+    const uint64_t house = claims->house == 0 ? 0 : ancestor->house;
+
+    lineage_add(claims->lineage, ancestor, &claims->full);
+    if (!ancestor->made && claims->level >= LEVEL_STANDING) return TALLY_OK;
+    return add_said(claims, NULL, &ancestor->root, house);
+}
+
+/* What the event that a reference names registered, if that was bytes. */
+static enum tally_err add_ref(struct claims *claims, const struct event_ref *ref)
+{
+    struct ancestor ancestor;
+    bool found;
+    enum tally_err err;
+
+    if (ref->rel != REL_BASE && ref->rel != REL_TRAINED_ON && ref->rel != REL_MERGES)
+        return TALLY_OK;
+    err = registered_get(claims->entries, &ref->event_hash, &found, &ancestor);
+    return err == TALLY_OK && found ? add_root(claims, &ancestor) : err;
+}
+
+/* A source of a merge recipe. Only registered bytes have a lineage: others would lose it. */
+static enum tally_err add_merged(struct claims *claims, const struct event_merged *source)
+{
+    struct ancestor merged = {.root = source->manifest_root, .made = true};
+    struct topic topic;
+    bool found;
+    enum tally_err err =
+        topic_find(claims->entries, source->version, strlen(source->version), &found, &topic);
+
+    if (err == TALLY_OK) err = house_of(claims->entries, source->version, &merged.house);
+    if (err != TALLY_OK) return err;
+    if (!topic.registered || !hash_equal(&topic.manifest_root, &merged.root))
+        claims->merged_other = true;
+    return add_root(claims, &merged);
+}
+
+/* All that a new run or version is built on: what it names, and what that is built on. Bytes
+ * that have another name already keep what they are built on under it: no new name washes a
+ * taint off. */
+static enum tally_err add_begun(struct claims *claims, const struct event *event,
+                                const struct tally_hash *root)
+{
+    char run[LIMIT_SUBJECT_SIZE + 1];
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
+        err = add_ref(claims, &event->refs[i]);
+    if (err != TALLY_OK || event->type != EVENT_VERSION_REGISTERED) return err;
+    for (uint32_t i = 0; i < event->version_registered.merged_count && err == TALLY_OK; i++)
+        err = add_merged(claims, &event->version_registered.merged[i]);
+    if (err == TALLY_OK && subject_run(event, run))
+        err = lineage_add_run(claims->entries, run, claims->house, claims->lineage,
+                              &claims->full);
+    if (err != TALLY_OK || root == NULL) return err; /* a run has no bytes yet */
+    return add_said(claims, event, root, claims->house);
+}
+
+/* The output of a run is built on what the run was, whoever registers it, and as what. */
+static enum tally_err add_output(struct claims *claims, const struct event *event)
+{
+    const enum tally_err err = lineage_add_run(claims->entries, event->subject, claims->house,
+                                               claims->lineage, &claims->full);
+
+    if (err != TALLY_OK) return err;
+    return lineage_add_of(claims->entries, &event->run_completed.output_root, claims->house,
+                          claims->lineage, &claims->full);
+}
+
+static enum tally_err add_claims(struct claims *claims, const struct event *event,
+                                 const struct tally_hash *root)
+{
+    return event->type == EVENT_RUN_COMPLETED ? add_output(claims, event)
+                                              : add_begun(claims, event, root);
+}
+
+enum tally_err claims_gather(const struct entries *entries, const struct event *event,
+                             const struct tally_hash *root, struct facts *facts)
+{
+    struct claims all = {.entries = entries,
+                         .level = facts->governance.level,
+                         .lineage = &facts->inputs.lineage};
+    struct claims own = {
+        .entries = entries, .level = all.level, .lineage = &facts->own.lineage};
+    enum tally_err err = house_of(entries, event->subject, &own.house);
+
+    facts->own.lineage.count = 0;
+    if (err == TALLY_OK) err = add_claims(&all, event, root);
+    if (err == TALLY_OK) err = add_claims(&own, event, root);
+    facts->facts.mark.full = all.full;
+    facts->facts.mark.merged_other = all.merged_other;
+    return err;
+}
+
+/* The same for the weights, whatever is beside them. */
+static enum tally_err put_of_weights(const struct entries *entries, const struct event *event,
+                                     const struct tally_hash *root, const struct facts *facts)
+{
+    struct lineage *all = arena_zalloc(entries->arena, 1, sizeof *all);
+    struct tally_hash name;
+    bool full = false; /* below level 3, where nobody asks for it */
+    enum tally_err err = weights_of(entries, event, root, &name);
+
+    if (all == NULL) return TALLY_E_NO_MEMORY;
+    if (err != TALLY_OK || hash_equal(&name, root)) return err;
+    err = lineage_add_of(entries, &name, 0, all, &full);
+    for (uint32_t i = 0; i < facts->inputs.lineage.count; i++)
+        lineage_add(all, &facts->inputs.lineage.items[i], &full);
+    return err == TALLY_OK ? lineage_put(entries, &name, 0, all) : err;
+}
+
+static enum tally_err put_lineage(const struct entries *entries, const struct event *event,
+                                  const struct tally_hash *root, const struct facts *facts)
+{
+    uint64_t house;
+    enum tally_err err = house_of(entries, event->subject, &house);
+
+    if (err == TALLY_OK) err = put_of_weights(entries, event, root, facts);
+
+    if (err == TALLY_OK) err = lineage_put(entries, root, 0, &facts->inputs.lineage);
+    return err == TALLY_OK ? lineage_put(entries, root, house, &facts->own.lineage) : err;
+}
+
+static enum tally_err put_run(const struct entries *entries, const struct event *event,
+                              const struct facts *facts)
+{
+    const char *run = event->subject;
+    uint64_t house;
+    enum tally_err err = house_of(entries, run, &house);
+
+    if (err == TALLY_OK) err = lineage_put_run(entries, run, 0, &facts->inputs.lineage);
+    return err == TALLY_OK ? lineage_put_run(entries, run, house, &facts->own.lineage) : err;
+}
+
+/* Does somebody register as a base or as data what he made here? Then it is built on what that
+ * was; else on nothing, whoever called the same bytes a version of his before. */
+static enum tally_err is_made(const struct entries *entries, const struct event *event,
+                              const struct tally_hash *root, const struct facts *facts,
+                              bool *ret_made)
+{
+    struct tally_hash names[2] = {*root};
+    enum tally_err err = weights_of(entries, event, root, &names[1]);
+
+    *ret_made = event->type == EVENT_VERSION_REGISTERED;
+    for (int n = 0; n < 2 && err == TALLY_OK; n++) {
+        struct weights weights;
+        bool found;
+
+        err = weights_get(entries, &names[n], &found, &weights);
+        for (uint32_t i = 0; i < weights.makers_count; i++)
+            for (uint32_t k = 0; k < facts->parties.count; k++)
+                if (bytes_equal(weights.makers[i], facts->parties.items[k])) *ret_made = true;
+    }
+    return err;
+}
+
+static enum tally_err put_registered(const struct entries *entries, const struct event *event,
+                                     const struct facts *facts)
+{
+    struct ancestor bytes = {.root = facts->subject.manifest_root,
+                             .data = event->type == EVENT_DATASET_REGISTERED};
+    enum tally_err err = house_of(entries, event->subject, &bytes.house);
+
+    if (err == TALLY_OK) err = is_made(entries, event, &bytes.root, facts, &bytes.made);
+    if (err == TALLY_OK) err = registered_put(entries, &event->hash, &bytes);
+    if (err != TALLY_OK || event->type != EVENT_VERSION_REGISTERED) return err;
+    return put_lineage(entries, event, &bytes.root, facts);
+}
+
+enum tally_err claims_change(const struct entries *entries, const struct event *event,
+                             const struct facts *facts)
+{
+    switch (event->type) {
+    case EVENT_BASE_MODEL_REGISTERED:
+    case EVENT_DATASET_REGISTERED:
+    case EVENT_VERSION_REGISTERED:
+        return put_registered(entries, event, facts);
+    case EVENT_RUN_STARTED:
+        return put_run(entries, event, facts);
+    case EVENT_RUN_COMPLETED:
+        return put_lineage(entries, event, &event->run_completed.output_root, facts);
+    default:
+        return TALLY_OK;
+    }
+}

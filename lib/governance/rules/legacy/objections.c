@@ -1,0 +1,103 @@
+#include "governance/rules/legacy/objections.h"
+
+#include "crypto/hash.h"
+#include "event/level.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+
+enum { PERSONS_TO_ANSWER = 2 };
+
+static enum tally_err has_failed(const struct entries *entries, const struct tally_hash *root,
+                                 const struct tally_hash *event, bool *ret_failed)
+{
+    uint32_t count = 0;
+    enum tally_err err = results_count(entries, root, &count);
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK && !*ret_failed; i++) {
+        struct result result;
+
+        err = result_get(entries, root, i, &result);
+        *ret_failed = err == TALLY_OK && hash_equal(&result.event, event) &&
+                      result.verdict == POLICY_VERDICT_FAILED;
+    }
+    return err;
+}
+
+/* Does what this event said still speak against the subject's bytes? */
+static enum tally_err speaks(const struct entries *entries, const struct topic *subject,
+                             const struct tally_hash *event, enum event_type type,
+                             bool *ret_speaks)
+{
+    struct said now;
+    enum tally_err err = said_get(entries, &subject->manifest_root, subject->list, &now);
+
+    switch (type) {
+    case EVENT_DATASET_QUARANTINED:
+    case EVENT_VERSION_QUARANTINED:
+        *ret_speaks = hash_equal(&now.quarantine, event);
+        return err;
+    case EVENT_BASE_MODEL_STATUS:
+    case EVENT_VERSION_REVOKED:
+        *ret_speaks = now.status != MARK_NONE && hash_equal(&now.stated, event);
+        return err;
+    case EVENT_DATASET_CONSENT_WITHDRAWN:
+        *ret_speaks = true;
+        return err;
+    case EVENT_EVALUATION_RECORDED:
+    case EVENT_ATTESTATION_ATTACHED:
+        return has_failed(entries, &subject->manifest_root, event, ret_speaks);
+    default:
+        return TALLY_OK;
+    }
+}
+
+enum tally_err objections_gather(struct govern *govern, const struct batch *batch,
+                                 const struct event *event, struct facts *facts)
+{
+    struct decide_objection *objection = &facts->facts.objection;
+    struct event_place place = {.allowed = false};
+    bool found = false, answered = false, retracted = false, holds = false;
+    enum tally_err err;
+
+    if (event->type != EVENT_CORRECTION_RECORDED || facts->governance.level < LEVEL_STANDING ||
+        strcmp(event->correction_recorded.field, "set_aside") != 0)
+        return TALLY_OK;
+    const struct tally_hash *said = &event_ref(event, REL_CORRECTS)->event_hash;
+
+    err = event_place_get(&govern->entries, said, &found, &place);
+    if (err == TALLY_OK) err = retracted_get(&govern->entries, said, &answered, NULL);
+    if (err == TALLY_OK)
+        err = doubt_retracted(&govern->entries, &facts->doubts, said, &retracted);
+    facts->objection = (enum event_type)place.type;
+    /* It did speak against bytes when a thief set it aside. */
+    if (err == TALLY_OK && place.allowed && !answered)
+        err = speaks(&govern->entries, &facts->subject, said, facts->objection, &holds);
+    if (answered && !retracted) holds = true;
+    if (err != TALLY_OK) return err;
+    objection->answered = true;
+    objection->holds = holds;
+    return marks_persons(govern, batch, event, facts, &objection->persons);
+}
+
+void objections_decide(const struct decide_objection *objection, struct failures *failures)
+{
+    if (!objection->answered) return;
+    fail_if(failures, !objection->holds, RULE_OBJECTION_ABSENT);
+    fail_if(failures, objection->persons < PERSONS_TO_ANSWER, RULE_SET_ASIDE_BY_TWO);
+}
+
+/* Results that were retracted count no longer; of the rest the marks are taken back. */
+enum tally_err objections_change(struct govern *govern, const struct event *event,
+                                 struct facts *facts)
+{
+    const struct tally_hash *said;
+    enum tally_err err;
+
+    if (!facts->facts.objection.answered) return TALLY_OK;
+    said = &event_ref(event, REL_CORRECTS)->event_hash;
+    err = retracted_put(&govern->entries, said, govern->index);
+    if (err != TALLY_OK || facts->objection == EVENT_EVALUATION_RECORDED ||
+        facts->objection == EVENT_ATTESTATION_ATTACHED)
+        return err;
+    return marks_take_back(govern, event, said, facts);
+}

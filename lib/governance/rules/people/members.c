@@ -1,0 +1,219 @@
+#include "governance/rules/people/members.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "crypto/sign.h"
+#include "event/ledger_config.h"
+#include "event/level.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+#include "governance/state/governance.h"
+#include "governance/state/member.h"
+#include "receipt/trust_file.h"
+#include "record/genesis.h"
+
+/* Does the policy name only voters that there are, and can it be satisfied? */
+static enum tally_err check_policy(struct govern *govern, struct bytes name,
+                                   const struct ledger_config *config, bool *ret_valid)
+{
+    struct trust *trust = malloc(sizeof *trust);
+    char text[LIMIT_NAME_SIZE + 1] = "";
+    enum tally_err err;
+
+    if (trust == NULL) return TALLY_E_NO_MEMORY;
+    ASSERT(name.size <= LIMIT_NAME_SIZE);
+    memcpy(text, name.data, name.size);
+    err = trust_file_make(text, &govern->ledger_id, config, config->publication, trust, NULL);
+    *ret_valid = err == TALLY_OK && trust->quorum != TRUST_NOBODY;
+    free(trust);
+    return err == TALLY_E_NO_MEMORY ? err : TALLY_OK;
+}
+
+static bool is_this_ledger(const struct event *event, struct bytes name)
+{
+    static const char head[] = "ledger/";
+    const size_t size = strlen(event->subject);
+
+    return size == sizeof head - 1 + name.size &&
+           memcmp(event->subject + sizeof head - 1, name.data, name.size) == 0;
+}
+
+/* Whoever came or went left a number; else the next one is above the highest. */
+static enum tally_err find_next(const struct entries *entries,
+                                const struct ledger_config *config, uint32_t *ret_id)
+{
+    *ret_id = config->members[config->members_count - 1].id + 1;
+    return next_member_get(entries, ret_id);
+}
+
+/* The Config in force, encoded and decoded. */
+static enum tally_err find_config(const struct entries *entries, struct identity *ret_identity,
+                                  struct ledger_config *ret_config)
+{
+    bool found;
+    enum tally_err err = identity_get(entries, &found, ret_identity);
+
+    if (err == TALLY_OK && !found) return entry_damaged(entries, "identity");
+    if (err == TALLY_OK)
+        err = ledger_config_decode(ret_identity->config, entries->arena, ret_config,
+                                   entries->diag);
+    return err == TALLY_E_MALFORMED ? TALLY_E_CORRUPT : err;
+}
+
+enum tally_err members_next(const struct entries *entries, uint32_t *ret_id)
+{
+    struct ledger_config *config = arena_zalloc(entries->arena, 1, sizeof *config);
+    struct identity identity;
+    const enum tally_err err =
+        config == NULL ? TALLY_E_NO_MEMORY : find_config(entries, &identity, config);
+
+    return err == TALLY_OK ? find_next(entries, config, ret_id) : err;
+}
+
+enum tally_err members_gather(struct govern *govern, const struct event *event,
+                              struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    struct ledger_config *configs = arena_zalloc(entries->arena, 2, sizeof *configs);
+    struct decide_change *change = &facts->facts.change;
+    struct identity identity;
+    struct bytes pending;
+    uint64_t by;
+    enum tally_err err = configs == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    facts->next_config = (struct bytes){0};
+    if (err == TALLY_OK) err = pending_config_get(entries, &pending, &by);
+    if (err == TALLY_OK) err = find_config(entries, &identity, &configs[0]);
+    if (err == TALLY_OK) err = find_next(entries, &configs[0], &facts->next_member);
+    if (err != TALLY_OK) return err;
+    change->pending = pending.size > 0;
+    change->version_next = event->member_changed->config_version == configs[0].version + 1;
+    err = ledger_config_change(&configs[0], identity.config, event->member_changed,
+                               facts->next_member, facts->facts.index, entries->arena,
+                               &configs[1], NULL);
+    if (err == TALLY_E_NO_MEMORY) return err;
+    change->valid = err == TALLY_OK && is_this_ledger(event, identity.name);
+    if (!change->valid) return TALLY_OK;
+    facts->next_config = ledger_config_encode(&configs[1], entries->arena);
+    if (facts->next_config.data == NULL) return TALLY_E_NO_MEMORY;
+    return check_policy(govern, identity.name, &configs[1], &change->policy_valid);
+}
+
+void members_decide(const struct decide_change *change, struct failures *failures)
+{
+    fail_if(failures, !change->version_next, RULE_CONFIG_VERSION);
+    fail_if(failures, change->pending, RULE_CHANGE_PENDING);
+    if (!change->version_next || change->pending) return;
+    fail_if(failures, !change->valid, RULE_MEMBER_INVALID);
+    fail_if(failures, change->valid && !change->policy_valid, RULE_POLICY_INVALID);
+}
+
+enum tally_err members_change(struct govern *govern, const struct event *event,
+                              const struct facts *facts)
+{
+    const bool added = event->member_changed->action == MEMBER_ADD;
+    const enum tally_err err =
+        pending_config_put(&govern->entries, facts->next_config, govern->index);
+
+    /* Also when one leaves: the Config does not tell of its id any more. */
+    if (err != TALLY_OK) return err;
+    return next_member_put(&govern->entries, facts->next_member + (added ? 1 : 0));
+}
+
+/* Does this Config name a log key, drawn by a leader, where the one in force names none? Of one
+ * that has the short id of a member's own key nobody could tell whose signature is whose. */
+static enum tally_err names_log_key(const struct entries *entries,
+                                    const struct identity *identity, struct bytes next,
+                                    bool *ret_names)
+{
+    struct ledger_config *now = arena_zalloc(entries->arena, 1, sizeof *now);
+    struct ledger_config *named = arena_zalloc(entries->arena, 1, sizeof *named);
+    char name[LIMIT_NAME_SIZE + 1] = "", origin[GENESIS_ORIGIN_SIZE];
+    struct governance governance;
+    struct vkey key, own;
+    enum tally_err err = governance_get(entries, &governance);
+
+    *ret_names = false;
+    if (err != TALLY_OK || governance.level < LEVEL_STANDING) return err;
+    if (now == NULL || named == NULL) return TALLY_E_NO_MEMORY;
+    err = ledger_config_decode(identity->config, entries->arena, now, entries->diag);
+    if (err != TALLY_OK) return err == TALLY_E_MALFORMED ? TALLY_E_CORRUPT : err;
+    if (!ledger_config_names_log_key(now, identity->config, next, entries->arena) ||
+        ledger_config_decode(next, entries->arena, named, NULL) != TALLY_OK)
+        return TALLY_OK;
+    memcpy(name, identity->name.data, identity->name.size);
+    genesis_origin(name, &identity->ledger_id, origin);
+    err = vkey_make(origin, VKEY_ED25519, named->log_key, &key);
+    for (uint32_t i = 0; i < now->members_count && err == TALLY_OK; i++) {
+        err = vkey_make(origin, VKEY_ED25519, now->members[i].log_key, &own);
+        if (err == TALLY_OK && own.id == key.id) return TALLY_OK;
+    }
+    *ret_names = err == TALLY_OK;
+    return err;
+}
+
+enum tally_err members_carry_out(const struct entries *entries, struct bytes config,
+                                 bool *ret_done)
+{
+    struct governance governance = {0};
+    struct identity identity;
+    struct bytes pending;
+    uint64_t by;
+    bool found = false;
+    enum tally_err err = pending_config_get(entries, &pending, &by);
+
+    *ret_done = pending.size > 0 && bytes_equal(pending, config);
+    if (err != TALLY_OK || (pending.size > 0 && !*ret_done)) return err;
+    err = identity_get(entries, &found, &identity);
+    if (err != TALLY_OK) return err;
+    if (!found) return entry_damaged(entries, "identity");
+    if (!*ret_done) err = names_log_key(entries, &identity, config, ret_done);
+    if (err != TALLY_OK || !*ret_done) return err;
+    err = former_config_put(entries, identity.config);
+    identity.config = config;
+    if (err == TALLY_OK) err = identity_put(entries, &identity);
+    if (err == TALLY_OK) err = governance_get(entries, &governance);
+    governance.config++;
+    if (pending.size > 0) governance.members = governance.config;
+    if (err == TALLY_OK) err = governance_put(entries, &governance);
+    return err == TALLY_OK ? pending_config_put(entries, (struct bytes){0}, 0) : err;
+}
+
+/* ---- feature levels ---- */
+
+/* Did this member sign that its tallyd knows the level? */
+static bool supports(const struct govern *govern, const struct event_upgrade *upgrade,
+                     const struct ledger_member *member)
+{
+    uint8_t message[LEVEL_MESSAGE_BYTES];
+
+    level_message(&govern->ledger_id, upgrade->level, message);
+    for (uint32_t i = 0; i < upgrade->support_count; i++) {
+        const struct event_support *support = &upgrade->support[i];
+
+        if (support->member == member->id)
+            return sign_verify(member->peer_key, message, sizeof message, support->signature,
+                               sizeof support->signature) == TALLY_OK;
+    }
+    return false;
+}
+
+enum tally_err members_gather_support(struct govern *govern, const struct event *event,
+                                      bool *ret_supported)
+{
+    const struct entries *entries = &govern->entries;
+    struct ledger_config *config = arena_zalloc(entries->arena, 1, sizeof *config);
+    struct identity identity;
+    const enum tally_err err =
+        config == NULL ? TALLY_E_NO_MEMORY : find_config(entries, &identity, config);
+
+    if (err != TALLY_OK) return err;
+    *ret_supported = true;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (config->members[i].voter &&
+            !supports(govern, &event->upgraded, &config->members[i]))
+            *ret_supported = false;
+    }
+    return TALLY_OK;
+}

@@ -1,0 +1,409 @@
+#include "governance/rules/people/people.h"
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "crypto/sign.h"
+#include "governance/authority/officers.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+
+/* principal.suspended, principal.reinstated, key.*, role.* */
+static bool is_about_trust(enum event_type type)
+{
+    switch (type) {
+    case EVENT_PRINCIPAL_SUSPENDED:
+    case EVENT_PRINCIPAL_REINSTATED:
+    case EVENT_KEY_ENROLLED:
+    case EVENT_KEY_ROTATED:
+    case EVENT_KEY_REVOKED:
+    case EVENT_ROLE_GRANTED:
+    case EVENT_ROLE_REVOKED:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* What rests on a stolen key does not count: facts->actor is left without it. */
+enum tally_err people_gather_parties(const struct entries *entries, const struct event *event,
+                                     struct facts *facts)
+{
+    struct decide_trust *trust = &facts->facts.trust;
+    bool found, known;
+    enum tally_err err = doubt_principal(entries, &facts->doubts, &facts->actor, &known);
+
+    if (!known) trust->unconfirmed = true;
+    trust->suspended = facts->actor.suspended;
+    if (err != TALLY_OK || event->on_behalf_of[0] == '\0') return err;
+    err = principal_get(entries, event->on_behalf_of, &found, &facts->target);
+    if (err == TALLY_OK) err = doubt_principal(entries, &facts->doubts, &facts->target, &known);
+    if (!known) trust->unconfirmed = true;
+    if (facts->target.suspended) trust->suspended = true;
+    return err;
+}
+
+enum tally_err people_gather_target(const struct entries *entries, const char *principal,
+                                    struct facts *facts)
+{
+    bool found;
+    const enum tally_err err = principal_get(entries, principal, &found, &facts->target);
+
+    if (err != TALLY_OK) return err;
+    facts->facts.principal.registered = found;
+    facts->facts.principal.roles = facts->target.roles;
+    facts->facts.principal.roles_count = facts->target.roles_count;
+    return TALLY_OK;
+}
+
+/* facts->key_id says which. */
+static enum tally_err gather_key(const struct entries *entries, const struct event *event,
+                                 struct facts *facts)
+{
+    struct decide_key *key = &facts->facts.key;
+    bool found;
+    enum tally_err err = key_get(entries, facts->key_id.bytes, &found, &facts->key);
+
+    if (err != TALLY_OK || !found) return err;
+    *key = (struct decide_key){.enrolled = true,
+                               .revoked = facts->key.revoked,
+                               .of_subject = strcmp(facts->key.principal, event->subject) == 0,
+                               .enrolled_index = facts->key.enrolled_index,
+                               .revoked_index = facts->key.revoked_index};
+    err = doubt_record(entries, &facts->doubts, key->enrolled_index, &key->unconfirmed);
+    if (err != TALLY_OK || event->type != EVENT_KEY_REVOKED) return err;
+    return theft_get(entries, facts->key.line, &key->stolen_since);
+}
+
+/* Does one of the keys that speak for the principal sign? */
+static bool signed_by(const struct event *event, const struct principal *principal)
+{
+    for (uint32_t i = 0; i < event->signers_count; i++)
+        for (uint32_t k = 0; k < principal->keys_count; k++)
+            if (hash_equal(&event->signers[i].key_id, &principal->keys[k])) return true;
+    return false;
+}
+
+static enum tally_err gather_rotated(const struct entries *entries, const struct event *event,
+                                     struct facts *facts)
+{
+    struct tally_hash next;
+    struct ledger_key key;
+    enum tally_err err;
+
+    sign_key_id(event->key_enrolled.public_key, &next);
+    err = key_get(entries, next.bytes, &facts->facts.trust.new_key_known, &key);
+    if (err != TALLY_OK) return err;
+    facts->key_id = event->key_enrolled.old_key_id;
+    return gather_key(entries, event, facts);
+}
+
+enum tally_err people_gather(const struct entries *entries, const struct event *event,
+                             struct facts *facts)
+{
+    struct decide_trust *trust = &facts->facts.trust;
+    bool in_doubt;
+    enum tally_err err;
+
+    if (event->type != EVENT_PRINCIPAL_REGISTERED && !is_about_trust(event->type))
+        return TALLY_OK;
+    err = people_gather_target(entries, event->subject, facts);
+    if (err != TALLY_OK) return err;
+    switch (event->type) {
+    case EVENT_PRINCIPAL_REGISTERED: /* again, the same: it confirms */
+        err = doubt_record(entries, &facts->doubts, facts->target.registered_index, &in_doubt);
+        if (in_doubt && facts->target.kind == event->principal_registered.kind)
+            facts->facts.subject.registered = false;
+        return err;
+    case EVENT_PRINCIPAL_SUSPENDED:
+    case EVENT_PRINCIPAL_REINSTATED:
+        err = doubt_record(entries, &facts->doubts, facts->target.reinstated_index, &in_doubt);
+        if (err != TALLY_OK) return err;
+        trust->subject_is = facts->target.suspended || in_doubt;
+        trust->subject_by_it =
+            trust->subject_is &&
+            hash_equal(&facts->target.suspension, &event->principal_reinstated.suspension);
+        return TALLY_OK;
+    case EVENT_KEY_ENROLLED:
+        sign_key_id(event->key_enrolled.public_key, &facts->key_id);
+        err = gather_key(entries, event, facts);
+        trust->keys_full =
+            !facts->facts.key.enrolled && facts->target.keys_count == LIMIT_PRINCIPAL_KEYS;
+        trust->unasked = !facts->facts.key.enrolled && facts->target.had_key &&
+                         facts->target.kind == POLICY_ACTOR_HUMAN &&
+                         !signed_by(event, &facts->target);
+        return err;
+    case EVENT_KEY_ROTATED:
+        return gather_rotated(entries, event, facts);
+    case EVENT_KEY_REVOKED:
+        facts->key_id = event->key_revoked.key_id;
+        return gather_key(entries, event, facts);
+    default:
+        return TALLY_OK; /* role.*: the principal is enough */
+    }
+}
+
+/* ---- who would be left ---- */
+
+/* What would be in doubt after the event. */
+static struct doubts doubts_after(const struct event *event, const struct facts *facts)
+{
+    const uint64_t since = event->key_revoked.compromised_since;
+    struct doubts doubts = facts->doubts;
+
+    if (event->type != EVENT_KEY_REVOKED || !event->key_revoked.compromised) return doubts;
+    doubts.line = facts->facts.key.enrolled ? facts->key.line : 0;
+    doubts.since = since;
+    if (doubts.from == 0 || since < doubts.from) doubts.from = since == 0 ? 1 : since;
+    return doubts;
+}
+
+/* Could a policy be published after the event, when this version or its stand-in is in force?
+ */
+static enum tally_err is_left(struct govern *govern, const struct event *event,
+                              const struct doubts *doubts, uint64_t version, bool *ret_left)
+{
+    const struct officers_change change = {.event = event, .index = govern->index};
+    const struct entries *entries = &govern->entries;
+    const struct policy *policy = &govern->policy.policy;
+    struct policy other;
+    struct tally_hash digest;
+    struct bytes bytes;
+    enum tally_err err = in_force_stand_in(entries, doubts, &version);
+
+    if (err == TALLY_OK && version == 0) policy = NULL;
+    if (err == TALLY_OK && version != 0 && version != govern->policy.version) {
+        err = policy_get(entries, version, &digest, &bytes);
+        if (err == TALLY_OK) err = policy_decode(bytes, entries->arena, &other, entries->diag);
+        policy = &other;
+    }
+    if (err != TALLY_OK) return err;
+    return officers_could_publish(entries, doubts, policy, &change, ret_left);
+}
+
+enum tally_err people_gather_left(struct govern *govern, const struct event *event,
+                                  struct facts *facts)
+{
+    const uint64_t now = govern->policy.version, newest = facts->governance.newest;
+    const struct doubts doubts = doubts_after(event, facts);
+    bool left = true;
+    enum tally_err err;
+
+    /* Root keys can always make others; thieves would remove those to keep their own keys. */
+    if (facts->facts.root.speaks) return TALLY_OK;
+    switch (event->type) {
+    case EVENT_PRINCIPAL_UPDATED:
+    case EVENT_PRINCIPAL_SUSPENDED:
+    case EVENT_KEY_REVOKED:
+    case EVENT_ROLE_GRANTED: /* perhaps of one that is held, until tomorrow */
+    case EVENT_ROLE_REVOKED:
+        break;
+    default:
+        return TALLY_OK;
+    }
+    /* A stolen key may have made others. */
+    if (doubts.line == 0 && !officers_has(&govern->policy, &facts->target)) return TALLY_OK;
+    err = is_left(govern, event, &doubts, now, &left);
+    if (err == TALLY_OK && left && newest != now)
+        err = is_left(govern, event, &doubts, newest, &left);
+    facts->facts.trust.lock_out = !left;
+    return err;
+}
+
+/* ---- the rules ---- */
+
+/* Of a key that is revoked it can still be said that it was stolen, or earlier than was known.
+ */
+static void check_revoked(const struct decide_facts *facts, const struct event *event,
+                          struct failures *failures)
+{
+    const struct decide_key *key = &facts->key;
+    const uint64_t since = event->key_revoked.compromised_since;
+    const uint64_t last = key->revoked ? key->revoked_index : facts->index;
+    const bool stolen = event->key_revoked.compromised;
+    const bool ours = key->enrolled && key->of_subject;
+
+    fail_if(failures, !ours, RULE_KEY_ABSENT);
+    fail_if(failures, ours && key->revoked && !(stolen && since < key->stolen_since),
+            RULE_KEY_GONE);
+    fail_if(failures, ours && stolen && (since < key->enrolled_index || since > last),
+            RULE_SINCE_RANGE);
+}
+
+/* Enrolling it again says that it is good, although a stolen key enrolled it. */
+static bool confirms(const struct decide_key *key)
+{
+    return key->unconfirmed && key->of_subject && !key->revoked;
+}
+
+/* Nobody else can do it: the old key itself says which one follows it. */
+static void check_rotated(const struct decide_facts *facts, const struct event *event,
+                          struct failures *failures)
+{
+    const struct decide_key *old = &facts->key;
+    const bool ours = old->enrolled && old->of_subject;
+    bool signed_by_it = false;
+
+    for (uint32_t i = 0; i < event->signers_count; i++) {
+        if (hash_equal(&event->signers[i].key_id, &event->key_enrolled.old_key_id))
+            signed_by_it = true;
+    }
+    fail_if(failures, !ours, RULE_KEY_ABSENT);
+    fail_if(failures, ours && old->revoked, RULE_KEY_GONE);
+    fail_if(failures, facts->trust.new_key_known, RULE_KEY_EXISTS);
+    fail_if(failures, !signed_by_it || strcmp(event->actor, event->subject) != 0,
+            RULE_ROTATED_BY);
+}
+
+static void check_granted(const struct decide_facts *facts, const struct event *event,
+                          bool held, struct failures *failures)
+{
+    fail_if(failures,
+            role_named(event->role.role, strlen(event->role.role)) == ROLE_NONE &&
+                !facts->governed.role_known,
+            RULE_ROLE_UNKNOWN);
+    fail_if(failures, !held && facts->principal.roles_count >= PRINCIPAL_ROLES_MAX,
+            RULE_ROLE_LIMIT);
+}
+
+static bool is_held(const struct decide_facts *facts, const struct event *event)
+{
+    return role_find(facts->principal.roles, facts->principal.roles_count, event->role.role,
+                     event->role.scope) != NULL;
+}
+
+void people_decide(const struct decide_facts *facts, const struct event *event,
+                   struct failures *failures)
+{
+    const struct decide_trust *trust = &facts->trust;
+
+    if (!is_about_trust(event->type)) return;
+    fail_if(failures, !facts->principal.registered, RULE_PRINCIPAL_ABSENT);
+    switch (event->type) {
+    case EVENT_PRINCIPAL_SUSPENDED:
+        fail_if(failures, trust->subject_is, RULE_SUSPENDED_ALREADY);
+        return;
+    case EVENT_PRINCIPAL_REINSTATED:
+        fail_if(failures, !trust->subject_is || !trust->subject_by_it, RULE_SUSPENSION_ABSENT);
+        return;
+    case EVENT_KEY_ENROLLED:
+        fail_if(failures, facts->key.enrolled && !confirms(&facts->key), RULE_KEY_EXISTS);
+        fail_if(failures, trust->keys_full, RULE_KEY_LIMIT);
+        /* What a person signed must stay that person's word, whoever administers the ledger. */
+        fail_if(failures, trust->unasked && facts->governed.policy != NULL, RULE_KEY_UNASKED);
+        return;
+    case EVENT_KEY_ROTATED:
+        check_rotated(facts, event, failures);
+        return;
+    case EVENT_KEY_REVOKED:
+        check_revoked(facts, event, failures);
+        return;
+    case EVENT_ROLE_GRANTED:
+        check_granted(facts, event, is_held(facts, event), failures);
+        return;
+    case EVENT_ROLE_REVOKED:
+        fail_if(failures, !is_held(facts, event), RULE_ROLE_ABSENT);
+        return;
+    default:
+        return;
+    }
+}
+
+/* ---- what it changes ---- */
+
+static enum tally_err put_new_key(struct govern *govern, const struct event *event,
+                                  uint32_t line)
+{
+    struct ledger_key key = {.line = line, .enrolled_index = govern->index};
+    struct tally_hash key_id;
+
+    memcpy(key.public_key, event->key_enrolled.public_key, EVENT_KEY_BYTES);
+    memcpy(key.principal, event->subject, strlen(event->subject));
+    sign_key_id(key.public_key, &key_id);
+    return key_put(&govern->entries, key_id.bytes, &key);
+}
+
+static enum tally_err revoke_key(struct govern *govern, bool rotated, struct facts *facts)
+{
+    if (facts->key.revoked) return TALLY_OK; /* more is known of it now */
+    facts->key.revoked = true;
+    facts->key.rotated = rotated;
+    facts->key.revoked_index = govern->index;
+    return key_put(&govern->entries, facts->key_id.bytes, &facts->key);
+}
+
+/* What these keys signed from record `since` on is in doubt. */
+static enum tally_err steal(struct govern *govern, uint32_t line, uint64_t since,
+                            struct governance *governance)
+{
+    enum tally_err err;
+
+    if (since == 0) since = 1; /* nobody signed genesis with such a key */
+    err = theft_put(&govern->entries, line, since);
+    governance->thefts++;
+    if (governance->doubt_from == 0 || since < governance->doubt_from)
+        governance->doubt_from = since;
+    return err == TALLY_OK ? governance_put(&govern->entries, governance) : err;
+}
+
+static enum tally_err change_key(struct govern *govern, const struct event *event,
+                                 struct facts *facts)
+{
+    struct governance *governance = &facts->governance;
+    enum tally_err err;
+
+    if (event->type == EVENT_KEY_ENROLLED) {
+        err = put_new_key(govern, event, ++governance->lines);
+        return err == TALLY_OK ? governance_put(&govern->entries, governance) : err;
+    }
+    err = revoke_key(govern, event->type == EVENT_KEY_ROTATED, facts);
+    if (err != TALLY_OK) return err;
+    if (event->type == EVENT_KEY_ROTATED) return put_new_key(govern, event, facts->key.line);
+    if (!event->key_revoked.compromised) return TALLY_OK;
+    return steal(govern, facts->key.line, event->key_revoked.compromised_since, governance);
+}
+
+/* A role that is renewed before its end began when it did. */
+static enum tally_err keep_beginning(struct govern *govern, const struct event *event,
+                                     const struct principal *principal)
+{
+    const struct held_role *held = role_find(principal->roles, principal->roles_count,
+                                             event->role.role, event->role.scope);
+    const struct held_role role = {.name = text_bytes(event->role.role),
+                                   .scope = text_bytes(event->role.scope)};
+
+    if (held != NULL && (held->expires_ms == 0 || govern->time_ms < held->expires_ms))
+        return TALLY_OK;
+    return role_since_put(&govern->entries, text_bytes(event->subject), &role, govern->index);
+}
+
+enum tally_err people_change(struct govern *govern, const struct event *event,
+                             struct facts *facts)
+{
+    enum tally_err err = TALLY_OK;
+
+    switch (event->type) {
+    case EVENT_PRINCIPAL_REGISTERED:
+    case EVENT_PRINCIPAL_UPDATED:
+    case EVENT_PRINCIPAL_SUSPENDED:
+    case EVENT_PRINCIPAL_REINSTATED:
+    case EVENT_ROLE_GRANTED:
+    case EVENT_ROLE_REVOKED:
+        break;
+    case EVENT_KEY_ENROLLED:
+    case EVENT_KEY_ROTATED:
+    case EVENT_KEY_REVOKED:
+        err = change_key(govern, event, facts);
+        break;
+    default:
+        return TALLY_OK;
+    }
+    if (err == TALLY_OK && event->type == EVENT_ROLE_GRANTED)
+        err = keep_beginning(govern, event, &facts->target);
+    if (err != TALLY_OK) return err;
+    person_change(event, govern->index, &facts->target);
+    if (event->type == EVENT_ROLE_GRANTED || event->type == EVENT_ROLE_REVOKED)
+        err = officers_keep(&govern->entries, event->subject, &facts->target,
+                            text_bytes(event->role.role));
+    return err == TALLY_OK ? principal_put(&govern->entries, event->subject, &facts->target)
+                           : err;
+}

@@ -1,0 +1,280 @@
+#include "governance/rules/people/policies.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "event/level.h"
+#include "governance/authority/officers.h"
+#include "governance/authority/person.h"
+#include "governance/policy/policy_gate.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+#include "governance/rules/view.h"
+
+/* Does every program that takes part know what it says, and the types that its rules name? */
+static bool is_known(const struct policy *policy, uint32_t level)
+{
+    if (policy->keep_withdrawn_ms != 0 && level < LEVEL_STANDING) return false;
+    for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++) {
+        if (level_knows(level, policy_event(event)->level)) continue;
+        for (uint32_t i = 0; i < policy->rules_count; i++)
+            if ((policy->rules[i].match.events[event / 64] >> event % 64 & 1) != 0)
+                return false;
+    }
+    return true;
+}
+
+static const uint64_t delay_max_ms = UINT64_C(30) * 24 * 60 * 60 * 1000;
+
+/* Is what does not hold only what the event would have to say? */
+static bool only_fields(const struct policy *policy, const struct policy_decision *decision,
+                        const struct policy_misses *misses)
+{
+    bool permitted = decision->permitted_by != 0;
+
+    for (uint32_t i = 0; i < decision->failed_count; i++) {
+        const struct policy_rule *rule = policy_rule_of(policy, decision->failed[i]);
+        uint32_t fields = 0, others = 0;
+
+        if (rule == NULL || rule->effect == POLICY_EFFECT_FORBID) return false;
+        for (uint32_t k = 0; k < misses->count; k++) {
+            const struct policy_miss *miss = &misses->items[k];
+
+            if (&policy->rules[miss->rule] != rule) continue;
+            if (miss->lack == POLICY_LACK_FIELD || miss->lack == POLICY_LACK_FIELD_NONE)
+                fields++;
+            else
+                others++;
+        }
+        if (fields > 0 && others == 0 && rule->effect == POLICY_EFFECT_PERMIT) permitted = true;
+        if ((fields == 0 || others > 0) && rule->effect == POLICY_EFFECT_REQUIRE) return false;
+    }
+    return permitted;
+}
+
+/* Could those who sign this event publish a policy under that one? */
+static enum tally_err could_publish(struct govern *govern, const struct batch *batch,
+                                    const struct event *event, struct facts *facts,
+                                    const struct policy *policy, bool *ret_could)
+{
+    char subject[sizeof "policy/" + LIMIT_NAME_SIZE];
+    struct event publish = *event;
+    struct policy_misses *misses = arena_alloc(govern->entries.arena, sizeof *misses);
+    struct policy_decision decision;
+    enum tally_err err;
+
+    *ret_could = false;
+    if (misses == NULL) return TALLY_E_NO_MEMORY;
+    misses->count = 0;
+    (void)snprintf(subject, sizeof subject, "policy/%s", policy->name);
+    publish.type = EVENT_POLICY_PUBLISHED;
+    publish.subject = subject;
+    publish.refs_count = 0;
+    publish.bytes = (struct bytes){0};
+    err = view_gather(govern, batch, &publish, facts, policy);
+    if (err != TALLY_OK || facts->facts.governed.too_many) return err;
+    policy_decide(policy, &facts->view.view, &decision, misses);
+    *ret_could = decision.allowed || only_fields(policy, &decision, misses);
+    return TALLY_OK;
+}
+
+/* Can this one answer for what is signed? */
+static bool answers(const struct policy_person *person)
+{
+    return person->kind == POLICY_ACTOR_HUMAN && person->active;
+}
+
+/* Persons that signed as admins of everything. */
+static uint32_t admins_of(const struct facts_view *facts, const bool *is_admin)
+{
+    uint64_t seen = 0;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < facts->view.approvals_count; i++) {
+        const struct policy_approval *approval = &facts->approvals[i];
+        const uint64_t bit = UINT64_C(1) << approval->person;
+
+        if (approval->meaning != POLICY_MEANING_AUTHOR &&
+            approval->meaning != POLICY_MEANING_APPROVE)
+            continue;
+        if ((seen & bit) != 0 || !is_admin[approval->person] ||
+            !answers(&facts->persons[approval->person]))
+            continue;
+        seen |= bit;
+        count++;
+    }
+    return count;
+}
+
+static enum tally_err gather_publish(struct govern *govern, const struct batch *batch,
+                                     const struct event *event, struct facts *facts)
+{
+    const struct governance *governance = &facts->governance;
+    struct decide_publish *publish = &facts->facts.publish;
+    const struct entries *entries = &govern->entries;
+    struct policy policy;
+    bool lasting = false, in_doubt = false;
+    enum tally_err err;
+
+    publish->version_next = event->policy_published.version == governance->newest + 1;
+    publish->previous_known =
+        hash_equal(&event->policy_published.previous_digest, &governance->digest);
+    publish->pending = governance->newest > 0 && govern->time_ms < governance->effective_ms;
+    publish->late = event->policy_published.delay_ms > delay_max_ms;
+    publish->first = governance->newest == 0;
+    err = policy_decode(event->policy_published.policy, govern->entries.arena, &policy, NULL);
+    if (err == TALLY_E_NO_MEMORY) return err;
+    publish->valid = err == TALLY_OK && is_known(&policy, governance->level);
+    if (!publish->valid) return TALLY_OK;
+    publish->named = strcmp(event->subject + strlen("policy/"), policy.name) == 0;
+    err = officers_admins(entries, &facts->doubts, govern->time_ms, &publish->admins_all);
+    if (facts->facts.root.speaks) {
+        publish->admins = publish->admins_all;
+        publish->renewable = true;
+    } else if (err == TALLY_OK) {
+        err = could_publish(govern, batch, event, facts, &policy, &publish->renewable);
+        publish->admins = admins_of(&facts->view, facts->view.is_admin);
+    }
+    if (err == TALLY_OK)
+        err = officers_could_publish(entries, &facts->doubts, &policy, NULL, &lasting);
+    publish->renewable = publish->renewable && lasting;
+    if (err == TALLY_OK && publish->pending) { /* one in doubt is never in force */
+        err = in_force_doubt(entries, &facts->doubts, governance->newest, &in_doubt);
+        publish->pending = !in_doubt;
+    }
+    return err;
+}
+
+static bool approves(const struct in_force *policy, const struct principal *principal)
+{
+    for (uint32_t i = 0; i < principal->roles_count; i++) {
+        if ((role_bit(&policy->policy, &principal->roles[i]) & policy->quorum_roles) != 0)
+            return true;
+    }
+    return false;
+}
+
+/* May whoever signs this change who can publish policies, or approve? Then they must be able to
+ * publish one. Otherwise one registrar could mint a quorum, put one person into two units, or
+ * remove the others who could stop him. */
+static bool asks_quorum(const struct in_force *policy, const struct event *event,
+                        const struct principal *target)
+{
+    const bool other = strcmp(event->subject, event->actor) != 0;
+
+    switch (event->type) {
+    case EVENT_PRINCIPAL_REGISTERED:
+    case EVENT_PRINCIPAL_REINSTATED:
+        return true;
+    case EVENT_PRINCIPAL_UPDATED:
+        return approves(policy, target);
+    case EVENT_KEY_ENROLLED:
+        return other;
+    case EVENT_PRINCIPAL_SUSPENDED:
+        return other && officers_has(policy, target);
+    case EVENT_KEY_REVOKED: /* since when it was stolen takes from others, too */
+        return event->key_revoked.compromised || (other && officers_has(policy, target));
+    case EVENT_ROLE_REVOKED:
+        return other && (policy_role_bit(&policy->policy, event->role.role) &
+                         policy_gate_publishers(&policy->policy)) != 0;
+    case EVENT_ROLE_GRANTED:
+        return (policy_role_bit(&policy->policy, event->role.role) & policy->quorum_roles) != 0;
+    default:
+        return false;
+    }
+}
+
+/* A service or robot acts on a person's responsibility. */
+static bool machine_alone(const struct facts_view *facts)
+{
+    if (facts->persons[facts->view.actor].kind == POLICY_ACTOR_HUMAN) return false;
+    for (uint32_t i = 0; i < facts->view.approvals_count; i++) {
+        const struct policy_approval *approval = &facts->approvals[i];
+
+        if (approval->meaning == POLICY_MEANING_RESPONSIBILITY &&
+            answers(&facts->persons[approval->person]))
+            return false;
+    }
+    return true;
+}
+
+enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
+                               const struct event *event, struct facts *facts)
+{
+    const struct in_force *policy = &govern->policy;
+    struct decide_governed *governed = &facts->facts.governed;
+    enum tally_err err = TALLY_OK;
+
+    if (event->type == EVENT_POLICY_PUBLISHED) {
+        err = gather_publish(govern, batch, event, facts);
+    }
+    if (err != TALLY_OK || policy->version == 0) return err;
+    if (event->type == EVENT_ROLE_GRANTED) {
+        governed->role_known = policy_role_bit(&policy->policy, event->role.role) != 0;
+    }
+    if (facts->facts.root.speaks) return TALLY_OK; /* no policy is asked */
+    governed->policy = &policy->policy;
+    governed->view = &facts->view.view;
+    if (asks_quorum(policy, event, &facts->target)) {
+        bool could;
+
+        err = could_publish(govern, batch, event, facts, &policy->policy, &could);
+        governed->quorum_missing = !could;
+    }
+    if (err == TALLY_OK) err = view_gather(govern, batch, event, facts, &policy->policy);
+    if (err == TALLY_OK && !governed->too_many)
+        governed->machine_alone = machine_alone(&facts->view);
+    return err;
+}
+
+/* ---- the rules ---- */
+
+void policies_decide_publish(const struct decide_publish *publish, struct failures *failures)
+{
+    const uint32_t needed = publish->admins_all < 2 ? publish->admins_all : 2;
+
+    fail_if(failures, !publish->version_next, RULE_POLICY_VERSION);
+    fail_if(failures, publish->version_next && !publish->previous_known, RULE_POLICY_PREVIOUS);
+    fail_if(failures, !publish->valid, RULE_POLICY_MALFORMED);
+    fail_if(failures, publish->valid && !publish->named, RULE_POLICY_NAME);
+    fail_if(failures, publish->pending, RULE_POLICY_PENDING);
+    fail_if(failures, publish->late, RULE_POLICY_DELAY);
+    fail_if(failures, publish->valid && publish->first && publish->admins < needed,
+            RULE_POLICY_ADMINS);
+    fail_if(failures, publish->valid && !publish->renewable, RULE_POLICY_LOCK_OUT);
+}
+
+/* What a ledger with a policy asks beside it. */
+void policies_decide(const struct decide_governed *governed, struct failures *failures)
+{
+    fail_if(failures, governed->too_many, RULE_FACTS_LIMIT);
+    if (governed->policy == NULL) return;
+    fail_if(failures, governed->machine_alone, RULE_RESPONSIBILITY);
+    fail_if(failures, governed->quorum_missing, RULE_QUORUM);
+}
+
+/* ---- what it changes ---- */
+
+enum tally_err policies_change(struct govern *govern, const struct event *event,
+                               struct facts *facts)
+{
+    struct governance *governance = &facts->governance;
+    const struct bytes encoded = event->policy_published.policy;
+    struct policy policy;
+    enum tally_err err =
+        policy_decode(encoded, govern->entries.arena, &policy, govern->entries.diag);
+
+    ASSERT(err == TALLY_OK || err == TALLY_E_NO_MEMORY); /* it was decoded to decide */
+    if (err != TALLY_OK) return err;
+    governance->newest++;
+    governance->previous = governance->digest;
+    policy_digest(encoded, &governance->digest);
+    governance->effective_ms = govern->time_ms + event->policy_published.delay_ms;
+    err = policy_put(&govern->entries, governance->newest,
+                     &(struct policy_note){.index = govern->index,
+                                           .digest = governance->digest,
+                                           .keep_withdrawn_ms = policy.keep_withdrawn_ms},
+                     encoded);
+    return err == TALLY_OK ? governance_put(&govern->entries, governance) : err;
+}

@@ -1,0 +1,139 @@
+#include "governance/rules/people/roots.h"
+
+#include "crypto/hash.h"
+#include "crypto/sign.h"
+#include "event/level.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+#include "governance/state/member.h"
+
+/* The key with this id among `count` keys, or NULL. */
+static const uint8_t *find_key(const uint8_t (*keys)[SIGN_PUBLIC_BYTES], uint32_t count,
+                               const struct tally_hash *key_id)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        struct tally_hash id;
+
+        sign_key_id(keys[i], &id);
+        if (hash_equal(&id, key_id)) return keys[i];
+    }
+    return NULL;
+}
+
+/* The keys that the event makes root keys are known by it. */
+static const uint8_t *find_new_key(const struct event *event, const struct tally_hash *key_id)
+{
+    if (event->type != EVENT_ROOT_ROTATED) return NULL;
+    return find_key(event->root_rotated.keys, event->root_rotated.keys_count, key_id);
+}
+
+enum tally_err roots_find_key(const struct entries *entries, const struct event *event,
+                              const struct tally_hash *key_id, bool *ret_found,
+                              uint8_t ret_public_key[SIGN_PUBLIC_BYTES])
+{
+    struct root_keys root;
+    const uint8_t *key = find_new_key(event, key_id);
+
+    if (key == NULL) {
+        const enum tally_err err = root_keys_get(entries, &root);
+
+        if (err != TALLY_OK) return err;
+        key = find_key((const uint8_t(*)[SIGN_PUBLIC_BYTES])root.keys, root.count, key_id);
+    }
+    *ret_found = key != NULL;
+    if (key != NULL) memcpy(ret_public_key, key, SIGN_PUBLIC_BYTES);
+    return TALLY_OK;
+}
+
+/* ---- do they speak? ---- */
+
+/* Every signer is a root key or becomes one, and signs in the sense of the type; of an event
+ * that was cut the type is not known. */
+static bool signed_by_roots(const struct event *event, const struct batch *batch,
+                            const struct root_keys *root)
+{
+    const uint8_t meaning = event_actor_meaning(event->type);
+    uint32_t count = 0;
+
+    if (event->on_behalf_of[0] != '\0') return false;
+    for (uint32_t i = 0; i < batch->signers_count; i++) {
+        const struct tally_hash *id = &batch->signers[i].key_id;
+
+        if (meaning != 0 && batch->signers[i].meaning != meaning) return false;
+        if (find_key((const uint8_t(*)[SIGN_PUBLIC_BYTES])root->keys, root->count, id) != NULL)
+            count++;
+        else if (find_new_key(event, id) == NULL)
+            return false;
+    }
+    return count >= root->threshold;
+}
+
+enum tally_err roots_authentic(const struct entries *entries, const struct event *event,
+                               const struct batch *batch)
+{
+    struct governance governance;
+    struct root_keys root = {0};
+    enum tally_err err = governance_get(entries, &governance);
+
+    if (err == TALLY_OK) err = root_keys_get(entries, &root);
+    if (err != TALLY_OK) return err;
+    if (governance.level < LEVEL_ROOT_KEYS) {
+        tally_diag_set(entries->diag,
+                       "it has no actor; root keys speak from feature level %d on",
+                       LEVEL_ROOT_KEYS);
+        return TALLY_E_SIGNERS;
+    }
+    if (signed_by_roots(event, batch, &root)) return TALLY_OK;
+    tally_diag_set(entries->diag,
+                   "it has no actor: %u of the %u root keys must sign it, and nobody else, "
+                   "with the meaning of its type",
+                   (unsigned)root.threshold, (unsigned)root.count);
+    return TALLY_E_SIGNERS;
+}
+
+/* ---- other root keys ---- */
+
+enum tally_err roots_gather(const struct entries *entries, const struct batch *batch,
+                            const struct event *event, struct decide_root *ret_facts)
+{
+    struct root_keys root;
+    uint32_t count = 0;
+    const enum tally_err err = root_keys_get(entries, &root);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < batch->signers_count; i++)
+        if (find_new_key(event, &batch->signers[i].key_id) != NULL) count++;
+    ret_facts->previous_is = hash_equal(&event->root_rotated.previous, &root.set_by);
+    ret_facts->signed_by_new = count >= event->root_rotated.threshold;
+    return TALLY_OK;
+}
+
+void roots_decide_may(const struct event *event, struct failures *failures)
+{
+    fail_if(failures, event->type != EVENT_ROOT_ROTATED && !role_may(ROLE_ADMIN, event->type),
+            RULE_ROLE_MISSING);
+}
+
+void roots_decide(const struct decide_root *root, const struct event *event,
+                  struct failures *failures)
+{
+    if (event->type == EVENT_ROOT_ROTATED) {
+        fail_if(failures, !root->speaks, RULE_ROOT_KEYS);
+        fail_if(failures, !root->previous_is, RULE_ROOT_PREVIOUS);
+        fail_if(failures, !root->signed_by_new, RULE_ROOT_SIGNERS);
+    }
+    if (event->type == EVENT_LEDGER_UPGRADED) {
+        fail_if(failures, event->upgraded.level != root->level + 1, RULE_LEVEL_OTHER);
+        fail_if(failures, !root->supported, RULE_LEVEL_SUPPORT);
+    }
+}
+
+enum tally_err roots_change(struct govern *govern, const struct event *event)
+{
+    const struct event_rotation *to = &event->root_rotated;
+    struct root_keys root = {
+        .threshold = to->threshold, .count = to->keys_count, .set_by = event->hash};
+
+    memcpy(root.keys, to->keys, to->keys_count * sizeof root.keys[0]);
+    return root_keys_put(&govern->entries, &root);
+}

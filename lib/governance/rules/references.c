@@ -1,0 +1,123 @@
+#include "governance/rules/references.h"
+
+#include "crypto/hash.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+
+enum tally_err references_gather(const struct entries *entries, const struct event *event,
+                                 struct facts *facts)
+{
+    for (uint32_t i = 0; i < event->refs_count; i++) {
+        struct decide_ref *ref = &facts->refs[i];
+        struct event_place place = {0};
+        bool found;
+        enum tally_err err =
+            event_place_get(entries, &event->refs[i].event_hash, &found, &place);
+
+        if (err != TALLY_OK) return err;
+        *ref = (struct decide_ref){.state = DECIDE_REF_UNKNOWN};
+        if (!found) continue;
+        ref->state = place.allowed ? DECIDE_REF_ALLOWED : DECIDE_REF_DENIED;
+        ref->type = (enum event_type)place.type;
+        ref->same_subject = facts->subject_found && place.list == facts->subject.list;
+        if (event_type_info(event->type)->effect != EFFECT_RETRACTS) continue;
+        err = doubt_retracted(entries, &facts->doubts, &event->refs[i].event_hash,
+                              &ref->retracted);
+        if (err != TALLY_OK) return err;
+    }
+    facts->facts.refs = facts->refs;
+    return TALLY_OK;
+}
+
+/* ---- the rules ---- */
+
+/* What the relation of a reference asks of the event that it names. */
+static void check_ref(const struct event *event, const struct event_ref *ref,
+                      const struct decide_ref *named, struct failures *failures)
+{
+    size_t rules_count;
+    const struct event_ref_rule *rules = event_ref_rules(event->type, &rules_count);
+    const bool retracts = event_type_info(event->type)->effect == EFFECT_RETRACTS;
+
+    for (size_t i = 0; i < rules_count; i++) {
+        const struct event_ref_rule *rule = &rules[i];
+        const bool any = rule->targets[0] == 0;
+
+        if (rule->rel != (uint8_t)ref->rel || (rule->flags & REF_PINNED) != 0) continue;
+        fail_if(failures,
+                !any && named->type != rule->targets[0] &&
+                    (rule->targets[1] == 0 || named->type != rule->targets[1]),
+                RULE_REF_TYPE);
+        fail_if(failures, (rule->flags & REF_SAME_SUBJECT) != 0 && !named->same_subject,
+                RULE_REF_SUBJECT);
+        fail_if(failures, retracts && named->retracted, RULE_REF_RETRACTED);
+    }
+}
+
+static void check_refs(const struct decide_facts *facts, const struct event *event,
+                       struct failures *failures)
+{
+    for (uint32_t i = 0; i < event->refs_count; i++) {
+        const struct decide_ref *named = &facts->refs[i];
+
+        fail_if(failures, named->state == DECIDE_REF_UNKNOWN, RULE_REF_UNKNOWN);
+        fail_if(failures, named->state == DECIDE_REF_DENIED, RULE_REF_DENIED);
+        /* Of a denied event that was cut, nobody who replays the leaves knows the type. */
+        if (named->state == DECIDE_REF_ALLOWED)
+            check_ref(event, &event->refs[i], named, failures);
+    }
+    if (event->has_expected_head) {
+        const bool same =
+            facts->subject.has_head && hash_equal(&facts->subject.head, &event->expected_head);
+
+        fail_if(failures, !same, RULE_HEAD_MISMATCH);
+    }
+}
+
+/* The bytes that it says its subject has; NULL: it says none. */
+static const struct tally_hash *root_said(const struct event *event)
+{
+    switch (event->type) {
+    case EVENT_EVALUATION_RECORDED:
+    case EVENT_RISK_ASSESSED:
+    case EVENT_ATTESTATION_ATTACHED:
+        return &event->judged.manifest_root;
+    case EVENT_APPROVAL_REQUESTED:
+    case EVENT_APPROVAL_GRANTED:
+    case EVENT_STAGE_TRANSITIONED:
+        return &event->transition.manifest_root;
+    default:
+        return marks_said(event);
+    }
+}
+
+/* It binds to the bytes of its subject. A reference to the subject's registration may be left
+ * out, but not be wrong. */
+static void check_bytes(const struct decide_facts *facts, const struct event *event,
+                        struct failures *failures)
+{
+    const struct tally_hash *root = root_said(event);
+    const struct decide_subject *subject = &facts->subject;
+    size_t rules_count;
+    const struct event_ref_rule *rules = event_ref_rules(event->type, &rules_count);
+
+    fail_if(failures, facts->results_full, RULE_RESULT_LIMIT);
+    if (root == NULL || !subject->registered) return; /* check_subject */
+    fail_if(failures, !hash_equal(root, &subject->manifest_root), RULE_MANIFEST_MISMATCH);
+    for (uint32_t i = 0; i < event->refs_count; i++) {
+        for (size_t k = 0; k < rules_count; k++) {
+            fail_if(failures,
+                    (rules[k].flags & REF_PINNED) != 0 &&
+                        rules[k].rel == (uint8_t)event->refs[i].rel &&
+                        !hash_equal(&event->refs[i].event_hash, &subject->registration),
+                    RULE_VERSION_REF);
+        }
+    }
+}
+
+void references_decide(const struct decide_facts *facts, const struct event *event,
+                       struct failures *failures)
+{
+    check_refs(facts, event, failures);
+    check_bytes(facts, event, failures);
+}

@@ -1,0 +1,48 @@
+/* deployments - alias.*, and deployment.* but for deployment.observed: what names point to, and
+ * what is live at endpoints. */
+#ifndef GOVERN_DEPLOYMENTS_H
+#define GOVERN_DEPLOYMENTS_H
+
+#include <stdbool.h>
+#include <tally/err.h>
+
+#include "event/event.h"
+#include "governance/eligibility/legacy/standing.h"
+
+struct facts;
+struct failures;
+struct govern;
+
+/* An alias or a deployment, of a version at a place. */
+struct decide_deploy {
+    bool version_known, version_ended;
+    bool bytes_same; /* they are those of the version */
+    bool approved;   /* the version is approved there, or it names no environment */
+    bool place_same; /* what it says to be there, or under way, is */
+    bool place_free; /* deployment.started: nothing else is under way */
+    enum standing_answer standing; /* deployments_judged(), from feature level 3 on */
+};
+
+static inline bool deployments_about(enum event_type type)
+{
+    return type >= EVENT_ALIAS_SET && type <= EVENT_DEPLOYMENT_RETIRED;
+}
+
+/* What puts bytes to work at an endpoint: from feature level 3 on the same function decides it
+ * that answers 'tally check'. */
+static inline bool deployments_judged(enum event_type type)
+{
+    return type == EVENT_DEPLOYMENT_STARTED || type == EVENT_DEPLOYMENT_ACTIVATED ||
+           type == EVENT_DEPLOYMENT_ROLLED_BACK;
+}
+
+TALLY_NODISCARD enum tally_err deployments_gather(struct govern *govern,
+                                                  const struct event *event,
+                                                  struct facts *facts);
+void deployments_decide(const struct decide_deploy *deploy, const struct event *event,
+                        struct failures *failures);
+TALLY_NODISCARD enum tally_err deployments_change(struct govern *govern,
+                                                  const struct event *event,
+                                                  struct facts *facts);
+
+#endif

@@ -1,0 +1,213 @@
+#include "governance/rules/release/emergencies.h"
+
+#include "crypto/hash.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+#include "governance/rules/subjects.h"
+
+/* BreakglassAction of event.proto. */
+enum { ACTION_ROLL_BACK = 1, ACTION_QUARANTINE = 2, ACTION_RETIRE = 3 };
+
+static bool is_over(const struct emergency *emergency, uint64_t now_ms)
+{
+    return emergency->closed || now_ms >= emergency->expires_ms ||
+           emergency->uses >= emergency->uses_max;
+}
+
+/* ---- facts ---- */
+
+static enum tally_err gather_opened(const struct entries *entries, const struct event *event,
+                                    struct facts *facts)
+{
+    const struct event_breakglass *said = &event->breakglass;
+    const uint64_t now_ms = facts->facts.time_ms;
+    struct decide_emergency *emergency = &facts->facts.emergency;
+    struct emergency other;
+    bool found = false;
+    enum tally_err err =
+        subject_environment(entries, event->environment, &emergency->environment_known);
+
+    emergency->too_long = said->expires_ms <= now_ms ||
+                          said->expires_ms - now_ms > EMERGENCY_MS_MAX ||
+                          said->review_due_ms - said->expires_ms > EMERGENCY_REVIEW_MS_MAX ||
+                          said->uses_max > EMERGENCY_USES_MAX;
+    if (err == TALLY_OK) err = watch_get(entries, event->environment, &facts->watch);
+    for (uint32_t i = 0; i < facts->watch.count && err == TALLY_OK; i++) {
+        err = emergency_get(entries, &facts->watch.openings[i], &found, &other);
+        if (err != TALLY_OK || !found) continue;
+        if (!is_over(&other, now_ms)) emergency->open_there = true;
+        if (now_ms >= other.review_due_ms) emergency->review_overdue = true;
+    }
+    if (facts->watch.count == WATCH_MAX) emergency->review_overdue = true;
+    return err;
+}
+
+static bool share_somebody(const struct parties *a, const struct parties *b)
+{
+    for (uint32_t i = 0; i < a->count; i++) {
+        for (uint32_t k = 0; k < b->count; k++)
+            if (bytes_equal(a->items[i], b->items[k])) return true;
+    }
+    return false;
+}
+
+/* breakglass.closed, breakglass.reviewed */
+static enum tally_err gather_named(const struct entries *entries, const struct event *event,
+                                   struct facts *facts)
+{
+    struct decide_emergency *emergency = &facts->facts.emergency;
+    struct emergency *named = &facts->emergency;
+    bool found = false;
+    const enum tally_err err =
+        emergency_get(entries, &event->breakglass.opening, &found, named);
+
+    if (err != TALLY_OK || !found) return err;
+    emergency->known =
+        facts->subject_found && named->list == facts->subject.list && !named->reviewed;
+    emergency->over = is_over(named, facts->facts.time_ms);
+    emergency->uses_same = named->uses == event->breakglass.uses;
+    emergency->participant = share_somebody(&named->by, &facts->parties);
+    return TALLY_OK;
+}
+
+static uint32_t action_of(const struct event *event)
+{
+    switch (event->type) {
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        return ACTION_ROLL_BACK;
+    case EVENT_VERSION_QUARANTINED:
+        return ACTION_QUARANTINE;
+    case EVENT_DEPLOYMENT_RETIRED:
+        return ACTION_RETIRE;
+    default:
+        return 0;
+    }
+}
+
+/* Does it name an emergency as its cause that is open for it? */
+static enum tally_err gather_use(const struct entries *entries, const struct event *event,
+                                 struct facts *facts)
+{
+    const struct event_ref *cause = event_ref(event, REL_CAUSED_BY);
+    const uint32_t action = action_of(event);
+    struct emergency *named = &facts->emergency;
+    bool found = false;
+    enum tally_err err;
+
+    if (action == 0 || cause == NULL) return TALLY_OK;
+    err = emergency_get(entries, &cause->event_hash, &found, named);
+    if (err != TALLY_OK || !found) return err;
+    facts->facts.emergency.used =
+        !is_over(named, facts->facts.time_ms) && (named->actions >> action & 1) != 0 &&
+        bytes_equal(named->by.items[0], text_bytes(event->actor)) &&
+        (action == ACTION_QUARANTINE || bytes_equal(named->environment, facts->environment));
+    return TALLY_OK;
+}
+
+enum tally_err emergencies_gather(struct govern *govern, const struct event *event,
+                                  struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+
+    switch (event->type) {
+    case EVENT_BREAKGLASS_OPENED:
+        return gather_opened(entries, event, facts);
+    case EVENT_BREAKGLASS_CLOSED:
+    case EVENT_BREAKGLASS_REVIEWED:
+        return gather_named(entries, event, facts);
+    default:
+        return gather_use(entries, event, facts);
+    }
+}
+
+/* ---- the rules ---- */
+
+void emergencies_decide(const struct decide_emergency *emergency, const struct event *event,
+                        struct failures *failures)
+{
+    switch (event->type) {
+    case EVENT_BREAKGLASS_OPENED:
+        fail_if(failures, !emergency->environment_known, RULE_ENVIRONMENT_ABSENT);
+        fail_if(failures, emergency->too_long, RULE_EMERGENCY_LIMIT);
+        fail_if(failures, emergency->open_there, RULE_EMERGENCY_OPEN);
+        fail_if(failures, emergency->review_overdue, RULE_REVIEW_OVERDUE);
+        return;
+    case EVENT_BREAKGLASS_CLOSED:
+        fail_if(failures, !emergency->known || emergency->over, RULE_EMERGENCY_ABSENT);
+        fail_if(failures, emergency->known && !emergency->uses_same, RULE_EMERGENCY_USES);
+        return;
+    case EVENT_BREAKGLASS_REVIEWED:
+        fail_if(failures, !emergency->known, RULE_EMERGENCY_ABSENT);
+        fail_if(failures, emergency->known && !emergency->over, RULE_EMERGENCY_OPEN);
+        fail_if(failures, emergency->participant, RULE_PARTICIPANT);
+        return;
+    default:
+        return;
+    }
+}
+
+/* ---- what it changes ---- */
+
+static enum tally_err open_emergency(struct govern *govern, const struct event *event,
+                                     struct facts *facts)
+{
+    const struct event_breakglass *said = &event->breakglass;
+    const struct emergency emergency = {.list = facts->subject.list,
+                                        .actions = said->actions,
+                                        .uses_max = said->uses_max,
+                                        .expires_ms = said->expires_ms,
+                                        .review_due_ms = said->review_due_ms,
+                                        .environment = text_bytes(event->environment),
+                                        .by = facts->parties};
+    enum tally_err err = emergency_put(&govern->entries, &event->hash, &emergency);
+
+    if (err != TALLY_OK) return err;
+    facts->watch.openings[facts->watch.count++] = event->hash; /* RULE_REVIEW_OVERDUE */
+    err = watch_put(&govern->entries, event->environment, &facts->watch);
+    facts->governance.unreviewed++;
+    return err == TALLY_OK ? governance_put(&govern->entries, &facts->governance) : err;
+}
+
+static enum tally_err review_emergency(struct govern *govern, const struct event *event,
+                                       struct facts *facts)
+{
+    const struct tally_hash *opening = &event->breakglass.opening;
+    const struct entries *entries = &govern->entries;
+    char environment[LIMIT_NAME_SIZE + 1] = "";
+    uint32_t kept = 0;
+    enum tally_err err;
+
+    memcpy(environment, facts->emergency.environment.data, facts->emergency.environment.size);
+    facts->emergency.reviewed = true;
+    err = emergency_put(&govern->entries, opening, &facts->emergency);
+    if (err == TALLY_OK) err = watch_get(entries, environment, &facts->watch);
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < facts->watch.count; i++) {
+        if (!hash_equal(&facts->watch.openings[i], opening))
+            facts->watch.openings[kept++] = facts->watch.openings[i];
+    }
+    facts->watch.count = kept;
+    err = watch_put(&govern->entries, environment, &facts->watch);
+    facts->governance.unreviewed--;
+    return err == TALLY_OK ? governance_put(&govern->entries, &facts->governance) : err;
+}
+
+enum tally_err emergencies_change(struct govern *govern, const struct event *event,
+                                  struct facts *facts)
+{
+    switch (event->type) {
+    case EVENT_BREAKGLASS_OPENED:
+        return open_emergency(govern, event, facts);
+    case EVENT_BREAKGLASS_CLOSED:
+        facts->emergency.closed = true;
+        return emergency_put(&govern->entries, &event->breakglass.opening, &facts->emergency);
+    case EVENT_BREAKGLASS_REVIEWED:
+        return review_emergency(govern, event, facts);
+    default:
+        break;
+    }
+    if (!facts->facts.emergency.used) return TALLY_OK;
+    facts->emergency.uses++;
+    return emergency_put(&govern->entries, &event_ref(event, REL_CAUSED_BY)->event_hash,
+                         &facts->emergency);
+}

@@ -1,0 +1,359 @@
+#include "governance/rules/release/stages.h"
+
+#include "crypto/hash.h"
+#include "event/level.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+#include "governance/rules/subjects.h"
+
+/* ---- facts ---- */
+
+static bool is_over(const struct request *request, uint64_t now_ms)
+{
+    return request->state != REQUEST_OPEN ||
+           (request->expires_ms != 0 && now_ms >= request->expires_ms);
+}
+
+/* Does the event repeat all that the request binds? What its type does not say is taken as it
+ * is. */
+static bool same_request(const struct request *request, const struct event *event)
+{
+    const struct event_transition *said = &event->transition;
+
+    if (!hash_equal(&request->manifest_root, &said->manifest_root)) return false;
+    if (event->environment == NULL) return true; /* approval.rejected */
+    return bytes_equal(request->environment, text_bytes(event->environment)) &&
+           hash_equal(&request->policy_digest, &said->policy_digest) &&
+           strcmp(said->from_stage, STAGE_REGISTERED) == 0 &&
+           strcmp(said->to_stage, STAGE_APPROVED) == 0;
+}
+
+/* The newest approval of a person takes the place of the one before: so nobody can fill all. */
+static enum tally_err gather_place(const struct entries *entries, const struct event *event,
+                                   struct facts *facts)
+{
+    const uint32_t count = facts->request.approvals_count;
+    enum tally_err err = TALLY_OK;
+
+    facts->approval_place = count;
+    for (uint32_t i = 0; i < count && err == TALLY_OK && facts->approval_place == count; i++) {
+        struct approval *approval = &facts->approvals[0];
+
+        err = approval_at(entries, &event->transition.request, i, approval);
+        if (err == TALLY_OK && bytes_equal(approval->by, text_bytes(event->actor)))
+            facts->approval_place = i;
+    }
+    facts->facts.stage.approvals_full = facts->approval_place == REQUEST_APPROVALS_MAX;
+    return err;
+}
+
+/* A policy that was published after the request took it away, also when an older one comes back
+ * that says the same. */
+static enum tally_err is_outdated(const struct govern *govern, const struct tally_hash *request,
+                                  const struct facts *facts, bool *ret_outdated)
+{
+    struct event_place place;
+    struct policy_note published = {.index = 0};
+    bool found;
+    enum tally_err err;
+
+    *ret_outdated = false;
+    if (facts->governance.level < LEVEL_STANDING || govern->policy.version == 0)
+        return TALLY_OK;
+    err = event_place_get(&govern->entries, request, &found, &place);
+    if (err == TALLY_OK)
+        err = policy_note_get(&govern->entries, govern->policy.version, &published);
+    *ret_outdated = found && published.index > place.index;
+    return err;
+}
+
+static enum tally_err gather_request(const struct govern *govern, const struct event *event,
+                                     struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const struct event_transition *said = &event->transition;
+    struct decide_stage *stage = &facts->facts.stage;
+    bool found = false, outdated = false;
+    enum tally_err err;
+
+    if (hash_is_zero(&said->request)) return TALLY_OK;
+    stage->request = DECIDE_REQUEST_ABSENT;
+    err = request_get(entries, &said->request, &found, &facts->request);
+    if (err != TALLY_OK || !found) return err;
+    if (!facts->subject_found || facts->request.list != facts->subject.list) return TALLY_OK;
+    err = is_outdated(govern, &said->request, facts, &outdated);
+    if (err != TALLY_OK) return err;
+    if (is_over(&facts->request, facts->facts.time_ms))
+        stage->request = DECIDE_REQUEST_OVER;
+    else if (outdated || !same_request(&facts->request, event))
+        stage->request = DECIDE_REQUEST_OTHER;
+    else
+        stage->request = DECIDE_REQUEST_OPEN;
+    return event->type == EVENT_APPROVAL_GRANTED ? gather_place(entries, event, facts)
+                                                 : TALLY_OK;
+}
+
+/* It names a request, or an approval of one; only who gave it can take it back. */
+static enum tally_err gather_withdrawn(const struct entries *entries, const struct event *event,
+                                       struct facts *facts)
+{
+    const struct tally_hash *hash = &event->transition.request;
+    struct decide_stage *stage = &facts->facts.stage;
+    struct bytes by = {0};
+    bool found = false, retracted = false;
+    enum tally_err err = request_get(entries, hash, &found, &facts->request);
+
+    facts->withdraws_request = found;
+    if (err == TALLY_OK && found) by = facts->request.by.items[0];
+    if (err == TALLY_OK && !found) {
+        struct approval *approval = &facts->approvals[0];
+        struct tally_hash request;
+
+        err = approval_get(entries, hash, &found, &request, approval);
+        if (err == TALLY_OK && found) {
+            by = approval->by;
+            err = request_get(entries, &request, &found, &facts->request);
+        }
+        if (err == TALLY_OK) err = retracted_get(entries, hash, &retracted, NULL);
+    }
+    stage->request = DECIDE_REQUEST_ABSENT;
+    if (err != TALLY_OK || !found || !facts->subject_found ||
+        facts->request.list != facts->subject.list)
+        return err;
+    stage->request = retracted || is_over(&facts->request, facts->facts.time_ms)
+                         ? DECIDE_REQUEST_OVER
+                         : DECIDE_REQUEST_OPEN;
+    stage->own = bytes_equal(by, text_bytes(event->actor));
+    return TALLY_OK;
+}
+
+/* Every hash that a request lists must be a result about its bytes that holds. */
+static enum tally_err gather_evidence(const struct entries *entries, const struct event *event,
+                                      struct facts *facts)
+{
+    const struct event_transition *said = &event->transition;
+    uint32_t count = 0, known = 0;
+    enum tally_err err = results_count(entries, &said->manifest_root, &count);
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK && known < said->named_count; i++) {
+        struct result result;
+        bool retracted = false;
+
+        err =
+            doubt_result(entries, &facts->doubts, &said->manifest_root, i, &result, &retracted);
+        for (uint32_t k = 0; err == TALLY_OK && k < said->named_count; k++) {
+            if (!retracted && hash_equal(&said->named[k], &result.event)) known++;
+        }
+    }
+    facts->facts.stage.evidence_known = known == said->named_count;
+    return err;
+}
+
+/* The approvals that a transition relies on. */
+static enum tally_err gather_approvals(const struct entries *entries, const struct event *event,
+                                       struct facts *facts)
+{
+    const struct event_transition *said = &event->transition;
+    bool known = said->named_count <= REQUEST_APPROVALS_MAX;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; known && err == TALLY_OK && i < said->named_count; i++) {
+        struct tally_hash request = {{0}};
+        bool found = false, retracted = false;
+
+        err = approval_get(entries, &said->named[i], &found, &request, &facts->approvals[i]);
+        if (err == TALLY_OK) err = retracted_get(entries, &said->named[i], &retracted, NULL);
+        if (err == TALLY_OK && found && !retracted)
+            err = retracted_get(entries, &facts->approvals[i].event, &retracted, NULL);
+        known = found && !retracted && hash_equal(&request, &said->request);
+    }
+    if (known) facts->approvals_count = said->named_count;
+    facts->facts.stage.approvals_known = known;
+    return err;
+}
+
+static enum tally_err gather_step(const struct entries *entries, const struct event *event,
+                                  struct facts *facts)
+{
+    const struct event_transition *said = &event->transition;
+    enum tally_err err =
+        subject_environment(entries, event->environment, &facts->facts.stage.environment_known);
+
+    if (err == TALLY_OK)
+        err = stage_get(entries, event->subject, text_bytes(event->environment), &facts->stage);
+    facts->facts.stage.stage_same = !facts->stage.approved &&
+                                    strcmp(said->from_stage, STAGE_REGISTERED) == 0 &&
+                                    strcmp(said->to_stage, STAGE_APPROVED) == 0;
+    return err;
+}
+
+enum tally_err stages_gather(struct govern *govern, const struct event *event,
+                             struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    static const struct tally_hash none;
+    enum tally_err err;
+
+    if (!stages_about(event->type)) return TALLY_OK;
+    facts->facts.stage.policy_same =
+        hash_equal(&event->transition.policy_digest,
+                   govern->policy.version > 0 ? &govern->policy.digest : &none);
+    if (event->type == EVENT_APPROVAL_WITHDRAWN) return gather_withdrawn(entries, event, facts);
+    if (event->type == EVENT_APPROVAL_REQUESTED) {
+        err = gather_evidence(entries, event, facts);
+        return err == TALLY_OK ? gather_step(entries, event, facts) : err;
+    }
+    err = gather_request(govern, event, facts);
+    if (err != TALLY_OK || event->type != EVENT_STAGE_TRANSITIONED) return err;
+    err = gather_approvals(entries, event, facts);
+    return err == TALLY_OK ? gather_step(entries, event, facts) : err;
+}
+
+/* ---- the rules ---- */
+
+static void check_request(enum decide_request request, struct failures *failures)
+{
+    fail_if(failures, request == DECIDE_REQUEST_ABSENT, RULE_REQUEST_ABSENT);
+    fail_if(failures, request == DECIDE_REQUEST_OVER, RULE_REQUEST_OVER);
+    fail_if(failures, request == DECIDE_REQUEST_OTHER, RULE_REQUEST_OTHER);
+}
+
+void stages_decide(const struct decide_stage *stage, const struct event *event,
+                   struct failures *failures)
+{
+    const bool asks = event->type == EVENT_APPROVAL_REQUESTED;
+    const bool moves = event->type == EVENT_STAGE_TRANSITIONED;
+    const bool approves =
+        event->type == EVENT_APPROVAL_GRANTED && stage->request != DECIDE_REQUEST_NONE;
+
+    if (!stages_about(event->type)) return;
+    check_request(stage->request, failures);
+    if (asks || moves) {
+        fail_if(failures, !stage->environment_known, RULE_ENVIRONMENT_ABSENT);
+        fail_if(failures, !stage->stage_same, RULE_STAGE_OTHER);
+    }
+    fail_if(failures, (asks || moves || approves) && !stage->policy_same, RULE_POLICY_OTHER);
+    fail_if(failures, (asks && !stage->evidence_known) || stage->evidence_fallen,
+            RULE_EVIDENCE_ABSENT);
+    fail_if(failures, stage->vote_void, RULE_VOTE_VOID);
+    fail_if(failures, approves && stage->approvals_full, RULE_APPROVAL_LIMIT);
+    fail_if(failures, moves && !stage->approvals_known, RULE_APPROVAL_ABSENT);
+    fail_if(failures,
+            event->type == EVENT_APPROVAL_WITHDRAWN && !stage->own &&
+                stage->request != DECIDE_REQUEST_ABSENT,
+            RULE_NOT_YOURS);
+}
+
+/* ---- what it changes ---- */
+
+static enum tally_err begin_request(struct govern *govern, const struct event *event,
+                                    struct facts *facts)
+{
+    const struct event_transition *said = &event->transition;
+    const struct request request = {.state = REQUEST_OPEN,
+                                    .list = facts->subject.list,
+                                    .time_ms = govern->time_ms,
+                                    .expires_ms = said->expires_ms,
+                                    .manifest_root = said->manifest_root,
+                                    .policy_digest = said->policy_digest,
+                                    .environment = text_bytes(event->environment),
+                                    .by = facts->parties,
+                                    .evidence_count = said->named_count,
+                                    .evidence = said->named};
+    const enum tally_err err = request_put(&govern->entries, &event->hash, &request);
+
+    facts->stage.request = event->hash;
+    return err == TALLY_OK
+               ? stage_put(&govern->entries, event->subject, request.environment, &facts->stage)
+               : err;
+}
+
+static enum tally_err add_approval(struct govern *govern, const struct event *event,
+                                   struct facts *facts)
+{
+    const struct approval approval = {.event = event->hash,
+                                      .key_id = facts->actor_key,
+                                      .time_ms = govern->time_ms,
+                                      .index = govern->index,
+                                      .by = text_bytes(event->actor)};
+    const struct tally_hash *request = &event->transition.request;
+    const uint32_t number = facts->approval_place;
+    const enum tally_err err = approval_put(&govern->entries, request, number, &approval);
+
+    if (err != TALLY_OK || number < facts->request.approvals_count) return err;
+    facts->request.approvals_count++;
+    return request_put(&govern->entries, request, &facts->request);
+}
+
+static enum tally_err end_request(struct govern *govern, const struct event *event,
+                                  struct facts *facts, enum request_state state)
+{
+    if (hash_is_zero(&event->transition.request)) return TALLY_OK;
+    facts->request.state = state;
+    return request_put(&govern->entries, &event->transition.request, &facts->request);
+}
+
+/* Keep what was consented to beside the version: nothing changes it any more. */
+static enum tally_err keep_consent(const struct entries *entries, const struct event *event,
+                                   const struct request *request)
+{
+    struct consent *consent = arena_alloc(entries->arena, sizeof *consent);
+    enum tally_err err = consent == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    if (err != TALLY_OK || hash_is_zero(&event->transition.request)) return err;
+    consent->votes_count = request->approvals_count;
+    consent->evidence_count = request->evidence_count;
+    consent->evidence = request->evidence;
+    for (uint32_t i = 0; i < request->approvals_count && err == TALLY_OK; i++) {
+        struct approval approval;
+
+        err = approval_at(entries, &event->transition.request, i, &approval);
+        consent->votes[i] =
+            (struct vote){.event = approval.event, .index = approval.index, .by = approval.by};
+    }
+    return err == TALLY_OK
+               ? consent_put(entries, event->subject, text_bytes(event->environment), consent)
+               : err;
+}
+
+static enum tally_err approve(struct govern *govern, const struct event *event,
+                              struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const struct bytes environment = text_bytes(event->environment);
+    enum tally_err err = end_request(govern, event, facts, REQUEST_DONE);
+
+    if (err == TALLY_OK) err = keep_consent(entries, event, &facts->request);
+
+    facts->stage.approved = true;
+    facts->stage.transition = event->hash;
+    facts->stage.index = govern->index;
+    facts->stage.time_ms = govern->time_ms;
+    facts->stage.policy = govern->policy.version;
+    facts->stage.request = event->transition.request; /* a newer one may be open */
+    if (err == TALLY_OK) err = stage_put(entries, event->subject, environment, &facts->stage);
+    if (err != TALLY_OK) return err;
+    return approved_put(entries, &event->transition.manifest_root, environment, event->subject);
+}
+
+enum tally_err stages_change(struct govern *govern, const struct event *event,
+                             struct facts *facts)
+{
+    switch (event->type) {
+    case EVENT_APPROVAL_REQUESTED:
+        return begin_request(govern, event, facts);
+    case EVENT_APPROVAL_GRANTED:
+        if (hash_is_zero(&event->transition.request)) return TALLY_OK;
+        return add_approval(govern, event, facts);
+    case EVENT_APPROVAL_REJECTED:
+        return end_request(govern, event, facts, REQUEST_REJECTED);
+    case EVENT_APPROVAL_WITHDRAWN:
+        if (facts->withdraws_request)
+            return end_request(govern, event, facts, REQUEST_WITHDRAWN);
+        return retracted_put(&govern->entries, &event->transition.request, govern->index);
+    case EVENT_STAGE_TRANSITIONED:
+        return approve(govern, event, facts);
+    default:
+        return TALLY_OK;
+    }
+}

@@ -1,0 +1,59 @@
+#include "governance/rules/release/votes.h"
+
+#include "event/level.h"
+#include "governance/authority/person.h"
+
+/* The transition is asked about as if only this person had voted; who will carry it out is not
+ * known. */
+enum tally_err votes_gather(const struct govern *govern, const struct batch *batch,
+                            const struct event *event, struct facts *facts)
+{
+    struct policy_view *view = &facts->view.view;
+    const struct policy_approval vote = {.meaning = POLICY_MEANING_APPROVE,
+                                         .time_ms = govern->time_ms};
+    struct event transition = *event;
+    enum tally_err err;
+
+    if (event->type != EVENT_APPROVAL_GRANTED || facts->governance.level < LEVEL_STANDING ||
+        facts->facts.stage.request != DECIDE_REQUEST_OPEN || govern->policy.version == 0)
+        return TALLY_OK;
+    transition.type = EVENT_STAGE_TRANSITIONED;
+    transition.refs_count = 0;
+    transition.bytes = (struct bytes){0};
+    err = view_gather(govern, batch, &transition, facts, &govern->policy.policy);
+    if (err != TALLY_OK || facts->facts.governed.too_many) return err;
+    view->deployers = 0;
+    view->unknown |= FACT_ACTOR_KIND;
+    facts->facts.stage.evidence_fallen = !view_evidence_stands(facts);
+    facts->facts.stage.vote_void = !policy_vote_counts(&govern->policy.policy, view, &vote);
+    return TALLY_OK;
+}
+
+enum tally_err votes_kept(struct view_maker *maker, const struct approval *approval,
+                          uint8_t place, bool *ret_kept)
+{
+    const struct policy_approval vote = {
+        .person = place, .meaning = POLICY_MEANING_APPROVE, .time_ms = approval->time_ms};
+    struct policy_person *person = &maker->to->persons[place];
+    const uint64_t roles = person->roles;
+    struct principal *principal = &maker->to->person;
+    bool found = false, known = false;
+    enum tally_err err = principal_get(maker->entries, person->id, &found, principal);
+
+    if (err == TALLY_OK)
+        err = doubt_principal(maker->entries, &maker->facts->doubts, principal, &known);
+    person->roles = 0;
+    for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
+        const struct held_role *role = &principal->roles[i];
+        uint64_t since = 0;
+
+        if (!role_covers(role->scope, maker->event->subject)) continue;
+        err = role_since_get(maker->entries, approval->by, role, &since);
+        if (since <= approval->index) person->roles |= role_bit(maker->policy, role);
+    }
+    person->roles &= roles; /* what has expired meanwhile */
+    *ret_kept = found && principal->reinstated_index <= approval->index &&
+                policy_vote_counts(maker->policy, &maker->to->view, &vote);
+    person->roles = roles;
+    return err;
+}

@@ -1,0 +1,381 @@
+#include "governance/rules/subjects.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+
+/* ---- what an event names ---- */
+
+bool subject_parent(const struct event *event, char ret_path[LIMIT_SUBJECT_SIZE + 1])
+{
+    const char *path = "", *end = NULL;
+
+    switch (event->type) {
+    case EVENT_VERSION_REGISTERED:
+    case EVENT_RUN_STARTED:
+    case EVENT_APPROVAL_REQUESTED:
+    case EVENT_STAGE_TRANSITIONED:
+        end = strchr(event->subject + strlen("model/"), '/');
+        path = event->subject;
+        break;
+    case EVENT_ORGANISATION_REGISTERED:
+        if (event_subject_kind(event->subject, NULL) == SUBJECT_ORGANISATION) return false;
+        end = strchr(event->subject + strlen("organisation/"), '/');
+        path = event->subject;
+        break;
+    case EVENT_ENVIRONMENT_REGISTERED:
+        path = event->environment_registered.site;
+        break;
+    case EVENT_ENDPOINT_REGISTERED:
+        (void)snprintf(ret_path, LIMIT_SUBJECT_SIZE + 1, "environment/%s", event->environment);
+        return true;
+    case EVENT_CHANGE_REQUESTED:
+        path = event->change_requested.model;
+        break;
+    case EVENT_AUDIT_EXPORTED:
+        path = event->audit_exported.recipient;
+        break;
+    default:
+        return false;
+    }
+    if (path[0] == '\0') return false;
+    (void)snprintf(ret_path, LIMIT_SUBJECT_SIZE + 1, "%.*s",
+                   (int)(end == NULL ? strlen(path) : (size_t)(end - path)), path);
+    return true;
+}
+
+bool subject_run(const struct event *event, char ret_path[LIMIT_SUBJECT_SIZE + 1])
+{
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    int size;
+
+    if (event->type != EVENT_VERSION_REGISTERED || event->version_registered.run[0] == '\0' ||
+        !subject_parent(event, model))
+        return false;
+    size = snprintf(ret_path, LIMIT_SUBJECT_SIZE + 1, "%s/run/%s", model,
+                    event->version_registered.run);
+    ASSERT(size > 0 && size <= LIMIT_SUBJECT_SIZE); /* their segments are valid */
+    return true;
+}
+
+/* ---- facts ---- */
+
+static struct decide_subject subject_of(const struct topic *topic)
+{
+    return (struct decide_subject){.has_head = topic->has_head,
+                                   .head = topic->head,
+                                   .registered = topic->registered,
+                                   .ended = topic->ended,
+                                   .failed = topic->failed,
+                                   .registration = topic->registration,
+                                   .manifest_root = topic->manifest_root};
+}
+
+static enum tally_err gather_path(const struct entries *entries, const char *path,
+                                  struct decide_subject *ret_subject)
+{
+    struct topic topic;
+    bool found;
+    const enum tally_err err = topic_find(entries, path, strlen(path), &found, &topic);
+
+    if (err == TALLY_OK) *ret_subject = subject_of(&topic);
+    return err;
+}
+
+enum tally_err subject_environment(const struct entries *entries, const char *name,
+                                   bool *ret_known)
+{
+    char path[sizeof "environment/" + LIMIT_NAME_SIZE] = "environment/";
+    struct decide_subject environment;
+    enum tally_err err;
+
+    strncat(path, name, LIMIT_NAME_SIZE);
+    err = gather_path(entries, path, &environment);
+    *ret_known = err == TALLY_OK && environment.registered;
+    return err;
+}
+
+static enum tally_err gather_version(const struct entries *entries, const struct event *event,
+                                     struct facts *facts)
+{
+    char run[LIMIT_SUBJECT_SIZE + 1];
+    const enum tally_err err =
+        gather_path(entries, event->version_registered.base, &facts->facts.base);
+
+    if (err != TALLY_OK || !subject_run(event, run)) return err;
+    return gather_path(entries, run, &facts->facts.run);
+}
+
+/* Who answers for it must be a person: a service cannot. */
+static enum tally_err gather_updated(const struct entries *entries, const struct event *event,
+                                     struct facts *facts)
+{
+    const char *responsible = event->principal_updated.responsible;
+    struct principal *person = &facts->view.person;
+    enum tally_err err = people_gather_target(entries, event->subject, facts);
+    bool found = false;
+
+    if (err == TALLY_OK)
+        err = gather_path(entries, event->principal_updated.unit, &facts->facts.unit);
+    if (err == TALLY_OK)
+        err = gather_path(entries, event->principal_updated.site, &facts->facts.site);
+    facts->facts.responsible_known = responsible[0] == '\0';
+    if (err != TALLY_OK || facts->facts.responsible_known) return err;
+    err = principal_get(entries, responsible, &found, person);
+    facts->facts.responsible_known = found && person->kind == POLICY_ACTOR_HUMAN;
+    return err;
+}
+
+enum tally_err subjects_gather(const struct entries *entries, const struct event *event,
+                               struct facts *facts)
+{
+    char parent[LIMIT_SUBJECT_SIZE + 1];
+    enum tally_err err = TALLY_OK;
+
+    facts->facts.subject = subject_of(&facts->subject);
+    if (event->type == 0) return TALLY_OK; /* a denied event that was cut: nothing is left */
+    if (subject_parent(event, parent)) err = gather_path(entries, parent, &facts->facts.parent);
+    if (err != TALLY_OK) return err;
+    switch (event->type) {
+    case EVENT_PRINCIPAL_UPDATED:
+        return gather_updated(entries, event, facts);
+    case EVENT_MODEL_CREATED:
+    case EVENT_MODEL_UPDATED:
+        if (event->model.owner[0] == '\0') return TALLY_OK;
+        return people_gather_target(entries, event->model.owner, facts);
+    case EVENT_VERSION_REGISTERED:
+        return gather_version(entries, event, facts);
+    default:
+        return TALLY_OK;
+    }
+}
+
+/* ---- the rules ---- */
+
+static enum rule absent_rule(enum event_subject_kind kind)
+{
+    switch (kind) {
+    case SUBJECT_PRINCIPAL:
+        return RULE_PRINCIPAL_ABSENT;
+    case SUBJECT_BASE:
+        return RULE_BASE_ABSENT;
+    case SUBJECT_MODEL:
+        return RULE_MODEL_ABSENT;
+    case SUBJECT_VERSION:
+        return RULE_VERSION_ABSENT;
+    default:
+        return RULE_SUBJECT_ABSENT;
+    }
+}
+
+/* The type's closed; and what it asks of its subject and of what that belongs to. */
+static void check_subject(const struct decide_facts *facts, const struct event *event,
+                          struct failures *failures)
+{
+    const struct event_type_info *info = event_type_info(event->type);
+    const struct decide_subject *subject = &facts->subject, *parent = &facts->parent;
+    char path[LIMIT_SUBJECT_SIZE + 1];
+
+    fail_if(failures, info->closed != NULL || facts->root.level < info->level,
+            RULE_TYPE_CLOSED);
+    switch (info->need) {
+    case NEED_NOTHING:
+        break;
+    case NEED_NEW:
+        fail_if(failures, subject->registered, RULE_SUBJECT_EXISTS);
+        break;
+    case NEED_LIVE:
+    case NEED_KNOWN:
+        fail_if(failures, info->need == NEED_LIVE && subject->ended, RULE_SUBJECT_ENDED);
+        if (subject->registered) break;
+        fail_if(failures, true, absent_rule(event_subject_kind(event->subject, NULL)));
+        break;
+    }
+    if (!subject_parent(event, path)) return;
+    fail_if(failures, !parent->registered,
+            event_subject_kind(path, NULL) == SUBJECT_MODEL ? RULE_MODEL_ABSENT
+                                                            : RULE_PARENT_ABSENT);
+    fail_if(failures, parent->ended, RULE_PARENT_ENDED);
+}
+
+static void check_version(const struct decide_facts *facts, const struct event *event,
+                          struct failures *failures)
+{
+    const struct event_ref *ref = event_ref(event, REL_BASE);
+    const struct decide_subject *run = &facts->run;
+    const bool completed = run->registered && run->ended && !run->failed;
+
+    fail_if(failures, !facts->base.registered, RULE_BASE_ABSENT);
+    fail_if(failures,
+            facts->base.registered &&
+                (ref == NULL || !hash_equal(&ref->event_hash, &facts->base.registration)),
+            RULE_BASE_REF);
+    if (event->version_registered.run[0] == '\0') return;
+    fail_if(failures, !completed, RULE_RUN_OPEN);
+    fail_if(failures, completed && !hash_equal(marks_used(event), &run->manifest_root),
+            RULE_RUN_OUTPUT);
+}
+
+static void check_updated(const struct decide_facts *facts, const struct event *event,
+                          struct failures *failures)
+{
+    fail_if(failures,
+            (event->principal_updated.unit[0] != '\0' && !facts->unit.registered) ||
+                (event->principal_updated.site[0] != '\0' && !facts->site.registered),
+            RULE_PARENT_ABSENT);
+    fail_if(failures, !facts->responsible_known, RULE_RESPONSIBLE_ABSENT);
+}
+
+void subjects_decide(const struct decide_facts *facts, const struct event *event,
+                     struct failures *failures)
+{
+    check_subject(facts, event, failures);
+    switch (event->type) {
+    case EVENT_PRINCIPAL_UPDATED:
+        check_updated(facts, event, failures);
+        return;
+    case EVENT_MODEL_CREATED:
+    case EVENT_MODEL_UPDATED:
+        fail_if(failures, event->model.owner[0] != '\0' && !facts->principal.registered,
+                RULE_OWNER_ABSENT);
+        return;
+    case EVENT_VERSION_REGISTERED:
+        check_version(facts, event, failures);
+        return;
+    case EVENT_AUDIT_EXPORTED:
+        fail_if(failures, event->audit_exported.to_size > facts->index, RULE_SIZE_RANGE);
+        return;
+    default:
+        return;
+    }
+}
+
+/* ---- what it changes ---- */
+
+void subjects_change_topic(const struct event *event, uint64_t index, struct topic *subject)
+{
+    const struct event_type_info *info = event_type_info(event->type);
+    const struct event_artifact *artifact = NULL;
+
+    subject->events++;
+    if (info->head != HEAD_STAYS) {
+        subject->has_head = true;
+        subject->head = event->hash;
+        subject->head_index = index;
+    }
+    switch (info->effect) {
+    case EFFECT_NONE:
+    case EFFECT_RETRACTS: /* references_change */
+        return;
+    case EFFECT_REGISTERS:
+        if (info->artifact != NULL) artifact = event_artifact(event, info->artifact);
+        subject->registered = true;
+        subject->registration = event->hash;
+        subject->has_bytes = artifact != NULL;
+        if (artifact != NULL) subject->manifest_root = artifact->manifest_root;
+        return;
+    case EFFECT_FAILS:
+    case EFFECT_ENDS:
+        subject->failed = subject->failed || info->effect == EFFECT_FAILS;
+        subject->ended = true;
+        if (event->type != EVENT_RUN_COMPLETED) return;
+        subject->has_bytes = true;
+        subject->manifest_root = event->run_completed.output_root;
+        return;
+    }
+}
+
+static void add_authors(struct about *about, const struct bytes *authors, uint32_t count)
+{
+    ASSERT(about->authors_count + count <= ABOUT_AUTHORS_MAX);
+    memcpy(&about->authors[about->authors_count], authors, count * sizeof *authors);
+    about->authors_count += count;
+}
+
+/* A version's authors are those who registered it, and those of its run. */
+static enum tally_err describe_version(struct govern *govern, const struct event *event,
+                                       struct about *about)
+{
+    char path[LIMIT_SUBJECT_SIZE + 1];
+    const struct entries *entries = &govern->entries;
+    struct about run;
+    enum tally_err err;
+
+    about->kind = (uint8_t)event->version_registered.kind;
+    if (!subject_run(event, path)) return TALLY_OK;
+    err = about_get(entries, path, strlen(path), &run);
+    if (err == TALLY_OK) add_authors(about, run.authors, run.authors_count);
+    return err;
+}
+
+static enum tally_err describe(struct govern *govern, const struct event *event,
+                               const struct facts *facts, struct about *about)
+{
+    switch (event->type) {
+    case EVENT_MODEL_CREATED:
+    case EVENT_MODEL_UPDATED:
+        if (event->model.owner[0] != '\0') about->owner = text_bytes(event->model.owner);
+        if (event->model.tier != 0) about->tier = (uint8_t)event->model.tier;
+        return TALLY_OK;
+    case EVENT_VERSION_DEPRECATED:
+        about->deprecated = true;
+        return TALLY_OK;
+    case EVENT_ENDPOINT_REGISTERED:
+        about->environment = text_bytes(event->environment);
+        return TALLY_OK;
+    case EVENT_RUN_STARTED:
+    case EVENT_VERSION_REGISTERED:
+        about->authors_count = 0;
+        add_authors(about, facts->parties.items, facts->parties.count);
+        return event->type == EVENT_RUN_STARTED ? TALLY_OK
+                                                : describe_version(govern, event, about);
+    default:
+        return TALLY_OK;
+    }
+}
+
+/* Opened, updated or closed: how many are open of each severity. */
+static enum tally_err count_incidents(struct govern *govern, const struct event *event,
+                                      struct facts *facts, struct about *about)
+{
+    uint32_t *open = facts->governance.incidents;
+
+    if (event->type != EVENT_INCIDENT_OPENED) open[about->severity]--;
+    about->severity =
+        event->type == EVENT_INCIDENT_CLOSED ? 0 : (uint8_t)event->incident.severity;
+    if (about->severity > 0) open[about->severity]++;
+    return governance_put(&govern->entries, &facts->governance);
+}
+
+enum tally_err subjects_change(struct govern *govern, const struct event *event,
+                               struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    struct about about = {0};
+    enum tally_err err = TALLY_OK;
+
+    switch (event->type) {
+    case EVENT_MODEL_CREATED:
+    case EVENT_MODEL_UPDATED:
+    case EVENT_ENDPOINT_REGISTERED:
+    case EVENT_RUN_STARTED:
+    case EVENT_VERSION_REGISTERED:
+    case EVENT_VERSION_DEPRECATED:
+    case EVENT_INCIDENT_OPENED:
+    case EVENT_INCIDENT_UPDATED:
+    case EVENT_INCIDENT_CLOSED:
+        break;
+    default:
+        return TALLY_OK;
+    }
+    if (facts->subject_found) /* of a new subject nothing is known */
+        err = about_get(entries, event->subject, strlen(event->subject), &about);
+    if (err == TALLY_OK) err = describe(govern, event, facts, &about);
+    if (err == TALLY_OK && event->type >= EVENT_INCIDENT_OPENED &&
+        event->type <= EVENT_INCIDENT_CLOSED)
+        err = count_incidents(govern, event, facts, &about);
+    return err == TALLY_OK ? about_put(entries, event->subject, &about) : err;
+}

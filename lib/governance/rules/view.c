@@ -1,0 +1,432 @@
+#include "governance/rules/view.h"
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "event/event_values.h"
+#include "event/level.h"
+#include "governance/authority/person.h"
+
+const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_err *err)
+{
+    char *text = arena_zalloc(maker->entries->arena, 1, bytes.size + 1);
+
+    if (text == NULL) {
+        *err = TALLY_E_NO_MEMORY;
+        return "";
+    }
+    if (bytes.size > 0) memcpy(text, bytes.data, bytes.size);
+    return text;
+}
+
+/* ---- persons ---- */
+
+/* The roles that hold now for the subject. */
+static uint64_t roles_of(const struct view_maker *maker, const struct principal *principal,
+                         bool *ret_admin)
+{
+    uint64_t roles = 0;
+
+    *ret_admin = false;
+    for (uint32_t i = 0; i < principal->roles_count; i++) {
+        const struct held_role *role = &principal->roles[i];
+
+        if (role->expires_ms != 0 && maker->to->view.now_ms >= role->expires_ms) continue;
+        if (role->role == ROLE_ADMIN && role->scope.size == 0) *ret_admin = true;
+        if (!role_covers(role->scope, maker->event->subject)) continue;
+        roles |= role_bit(maker->policy, role);
+    }
+    return roles;
+}
+
+enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *ret_place)
+{
+    struct facts_view *to = maker->to;
+    const uint32_t place = to->view.persons_count;
+    struct policy_person *person;
+    enum tally_err err;
+    bool found, known = true;
+
+    *ret_place = POLICY_NOBODY;
+    for (uint32_t i = 0; i < place; i++) {
+        if (strcmp(to->persons[i].id, id) != 0) continue;
+        *ret_place = (uint8_t)i;
+        return TALLY_OK;
+    }
+    err = principal_get(maker->entries, id, &found, &to->person);
+    if (err == TALLY_OK && found)
+        err = doubt_principal(maker->entries, &maker->facts->doubts, &to->person, &known);
+    if (err != TALLY_OK || !found) return err;
+    if (place == POLICY_PERSONS_MAX) {
+        maker->crowded = true;
+        maker->facts->facts.governed.too_many = maker->facts->governance.level < LEVEL_STANDING;
+        return TALLY_OK;
+    }
+    person = &to->persons[place];
+    *person =
+        (struct policy_person){.id = view_text(maker, bytes_of(id, strlen(id)), &err),
+                               .unit = view_text(maker, to->person.unit, &err),
+                               .site = view_text(maker, to->person.site, &err),
+                               .roles = roles_of(maker, &to->person, &to->is_admin[place]),
+                               .kind = (enum policy_actor)to->person.kind,
+                               .active = known && !to->person.suspended};
+    to->responsible[place] = view_text(maker, to->person.responsible, &err);
+    if (person->kind < POLICY_ACTOR_HUMAN || person->kind > POLICY_ACTOR_ROBOT)
+        person->kind = POLICY_ACTOR_ROBOT;
+    to->view.persons_count++;
+    *ret_place = (uint8_t)place;
+    return err;
+}
+
+enum tally_err view_party(struct view_maker *maker, const char *id, uint64_t *set)
+{
+    /* Later it is who signed that answers for it, not whom others named. */
+    const int most = maker->facts->governance.level < LEVEL_STANDING ? 2 : 1;
+    const char *next = id;
+    enum tally_err err = TALLY_OK;
+
+    for (int i = 0; i < most && next[0] != '\0' && err == TALLY_OK; i++) {
+        uint8_t place;
+
+        err = view_person(maker, next, &place);
+        if (err != TALLY_OK) return err;
+        if (place == POLICY_NOBODY) { /* who answers for it may have one */
+            next = view_text(maker, maker->to->person.responsible, &err);
+            continue;
+        }
+        *set |= UINT64_C(1) << place;
+        next = maker->to->responsible[place];
+    }
+    return err;
+}
+
+enum tally_err view_parties(struct view_maker *maker, const struct bytes *ids, uint32_t count,
+                            uint64_t *set)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        const char *id = view_text(maker, ids[i], &err);
+
+        if (err == TALLY_OK) err = view_party(maker, id, set);
+    }
+    return err;
+}
+
+/* A signature on the event itself is an approval of it. */
+static enum tally_err add_signers(struct view_maker *maker, const struct batch *batch)
+{
+    struct facts_view *to = maker->to;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++) {
+        struct ledger_key key;
+        bool found;
+        uint8_t place = POLICY_NOBODY;
+
+        err = key_get(maker->entries, batch->signers[i].key_id.bytes, &found, &key);
+        if (err == TALLY_OK && found) err = view_person(maker, key.principal, &place);
+        if (err != TALLY_OK || place == POLICY_NOBODY) continue;
+        to->approvals[to->view.approvals_count++] =
+            (struct policy_approval){.person = place,
+                                     .meaning = (enum policy_meaning)batch->signers[i].meaning,
+                                     .stale = key.revoked,
+                                     .time_ms = to->view.now_ms};
+    }
+    return err;
+}
+
+/* Who voted has a place before all others, whom the policy may only exclude. */
+static enum tally_err add_voters(struct view_maker *maker)
+{
+    const struct facts *facts = maker->facts;
+    enum tally_err err = TALLY_OK;
+
+    if (maker->event->type != EVENT_STAGE_TRANSITIONED ||
+        facts->governance.level < LEVEL_STANDING)
+        return TALLY_OK;
+    for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++) {
+        const char *by = view_text(maker, facts->approvals[i].by, &err);
+        uint8_t place;
+
+        if (err == TALLY_OK) err = view_person(maker, by, &place);
+    }
+    return err;
+}
+
+/* An approval is for weights that may have been registered before: for a stricter tier, and by
+ * others who made them. */
+static enum tally_err put_weights(struct view_maker *maker)
+{
+    const struct decide_subject *subject = &maker->facts->facts.subject;
+    struct policy_view *view = &maker->to->view;
+    struct tally_hash name;
+    struct weights weights;
+    uint8_t tier;
+    bool found;
+    enum tally_err err;
+
+    if (!stages_about(maker->event->type) || !subject->registered ||
+        maker->facts->governance.level < LEVEL_STANDING)
+        return TALLY_OK;
+    err = weights_in(maker->entries, &subject->manifest_root, &name);
+    if (err == TALLY_OK) err = weights_get(maker->entries, &name, &found, &weights);
+    if (err != TALLY_OK) return err;
+    err = weights_tier(maker->entries, &weights, &tier);
+    if (err != TALLY_OK) return err;
+    if (view->tier != 0 && tier > (uint32_t)view->tier) view->tier = (enum policy_tier)tier;
+    return view_parties(maker, weights.makers, weights.makers_count, &view->authors);
+}
+
+static enum tally_err gather_persons(struct view_maker *maker, const struct batch *batch)
+{
+    struct policy_view *view = &maker->to->view;
+    const struct event *event = maker->event;
+    const struct parties *whose = &maker->facts->parties;
+    enum tally_err err = view_person(maker, event->actor, &view->actor);
+
+    ASSERT(err != TALLY_OK || view->actor == 0); /* the batch is authentic: it is registered */
+    if (err == TALLY_OK) err = add_signers(maker, batch);
+    if (err == TALLY_OK) err = add_voters(maker);
+    if (err == TALLY_OK)
+        err = view_parties(maker, whose->items, whose->count, &view->requesters);
+    if (err == TALLY_OK && maker->model.owner.size > 0)
+        err = view_parties(maker, &maker->model.owner, 1, &view->owners);
+    if (err == TALLY_OK) {
+        const struct about *made = maker->version != NULL ? &maker->judged : &maker->about;
+
+        err = view_parties(maker, made->authors, made->authors_count, &view->authors);
+    }
+    if (err == TALLY_OK) err = put_weights(maker);
+    if (event->type == EVENT_VERSION_REGISTERED || event->type == EVENT_RUN_STARTED)
+        view->authors |= view->requesters;
+    if (event->type == EVENT_EVALUATION_RECORDED || event->type == EVENT_RISK_ASSESSED)
+        view->evaluators = view->requesters;
+    if (event_actor_meaning(event->type) == MEANING_EXECUTE) view->deployers = view->requesters;
+    return err;
+}
+
+/* ---- the subject ---- */
+
+static bool asks(const uint64_t events[2], uint32_t number)
+{
+    return (events[number / 64] >> (number % 64) & 1) != 0;
+}
+
+/* The model that the event is about: its subject's, or that of what it names. */
+static enum tally_err find_model(struct view_maker *maker, bool *ret_ended)
+{
+    const struct event *event = maker->event;
+    const char *path = maker->version != NULL                  ? maker->version
+                       : event->type == EVENT_CHANGE_REQUESTED ? event->change_requested.model
+                                                               : event->subject;
+    const char *end;
+    struct topic topic;
+    enum tally_err err;
+    bool found;
+
+    *ret_ended = false;
+    if (strncmp(path, "model/", strlen("model/")) != 0) return TALLY_OK;
+    end = strchr(path + strlen("model/"), '/');
+    const size_t size = end == NULL ? strlen(path) : (size_t)(end - path);
+    err = about_get(maker->entries, path, size, &maker->model);
+    if (err == TALLY_OK) err = topic_find(maker->entries, path, size, &found, &topic);
+    if (err == TALLY_OK) *ret_ended = topic.ended;
+    return err;
+}
+
+static void put_tier(struct view_maker *maker, enum event_subject_kind kind)
+{
+    struct policy_view *view = &maker->to->view;
+    const bool has_none = kind != SUBJECT_MODEL && kind != SUBJECT_VERSION &&
+                          kind != SUBJECT_RUN && kind != SUBJECT_ENDPOINT &&
+                          kind != SUBJECT_REQUEST && kind != SUBJECT_INCIDENT;
+
+    view->tier = (enum policy_tier)maker->model.tier;
+    if (maker->event->type == EVENT_MODEL_CREATED)
+        view->tier = (enum policy_tier)maker->event->model.tier;
+    if (maker->event->type == EVENT_MODEL_UPDATED &&
+        maker->event->model.tier > (uint32_t)view->tier)
+        view->tier = (enum policy_tier)maker->event->model.tier; /* the stricter of the two */
+    if (view->tier == 0 && !has_none) view->unknown |= FACT_TIER;
+}
+
+static void put_kind(struct view_maker *maker, enum event_subject_kind kind)
+{
+    struct policy_view *view = &maker->to->view;
+    uint32_t number = maker->judged.kind;
+
+    if (maker->event->type == EVENT_VERSION_REGISTERED)
+        number = maker->event->version_registered.kind;
+    /* A kind that policies have no word for is not known to them. */
+    view->kind = number > POLICY_KIND_QUANTISED ? 0 : (enum policy_kind)number;
+    if (view->kind == 0 && (kind == SUBJECT_VERSION || kind == SUBJECT_ENDPOINT ||
+                            kind == SUBJECT_REQUEST || kind == SUBJECT_INCIDENT))
+        view->unknown |= FACT_KIND;
+}
+
+static enum tally_err put_environment(struct view_maker *maker)
+{
+    struct policy_view *view = &maker->to->view;
+    const struct event *event = maker->event;
+    struct bytes found = maker->about.environment;
+    enum tally_err err = TALLY_OK;
+
+    if (event->environment != NULL) { /* "": it is about none */
+        view->environment = event->environment;
+        return TALLY_OK;
+    }
+    if (event->type == EVENT_APPROVAL_REJECTED || event->type == EVENT_APPROVAL_WITHDRAWN)
+        found = maker->facts->facts.stage.request == DECIDE_REQUEST_ABSENT
+                    ? (struct bytes){0}
+                    : maker->facts->request.environment;
+    if (found.size > 0) view->environment = view_text(maker, found, &err);
+    if (view->environment[0] == '\0') view->unknown |= FACT_ENVIRONMENT;
+    return err;
+}
+
+/* The version that the event is about, and what it is. */
+static enum tally_err find_version(struct view_maker *maker, enum event_subject_kind kind)
+{
+
+    maker->version = kind == SUBJECT_VERSION ? maker->event->subject : maker->facts->version;
+    if (maker->version == NULL) return TALLY_OK;
+    if (kind == SUBJECT_VERSION) {
+        maker->judged = maker->about;
+        return TALLY_OK;
+    }
+    return about_get(maker->entries, maker->version, strlen(maker->version), &maker->judged);
+}
+
+/* What the bases and data sets of the version, or of what begins, have become. */
+static enum tally_err put_inputs(struct view_maker *maker)
+{
+    struct facts *facts = maker->facts;
+    struct policy_view *view = &maker->to->view;
+    uint64_t house;
+    enum tally_err err = house_of(maker->entries, maker->event->subject, &house);
+
+    if (err == TALLY_OK && facts->inputs.lineage.count == 0 && maker->version != NULL &&
+        facts->facts.subject.registered)
+        err = inputs_of(maker->entries, &facts->facts.subject.manifest_root,
+                        marks_reach(facts, maker->event), house, &facts->inputs);
+    view->base = facts->inputs.base;
+    view->data = facts->inputs.data;
+    return err;
+}
+
+/* What has become of the version, and of its bytes under any name. */
+static enum tally_err put_states(struct view_maker *maker)
+{
+    const struct facts *facts = maker->facts;
+    struct policy_view *view = &maker->to->view;
+    const struct decide_subject *subject = &facts->facts.subject;
+    struct home about;
+    struct stage stage = {.approved = false};
+    uint64_t house;
+    enum tally_err err;
+
+    if (maker->version == NULL ||
+        event_subject_kind(maker->event->subject, NULL) != SUBJECT_VERSION)
+        return TALLY_OK;
+    err = house_of(maker->entries, maker->version, &house);
+    if (err == TALLY_OK)
+        err = words_about(maker->entries, &subject->manifest_root,
+                          marks_reach(facts, maker->event), house, &about);
+    if (err == TALLY_OK && view->environment[0] != '\0')
+        err = stage_get(maker->entries, maker->version, text_bytes(view->environment), &stage);
+    if (err != TALLY_OK) return err;
+    if (about.mark.quarantines > 0) view->states |= 1U << POLICY_STATE_QUARANTINED;
+    if (about.mark.status == MARK_REVOKED) view->states |= 1U << POLICY_STATE_REVOKED;
+    if (inputs_tainted(&facts->inputs)) view->states |= 1U << POLICY_STATE_TAINTED;
+    if (maker->judged.deprecated) view->states |= 1U << POLICY_STATE_DEPRECATED;
+    if (subject->ended && about.mark.status != MARK_REVOKED)
+        view->states |= 1U << POLICY_STATE_RETIRED;
+    if (stage.approved) view->states |= 1U << POLICY_STATE_APPROVED;
+    if (stage.live > 0) view->states |= 1U << POLICY_STATE_ACTIVE;
+    return TALLY_OK;
+}
+
+static enum tally_err gather_subject(struct view_maker *maker)
+{
+    const struct event *event = maker->event;
+    const struct governance *governance = &maker->facts->governance;
+    const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
+    struct policy_view *view = &maker->to->view;
+    const uint32_t facts = event_type_info(event->type)->facts;
+    const bool publishes = event->type == EVENT_POLICY_PUBLISHED;
+    bool model_ended = false;
+    enum tally_err err =
+        about_get(maker->entries, event->subject, strlen(event->subject), &maker->about);
+
+    if (err == TALLY_OK) err = find_version(maker, kind);
+    if (err == TALLY_OK) err = find_model(maker, &model_ended);
+    if (err != TALLY_OK) return err;
+    if ((facts & FACT_TIER) != 0) put_tier(maker, kind);
+    if ((facts & FACT_KIND) != 0) put_kind(maker, kind);
+    if ((facts & FACT_ENVIRONMENT) != 0) err = put_environment(maker);
+    if (err == TALLY_OK && asks(maker->govern->policy.inputs, view->event))
+        err = put_inputs(maker);
+    if (err == TALLY_OK) err = put_states(maker);
+    if (event->data_class > POLICY_CLASS_PERSONAL)
+        view->unknown |= FACT_DATA_CLASS;
+    else
+        view->data_class = (enum policy_class)event->data_class;
+    if (!publishes && maker->facts->facts.subject.registered)
+        view->states |= 1U << POLICY_STATE_REGISTERED;
+    if (model_ended) view->states |= 1U << POLICY_STATE_ARCHIVED;
+    if (maker->facts->facts.erasure.held) view->states |= 1U << POLICY_STATE_HELD;
+    view->unreviewed_breakglass = governance->unreviewed > 0;
+    for (uint32_t i = POLICY_SEVERITY_MINOR; i <= POLICY_SEVERITY_CRITICAL; i++) {
+        if (governance->incidents[i] > 0) view->incidents |= 1U << i;
+    }
+    return err;
+}
+
+/* ---- fields ---- */
+
+static enum tally_err gather_fields(struct view_maker *maker)
+{
+    struct facts_view *to = maker->to;
+    struct event_value values[POLICY_FIELDS_MAX];
+    enum tally_err err = event_values(maker->event->bytes, maker->entries->arena, values,
+                                      POLICY_FIELDS_MAX, &to->view.fields_count);
+
+    for (uint32_t i = 0; i < to->view.fields_count && err == TALLY_OK; i++) {
+        to->fields[i] = (struct policy_field){
+            .name = values[i].name, .text = values[i].text, .number = values[i].number};
+    }
+    return err == TALLY_OK || err == TALLY_E_NO_MEMORY ? err : TALLY_E_CORRUPT;
+}
+
+enum tally_err view_gather(const struct govern *govern, const struct batch *batch,
+                           const struct event *event, struct facts *facts,
+                           const struct policy *policy)
+{
+    struct facts_view *to = &facts->view;
+    struct view_maker maker = {.entries = &govern->entries,
+                               .govern = govern,
+                               .event = event,
+                               .policy = policy,
+                               .facts = facts,
+                               .to = to};
+    enum tally_err err;
+
+    to->view = (struct policy_view){.event = policy_event_of(event->type),
+                                    .subject = event->subject,
+                                    .environment = "",
+                                    .persons = to->persons,
+                                    .approvals = to->approvals,
+                                    .fields = to->fields,
+                                    .results = to->results,
+                                    .now_ms = govern->time_ms};
+    err = gather_subject(&maker);
+    if (err == TALLY_OK) err = gather_persons(&maker, batch);
+    if (err == TALLY_OK && (asks(govern->policy.evidence, to->view.event) ||
+                            event->type == EVENT_STAGE_TRANSITIONED))
+        err = view_results(&maker);
+    if (err == TALLY_OK) err = view_request(&maker);
+    if (err != TALLY_OK || event->bytes.size == 0 ||
+        !asks(govern->policy.fields, to->view.event))
+        return err;
+    return gather_fields(&maker);
+}

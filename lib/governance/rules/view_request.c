@@ -1,0 +1,136 @@
+#include "crypto/hash.h"
+#include "event/level.h"
+#include "governance/rules/release/votes.h"
+#include "governance/rules/view.h"
+
+/* ---- results ---- */
+
+static enum tally_err add_result(struct view_maker *maker, const struct result *result,
+                                 bool retracted)
+{
+    struct policy_view *view = &maker->to->view;
+    enum tally_err err = TALLY_OK;
+    const char *by = view_text(maker, result->by.items[0], &err);
+    struct policy_result *to = &maker->to->results[view->results_count];
+
+    *to = (struct policy_result){.kind = (enum policy_evidence_kind)result->kind,
+                                 .suite = view_text(maker, result->suite, &err),
+                                 .verdict = (enum policy_verdict)result->verdict,
+                                 .retracted = retracted,
+                                 .time_ms = result->time_ms,
+                                 .index = result->index};
+    maker->to->result_events[view->results_count] = result->event;
+    view->results_count++;
+    maker->crowded = false;
+    if (err == TALLY_OK) err = view_person(maker, by, &to->by);
+    if (err == TALLY_OK)
+        err = view_parties(maker, result->by.items, result->by.count, &to->behind);
+    if (maker->crowded) to->by = POLICY_NOBODY;
+    view->evaluators |= to->behind;
+    return err;
+}
+
+enum tally_err view_results(struct view_maker *maker)
+{
+    const struct decide_subject *subject = &maker->facts->facts.subject;
+    uint32_t count = 0;
+    enum tally_err err;
+
+    if (event_subject_kind(maker->event->subject, NULL) != SUBJECT_VERSION ||
+        !subject->registered)
+        return TALLY_OK;
+    err = results_count(maker->entries, &subject->manifest_root, &count);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        const bool newest_first = maker->facts->governance.level >= LEVEL_STANDING;
+        struct result result;
+        bool retracted;
+
+        err = doubt_result(maker->entries, &maker->facts->doubts, &subject->manifest_root,
+                           newest_first ? count - 1 - i : i, &result, &retracted);
+        if (err == TALLY_OK) err = add_result(maker, &result, retracted);
+    }
+    return err;
+}
+
+/* ---- requests ---- */
+
+/* Does this result of the request's evidence still stand? Not when it was retracted, or a newer
+ * one of the same kind and suite failed; from feature level 3 on also when that one was taken
+ * back later: what a vote rested on is gone for good. */
+static bool stands(const struct facts *facts, uint32_t place)
+{
+    const struct facts_view *view = &facts->view;
+    const struct policy_result *result = &view->results[place];
+    const bool for_good = facts->governance.level >= LEVEL_STANDING;
+
+    if (result->retracted) return false;
+    for (uint32_t i = 0; i < view->view.results_count; i++) {
+        const struct policy_result *other = &view->results[i];
+
+        if (other->index > result->index && (for_good || !other->retracted) &&
+            other->kind == result->kind && other->verdict == POLICY_VERDICT_FAILED &&
+            strcmp(other->suite, result->suite) == 0)
+            return false;
+    }
+    return true;
+}
+
+bool view_evidence_stands(const struct facts *facts)
+{
+    const struct request *request = &facts->request;
+
+    for (uint32_t i = 0; i < request->evidence_count; i++) {
+        bool stood = false;
+
+        for (uint32_t k = 0; k < facts->view.view.results_count && !stood; k++)
+            stood = hash_equal(&request->evidence[i], &facts->view.result_events[k]) &&
+                    stands(facts, k);
+        if (!stood) return false;
+    }
+    return true;
+}
+
+static enum tally_err add_approval(struct view_maker *maker, const struct approval *approval,
+                                   bool stale)
+{
+    struct facts_view *to = maker->to;
+    enum tally_err err = TALLY_OK;
+    const char *by = view_text(maker, approval->by, &err);
+    uint8_t place = POLICY_NOBODY;
+    struct ledger_key key;
+    bool found = false, in_doubt = false, kept = true;
+
+    if (err == TALLY_OK) err = key_get(maker->entries, approval->key_id.bytes, &found, &key);
+    if (err == TALLY_OK)
+        err = doubt_record(maker->entries, &maker->facts->doubts, approval->index, &in_doubt);
+    if (err == TALLY_OK) err = view_person(maker, by, &place);
+    if (err == TALLY_OK && place != POLICY_NOBODY &&
+        maker->facts->governance.level >= LEVEL_STANDING)
+        err = votes_kept(maker, approval, place, &kept);
+    if (err != TALLY_OK || place == POLICY_NOBODY) return err;
+    to->approvals[to->view.approvals_count++] = (struct policy_approval){
+        .person = place,
+        .meaning = POLICY_MEANING_APPROVE,
+        .stale = stale || in_doubt || !kept || !found || (key.revoked && !key.rotated),
+        .time_ms = approval->time_ms};
+    return TALLY_OK;
+}
+
+enum tally_err view_request(struct view_maker *maker)
+{
+    const struct facts *facts = maker->facts;
+    struct policy_view *view = &maker->to->view;
+    const bool named = facts->facts.stage.request == DECIDE_REQUEST_OPEN;
+    const struct parties *by = &facts->request.by;
+    enum tally_err err = TALLY_OK;
+    bool stale;
+
+    if (maker->event->type != EVENT_STAGE_TRANSITIONED || !named) return TALLY_OK;
+    view->requested_ms = facts->request.time_ms;
+    view->requesters = 0; /* who asked for it; who carries it out are the deployers */
+    err = view_parties(maker, by->items, by->count, &view->requesters);
+    stale = !view_evidence_stands(facts);
+    for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++)
+        err = add_approval(maker, &facts->approvals[i], stale);
+    return err;
+}

@@ -1,0 +1,33 @@
+/* basis - what records rest on, and which keys were stolen, as it is kept (entry.h). What
+ * follows from it: doubt.h.
+ *
+ *   key               value
+ *   'y' record u64    struct basis
+ *   'y' line u32      u64: the first record that a stolen key of this line may have signed */
+#ifndef ENTRY_BASIS_H
+#define ENTRY_BASIS_H
+
+#include "governance/state/entry.h"
+
+enum { BASIS_MAX = 256 };
+struct basis_item {
+    uint32_t line;  /* of a key: struct ledger_key */
+    uint64_t index; /* the newest record that it signed and on which this one rests */
+};
+struct basis {
+    uint32_t count;
+    struct basis_item items[BASIS_MAX]; /* by line, each once */
+};
+/* Empty for records that have none, such as genesis. */
+TALLY_NODISCARD enum tally_err basis_get(const struct entries *entries, uint64_t index,
+                                         struct basis *ret_basis);
+TALLY_NODISCARD enum tally_err basis_put(const struct entries *entries, uint64_t index,
+                                         const struct basis *basis);
+
+/* Since which record the keys of this line are said to be stolen; UINT64_MAX: they are not. */
+TALLY_NODISCARD enum tally_err theft_get(const struct entries *entries, uint32_t line,
+                                         uint64_t *ret_since);
+TALLY_NODISCARD enum tally_err theft_put(const struct entries *entries, uint32_t line,
+                                         uint64_t since);
+
+#endif

@@ -1,0 +1,254 @@
+#include "governance/state/duty.h"
+
+#include "base/assert.h"
+
+enum { EMERGENCY_VERSION = 1, COMMITMENT_SIZE = 32 + 8 + 1, HOLD_SIZE = 32 + 8 };
+
+/* ---- emergencies ---- */
+
+static bool decode_emergency(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader);
+    struct emergency *emergency = ret;
+    uint8_t closed, reviewed;
+
+    emergency->list = bytes_get_u64(&reader);
+    emergency->actions = bytes_get_u32(&reader);
+    emergency->uses = bytes_get_u32(&reader);
+    emergency->uses_max = bytes_get_u32(&reader);
+    emergency->expires_ms = bytes_get_u64(&reader);
+    emergency->review_due_ms = bytes_get_u64(&reader);
+    closed = bytes_get_u8(&reader);
+    reviewed = bytes_get_u8(&reader);
+    emergency->closed = closed == 1;
+    emergency->reviewed = reviewed == 1;
+    emergency->environment = entry_text_get(&reader);
+    parties_decode(&reader, &emergency->by);
+    return bytes_reader_done(&reader) && version == EMERGENCY_VERSION && closed <= 1 &&
+           reviewed <= 1;
+}
+
+enum tally_err emergency_get(const struct entries *entries, const struct tally_hash *opening,
+                             bool *ret_found, struct emergency *ret_emergency)
+{
+    struct entry_key key;
+
+    entry_key_make('h', opening->bytes, sizeof opening->bytes, &key);
+    return entry_read(entries, &key, "emergency", decode_emergency, ret_emergency, ret_found);
+}
+
+enum tally_err emergency_put(const struct entries *entries, const struct tally_hash *opening,
+                             const struct emergency *emergency)
+{
+    uint8_t value[1 + 8 + 3 * 4 + 2 * 8 + 2 + 2 + LIMIT_NAME_SIZE + PARTIES_SIZE_MAX];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    bytes_put_u8(&writer, EMERGENCY_VERSION);
+    bytes_put_u64(&writer, emergency->list);
+    bytes_put_u32(&writer, emergency->actions);
+    bytes_put_u32(&writer, emergency->uses);
+    bytes_put_u32(&writer, emergency->uses_max);
+    bytes_put_u64(&writer, emergency->expires_ms);
+    bytes_put_u64(&writer, emergency->review_due_ms);
+    bytes_put_u8(&writer, emergency->closed ? 1 : 0);
+    bytes_put_u8(&writer, emergency->reviewed ? 1 : 0);
+    entry_text_put(&writer, emergency->environment);
+    parties_encode(&writer, &emergency->by);
+    ASSERT(!writer.bad);
+    entry_key_make('h', opening->bytes, sizeof opening->bytes, &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}
+
+static bool decode_watch(struct bytes value, void *ret)
+{
+    struct watch *watch = ret;
+
+    if (value.size % 32 != 0 || value.size > sizeof watch->openings) return false;
+    watch->count = (uint32_t)(value.size / 32);
+    memcpy(watch->openings, value.data, value.size);
+    return true;
+}
+
+enum tally_err watch_get(const struct entries *entries, const char *environment,
+                         struct watch *ret_watch)
+{
+    struct entry_key key;
+
+    ret_watch->count = 0;
+    entry_key_make('h', environment, strlen(environment) + 1, &key);
+    return entry_read(entries, &key, "watch over an environment", decode_watch, ret_watch,
+                      NULL);
+}
+
+enum tally_err watch_put(const struct entries *entries, const char *environment,
+                         const struct watch *watch)
+{
+    struct entry_key key;
+
+    ASSERT(watch->count <= WATCH_MAX);
+    entry_key_make('h', environment, strlen(environment) + 1, &key);
+    return entry_put(entries, &key, bytes_of(watch->openings, (size_t)watch->count * 32));
+}
+
+/* ---- commitments ---- */
+
+enum tally_err commitments_get(const struct entries *entries, const struct tally_hash *event,
+                               struct commitment **ret_items, uint32_t *ret_count)
+{
+    struct bytes_reader reader;
+    struct entry_key key;
+    struct bytes value;
+    enum tally_err err;
+
+    *ret_items = NULL;
+    *ret_count = 0;
+    entry_key_make('u', event->bytes, sizeof event->bytes, &key);
+    err = entry_get(entries, &key, &value);
+    if (err != TALLY_OK || value.data == NULL) return err;
+    *ret_count = (uint32_t)(value.size / COMMITMENT_SIZE);
+    *ret_items = arena_alloc(entries->arena, *ret_count * sizeof **ret_items);
+    if (*ret_items == NULL) return TALLY_E_NO_MEMORY;
+    reader = bytes_reader(value.data, value.size);
+    for (uint32_t i = 0; i < *ret_count; i++) {
+        uint8_t erased;
+
+        bytes_get_copy(&reader, (*ret_items)[i].hash.bytes, 32);
+        (*ret_items)[i].erase_not_before_ms = bytes_get_u64(&reader);
+        erased = bytes_get_u8(&reader);
+        (*ret_items)[i].erased = erased == 1;
+        if (erased > 1) reader.bad = true;
+    }
+    return bytes_reader_done(&reader) ? TALLY_OK
+                                      : entry_damaged(entries, "commitments of an event");
+}
+
+enum tally_err commitments_put(const struct entries *entries, const struct tally_hash *event,
+                               const struct commitment *items, uint32_t count)
+{
+    const size_t size = (size_t)count * COMMITMENT_SIZE;
+    uint8_t *value = arena_alloc(entries->arena, size);
+    struct bytes_writer writer = bytes_writer(value, size);
+    struct entry_key key;
+
+    if (value == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count; i++) {
+        bytes_put(&writer, items[i].hash.bytes, 32);
+        bytes_put_u64(&writer, items[i].erase_not_before_ms);
+        bytes_put_u8(&writer, items[i].erased ? 1 : 0);
+    }
+    ASSERT(!writer.bad && writer.at == size);
+    entry_key_make('u', event->bytes, sizeof event->bytes, &key);
+    return entry_put(entries, &key, bytes_of(value, size));
+}
+
+enum tally_err erasure_get(const struct entries *entries, const struct tally_hash *request,
+                           struct tally_hash *ret_target)
+{
+    struct entry_key key;
+
+    *ret_target = (struct tally_hash){{0}};
+    entry_key_numbered('u', request->bytes, sizeof request->bytes, 1, 1, &key);
+    return entry_read(entries, &key, "request for erasure", entry_decode_hash, ret_target,
+                      NULL);
+}
+
+enum tally_err erasure_put(const struct entries *entries, const struct tally_hash *request,
+                           const struct tally_hash *target)
+{
+    struct entry_key key;
+
+    entry_key_numbered('u', request->bytes, sizeof request->bytes, 1, 1, &key);
+    return entry_put(entries, &key, bytes_of(target->bytes, sizeof target->bytes));
+}
+
+/* ---- holds and retention ---- */
+
+static bool decode_holds(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct hold_list *holds = ret;
+
+    if (value.size > (size_t)HOLDS_MAX * HOLD_SIZE) return false;
+    while (reader.at < reader.size && !reader.bad) {
+        bytes_get_copy(&reader, holds->items[holds->count].event.bytes, 32);
+        holds->items[holds->count++].until_ms = bytes_get_u64(&reader);
+    }
+    return bytes_reader_done(&reader);
+}
+
+enum tally_err holds_get(const struct entries *entries, struct bytes scope,
+                         struct hold_list *ret_holds)
+{
+    struct entry_key key;
+
+    ret_holds->count = 0;
+    entry_key_make('o', scope.data, scope.size, &key);
+    return entry_read(entries, &key, "list of holds", decode_holds, ret_holds, NULL);
+}
+
+enum tally_err holds_put(const struct entries *entries, struct bytes scope,
+                         const struct hold_list *holds)
+{
+    uint8_t value[HOLDS_MAX * HOLD_SIZE];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    for (uint32_t i = 0; i < holds->count; i++) {
+        bytes_put(&writer, holds->items[i].event.bytes, 32);
+        bytes_put_u64(&writer, holds->items[i].until_ms);
+    }
+    ASSERT(!writer.bad);
+    entry_key_make('o', scope.data, scope.size, &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}
+
+/* A number before a path: no scope begins with one. */
+static void key_behind(uint8_t number, struct bytes path, struct entry_key *ret_key)
+{
+    uint8_t name[1 + LIMIT_SUBJECT_SIZE];
+
+    ASSERT(path.size <= LIMIT_SUBJECT_SIZE);
+    name[0] = number;
+    memcpy(name + 1, path.data, path.size);
+    entry_key_make('o', name, 1 + path.size, ret_key);
+}
+
+enum tally_err hold_scope_get(const struct entries *entries, const char *hold,
+                              struct bytes *ret_scope)
+{
+    struct entry_key key;
+    enum tally_err err;
+
+    key_behind(0, text_bytes(hold), &key);
+    err = entry_get(entries, &key, ret_scope);
+    return err != TALLY_OK || ret_scope->data != NULL ? err : entry_damaged(entries, "hold");
+}
+
+enum tally_err hold_scope_put(const struct entries *entries, const char *hold,
+                              const char *scope)
+{
+    struct entry_key key;
+
+    key_behind(0, text_bytes(hold), &key);
+    return entry_put(entries, &key, text_bytes(scope));
+}
+
+enum tally_err retention_get(const struct entries *entries, struct bytes path,
+                             uint64_t *ret_until_ms)
+{
+    struct entry_key key;
+
+    *ret_until_ms = 0;
+    key_behind(1, path, &key);
+    return entry_read(entries, &key, "retention", entry_decode_number, ret_until_ms, NULL);
+}
+
+enum tally_err retention_put(const struct entries *entries, const char *path, uint64_t until_ms)
+{
+    struct entry_key key;
+
+    key_behind(1, text_bytes(path), &key);
+    return entry_put_number(entries, &key, until_ms);
+}

@@ -1,0 +1,88 @@
+/* duty - emergencies and their reviews, holds, retention and what has to be destroyed, as it is
+ * kept (entry.h).
+ *
+ *   key                        value
+ *   'h' opening (event hash)   struct emergency
+ *   'h' environment, 0         struct watch: what is open there, and what waits for a review
+ *   'u' event hash             struct commitment, one after the other: those of that event
+ *   'u' event hash, 1          of an erasure.requested: the event whose commitments it means
+ *   'o' scope                  struct hold_list: the holds on exactly this scope
+ *   'o' 0, hold                the scope of that hold
+ *   'o' 1, subject             u64: what is committed to below it is kept until then */
+#ifndef ENTRY_DUTY_H
+#define ENTRY_DUTY_H
+
+#include "governance/state/people.h"
+
+struct emergency {
+    uint64_t list; /* of the incident's topic */
+    uint32_t actions, uses, uses_max;
+    uint64_t expires_ms, review_due_ms;
+    bool closed, reviewed;
+    struct bytes environment;
+    struct parties by; /* who opened it */
+};
+/* An emergency is named by the hash of the event that opened it. */
+TALLY_NODISCARD enum tally_err emergency_get(const struct entries *entries,
+                                             const struct tally_hash *opening, bool *ret_found,
+                                             struct emergency *ret_emergency);
+TALLY_NODISCARD enum tally_err emergency_put(const struct entries *entries,
+                                             const struct tally_hash *opening,
+                                             const struct emergency *emergency);
+
+enum { WATCH_MAX = 4 };
+struct watch {
+    uint32_t count; /* of those not reviewed; the last one may be open */
+    struct tally_hash openings[WATCH_MAX];
+};
+TALLY_NODISCARD enum tally_err watch_get(const struct entries *entries, const char *environment,
+                                         struct watch *ret_watch);
+TALLY_NODISCARD enum tally_err watch_put(const struct entries *entries, const char *environment,
+                                         const struct watch *watch);
+
+struct commitment {
+    struct tally_hash hash;
+    uint64_t erase_not_before_ms;
+    bool erased;
+};
+/* Those of an event, in the arena; *ret_items is NULL when it has none. */
+TALLY_NODISCARD enum tally_err commitments_get(const struct entries *entries,
+                                               const struct tally_hash *event,
+                                               struct commitment **ret_items,
+                                               uint32_t *ret_count);
+TALLY_NODISCARD enum tally_err commitments_put(const struct entries *entries,
+                                               const struct tally_hash *event,
+                                               const struct commitment *items, uint32_t count);
+/* The event whose commitments an erasure.requested means; zeros: there is no such request. */
+TALLY_NODISCARD enum tally_err erasure_get(const struct entries *entries,
+                                           const struct tally_hash *request,
+                                           struct tally_hash *ret_target);
+TALLY_NODISCARD enum tally_err erasure_put(const struct entries *entries,
+                                           const struct tally_hash *request,
+                                           const struct tally_hash *target);
+
+enum { HOLDS_MAX = 16 };
+struct hold_list {
+    uint32_t count;
+    struct {
+        struct tally_hash event; /* that placed it */
+        uint64_t until_ms;       /* 0: until it is released */
+    } items[HOLDS_MAX];
+};
+TALLY_NODISCARD enum tally_err holds_get(const struct entries *entries, struct bytes scope,
+                                         struct hold_list *ret_holds);
+TALLY_NODISCARD enum tally_err holds_put(const struct entries *entries, struct bytes scope,
+                                         const struct hold_list *holds);
+/* `hold` is hold/<id>. TALLY_E_CORRUPT also when there is none. */
+TALLY_NODISCARD enum tally_err hold_scope_get(const struct entries *entries, const char *hold,
+                                              struct bytes *ret_scope);
+TALLY_NODISCARD enum tally_err hold_scope_put(const struct entries *entries, const char *hold,
+                                              const char *scope);
+
+/* 0: nothing was said. */
+TALLY_NODISCARD enum tally_err retention_get(const struct entries *entries, struct bytes path,
+                                             uint64_t *ret_until_ms);
+TALLY_NODISCARD enum tally_err retention_put(const struct entries *entries, const char *path,
+                                             uint64_t until_ms);
+
+#endif

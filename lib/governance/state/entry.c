@@ -1,0 +1,112 @@
+#include "governance/state/entry.h"
+
+#include "base/assert.h"
+
+void entry_key_numbered(char letter, const void *data, size_t size, uint64_t number,
+                        size_t number_size, struct entry_key *ret_key)
+{
+    struct bytes_writer writer = bytes_writer(ret_key->data, sizeof ret_key->data);
+
+    bytes_put_u8(&writer, (uint8_t)letter);
+    bytes_put(&writer, data, size);
+    if (number_size > 0) bytes_put_number(&writer, number, number_size);
+    ASSERT(!writer.bad);
+    ret_key->family = ENTRY_STATE;
+    ret_key->size = writer.at;
+}
+
+void entry_key_make(char letter, const void *data, size_t size, struct entry_key *ret_key)
+{
+    entry_key_numbered(letter, data, size, 0, 0, ret_key);
+}
+
+void entry_key_parts(char letter, const struct bytes *parts, size_t count,
+                     struct entry_key *ret_key)
+{
+    struct bytes_writer writer = bytes_writer(ret_key->data, sizeof ret_key->data);
+
+    bytes_put_u8(&writer, (uint8_t)letter);
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0) bytes_put_u8(&writer, 0);
+        bytes_put(&writer, parts[i].data, parts[i].size);
+    }
+    ASSERT(!writer.bad);
+    ret_key->family = ENTRY_STATE;
+    ret_key->size = writer.at;
+}
+
+void entry_key_meta(const char *name, struct entry_key *ret_key)
+{
+    ret_key->family = ENTRY_META;
+    ret_key->size = strlen(name);
+    ASSERT(ret_key->size <= sizeof ret_key->data);
+    memcpy(ret_key->data, name, ret_key->size);
+}
+
+enum tally_err entry_get(const struct entries *entries, const struct entry_key *key,
+                         struct bytes *ret_value)
+{
+    *ret_value = (struct bytes){0};
+    return entries->get(entries->context, key, entries->arena, ret_value, entries->diag);
+}
+
+enum tally_err entry_put(const struct entries *entries, const struct entry_key *key,
+                         struct bytes value)
+{
+    return entries->put(entries->context, key, value);
+}
+
+enum tally_err entry_damaged(const struct entries *entries, const char *what)
+{
+    tally_diag_set(entries->diag, "the stored %s does not decode", what);
+    return TALLY_E_CORRUPT;
+}
+
+enum tally_err entry_read(const struct entries *entries, const struct entry_key *key,
+                          const char *what, entry_decode *decode, void *ret, bool *ret_found)
+{
+    struct bytes value;
+    const enum tally_err err = entry_get(entries, key, &value);
+
+    if (ret_found != NULL) *ret_found = value.data != NULL;
+    if (err != TALLY_OK || value.data == NULL) return err;
+    return decode(value, ret) ? TALLY_OK : entry_damaged(entries, what);
+}
+
+bool entry_decode_number(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+
+    *(uint64_t *)ret = bytes_get_u64(&reader);
+    return bytes_reader_done(&reader);
+}
+
+bool entry_decode_hash(struct bytes value, void *ret)
+{
+    if (value.size != sizeof(struct tally_hash)) return false;
+    memcpy(ret, value.data, value.size);
+    return true;
+}
+
+enum tally_err entry_put_number(const struct entries *entries, const struct entry_key *key,
+                                uint64_t number)
+{
+    uint8_t value[8];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+
+    bytes_put_u64(&writer, number);
+    return entry_put(entries, key, bytes_of(value, sizeof value));
+}
+
+void entry_text_put(struct bytes_writer *writer, struct bytes text)
+{
+    bytes_put_u16(writer, (uint16_t)text.size);
+    bytes_put(writer, text.data, text.size);
+}
+
+struct bytes entry_text_get(struct bytes_reader *reader)
+{
+    const size_t size = bytes_get_u16(reader);
+
+    return bytes_of(bytes_get(reader, size), reader->bad ? 0 : size);
+}

@@ -1,0 +1,134 @@
+#include "governance/state/governance.h"
+
+#include "base/assert.h"
+
+enum { GOVERNANCE_VERSION = 3, NOTE_SIZE = 8 + 32 + 8 };
+
+static bool decode_governance(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader);
+    struct governance *governance = ret;
+
+    governance->level = bytes_get_u32(&reader);
+    for (int i = 0; i < 5; i++) governance->incidents[i] = bytes_get_u32(&reader);
+    governance->lines = bytes_get_u32(&reader);
+    governance->thefts = bytes_get_u32(&reader);
+    governance->doubt_from = bytes_get_u64(&reader);
+    governance->unreviewed = bytes_get_u32(&reader);
+    governance->holds = bytes_get_u32(&reader);
+    governance->newest = bytes_get_u64(&reader);
+    governance->effective_ms = bytes_get_u64(&reader);
+    governance->config = bytes_get_u64(&reader);
+    governance->members = bytes_get_u64(&reader);
+    bytes_get_copy(&reader, governance->digest.bytes, 32);
+    bytes_get_copy(&reader, governance->previous.bytes, 32);
+    return bytes_reader_done(&reader) && version == GOVERNANCE_VERSION;
+}
+
+enum tally_err governance_get(const struct entries *entries, struct governance *ret_governance)
+{
+    struct entry_key key;
+    bool found;
+    enum tally_err err;
+
+    entry_key_make('g', NULL, 0, &key);
+    err = entry_read(entries, &key, "state of governance", decode_governance, ret_governance,
+                     &found);
+    return err != TALLY_OK || found ? err : entry_damaged(entries, "state of governance");
+}
+
+enum tally_err governance_put(const struct entries *entries,
+                              const struct governance *governance)
+{
+    uint8_t value[1 + 10 * 4 + 5 * 8 + 2 * 32];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    bytes_put_u8(&writer, GOVERNANCE_VERSION);
+    bytes_put_u32(&writer, governance->level);
+    for (int i = 0; i < 5; i++) bytes_put_u32(&writer, governance->incidents[i]);
+    bytes_put_u32(&writer, governance->lines);
+    bytes_put_u32(&writer, governance->thefts);
+    bytes_put_u64(&writer, governance->doubt_from);
+    bytes_put_u32(&writer, governance->unreviewed);
+    bytes_put_u32(&writer, governance->holds);
+    bytes_put_u64(&writer, governance->newest);
+    bytes_put_u64(&writer, governance->effective_ms);
+    bytes_put_u64(&writer, governance->config);
+    bytes_put_u64(&writer, governance->members);
+    bytes_put(&writer, governance->digest.bytes, 32);
+    bytes_put(&writer, governance->previous.bytes, 32);
+    ASSERT(!writer.bad && writer.at == sizeof value);
+    entry_key_make('g', NULL, 0, &key);
+    return entry_put(entries, &key, bytes_of(value, sizeof value));
+}
+
+/* ---- policies ---- */
+
+enum tally_err policy_get(const struct entries *entries, uint64_t version,
+                          struct tally_hash *ret_digest, struct bytes *ret_policy)
+{
+    const size_t head = sizeof ret_digest->bytes;
+    struct entry_key key;
+    struct bytes value;
+    enum tally_err err;
+
+    entry_key_numbered('g', NULL, 0, version, 8, &key);
+    err = entry_get(entries, &key, &value);
+    if (err != TALLY_OK) return err;
+    if (value.size < head) return entry_damaged(entries, "policy");
+    memcpy(ret_digest->bytes, value.data, head);
+    *ret_policy = bytes_of(value.data + head, value.size - head);
+    return TALLY_OK;
+}
+
+static void key_of_note(uint64_t version, struct entry_key *ret_key)
+{
+    entry_key_numbered('y', "p", 1, version, 8, ret_key);
+}
+
+enum tally_err policy_put(const struct entries *entries, uint64_t version,
+                          const struct policy_note *note, struct bytes policy)
+{
+    const size_t size = sizeof note->digest + policy.size;
+    uint8_t *value = arena_alloc(entries->arena, size), noted[NOTE_SIZE];
+    struct bytes_writer writer = bytes_writer(value, size);
+    struct bytes_writer noter = bytes_writer(noted, sizeof noted);
+    struct entry_key key;
+    enum tally_err err;
+
+    if (value == NULL) return TALLY_E_NO_MEMORY;
+    bytes_put(&writer, note->digest.bytes, sizeof note->digest.bytes);
+    bytes_put(&writer, policy.data, policy.size);
+    entry_key_numbered('g', NULL, 0, version, 8, &key);
+    err = entry_put(entries, &key, bytes_of(value, size));
+    bytes_put_u64(&noter, note->index);
+    bytes_put(&noter, note->digest.bytes, sizeof note->digest.bytes);
+    bytes_put_u64(&noter, note->keep_withdrawn_ms);
+    key_of_note(version, &key);
+    return err == TALLY_OK ? entry_put(entries, &key, bytes_of(noted, sizeof noted)) : err;
+}
+
+static bool decode_note(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct policy_note *note = ret;
+
+    note->index = bytes_get_u64(&reader);
+    bytes_get_copy(&reader, note->digest.bytes, sizeof note->digest.bytes);
+    note->keep_withdrawn_ms = bytes_get_u64(&reader);
+    return bytes_reader_done(&reader);
+}
+
+enum tally_err policy_note_get(const struct entries *entries, uint64_t version,
+                               struct policy_note *ret_note)
+{
+    struct entry_key key;
+    bool found;
+    enum tally_err err;
+
+    key_of_note(version, &key);
+    err = entry_read(entries, &key, "note of a policy", decode_note, ret_note, &found);
+    return err != TALLY_OK || found ? err : entry_damaged(entries, "note of a policy");
+}

@@ -1,0 +1,129 @@
+#include "governance/state/legacy/weights.h"
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+
+enum { WEIGHTS_VERSION = 1, PART_FACTS = 1 };
+
+static void key_of(const struct tally_hash *weights, struct entry_key *ret_key)
+{
+    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, PART_FACTS, 1, ret_key);
+}
+
+void weights_named(const struct tally_hash *alias, struct tally_hash *ret_weights)
+{
+    hash_tagged("tally/kept-weights/v1", alias->bytes, sizeof alias->bytes, ret_weights);
+}
+
+enum tally_err weights_in(const struct entries *entries, const struct tally_hash *root,
+                          struct tally_hash *ret_weights)
+{
+    struct entry_key key;
+
+    *ret_weights = *root;
+    entry_key_make('f', root->bytes, sizeof root->bytes, &key);
+    return entry_read(entries, &key, "weights in some bytes", entry_decode_hash, ret_weights,
+                      NULL);
+}
+
+enum tally_err weights_in_put(const struct entries *entries, const struct tally_hash *root,
+                              const struct tally_hash *weights)
+{
+    struct entry_key key;
+
+    entry_key_make('f', root->bytes, sizeof root->bytes, &key);
+    return entry_put(entries, &key, bytes_of(weights->bytes, sizeof weights->bytes));
+}
+
+static bool decode_weights(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader);
+    struct weights *weights = ret;
+
+    weights->tier = bytes_get_u8(&reader);
+    weights->model = entry_text_get(&reader);
+    weights->registered = bytes_get_u8(&reader) == 1;
+    weights->makers_count = bytes_get_u8(&reader);
+    if (weights->makers_count > ABOUT_AUTHORS_MAX) return false;
+    for (uint32_t i = 0; i < weights->makers_count; i++)
+        weights->makers[i] = entry_text_get(&reader);
+    return bytes_reader_done(&reader) && version == WEIGHTS_VERSION && weights->tier <= 3;
+}
+
+enum tally_err weights_get(const struct entries *entries, const struct tally_hash *weights,
+                           bool *ret_found, struct weights *ret_weights)
+{
+    struct entry_key key;
+
+    *ret_weights = (struct weights){.tier = 0};
+    key_of(weights, &key);
+    return entry_read(entries, &key, "facts of some weights", decode_weights, ret_weights,
+                      ret_found);
+}
+
+enum tally_err weights_put(const struct entries *entries, const struct tally_hash *name,
+                           const struct weights *weights)
+{
+    uint8_t value[4 + 2 + LIMIT_SUBJECT_SIZE + ABOUT_AUTHORS_MAX * (2 + LIMIT_SUBJECT_SIZE)];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    ASSERT(weights->makers_count <= ABOUT_AUTHORS_MAX);
+    bytes_put_u8(&writer, WEIGHTS_VERSION);
+    bytes_put_u8(&writer, weights->tier);
+    entry_text_put(&writer, weights->model);
+    bytes_put_u8(&writer, weights->registered ? 1 : 0);
+    bytes_put_u8(&writer, (uint8_t)weights->makers_count);
+    for (uint32_t i = 0; i < weights->makers_count; i++)
+        entry_text_put(&writer, weights->makers[i]);
+    ASSERT(!writer.bad);
+    key_of(name, &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}
+
+enum tally_err weights_tier(const struct entries *entries, const struct weights *weights,
+                            uint8_t *ret_tier)
+{
+    struct about model;
+    const enum tally_err err =
+        about_get(entries, (const char *)weights->model.data, weights->model.size, &model);
+
+    *ret_tier = model.tier > weights->tier ? model.tier : weights->tier;
+    return err;
+}
+
+static bool decode_home(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct home *home = ret;
+
+    mark_decode(&reader, &home->mark);
+    home->withdrawn_ms = bytes_get_u64(&reader);
+    return bytes_reader_done(&reader);
+}
+
+enum tally_err home_get(const struct entries *entries, const struct tally_hash *weights,
+                        uint64_t house, struct home *ret_home)
+{
+    struct entry_key key;
+
+    *ret_home = (struct home){.withdrawn_ms = 0};
+    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, house, 8, &key);
+    return entry_read(entries, &key, "what was said of some weights", decode_home, ret_home,
+                      NULL);
+}
+
+enum tally_err home_put(const struct entries *entries, const struct tally_hash *weights,
+                        uint64_t house, const struct home *home)
+{
+    uint8_t value[MARK_SIZE + 8];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    mark_encode(&writer, &home->mark);
+    bytes_put_u64(&writer, home->withdrawn_ms);
+    ASSERT(!writer.bad && writer.at == sizeof value);
+    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, house, 8, &key);
+    return entry_put(entries, &key, bytes_of(value, sizeof value));
+}

@@ -1,0 +1,256 @@
+#include "governance/state/people.h"
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+
+/* ---- principals ---- */
+
+enum {
+    PRINCIPAL_SIZE_MAX =
+        3 * 8 + 1 + 34 + 1 + LIMIT_PRINCIPAL_KEYS * 32 + 3 * (2 + LIMIT_SUBJECT_SIZE) + 1 +
+        PRINCIPAL_ROLES_MAX * (2 * 8 + 1 + LIMIT_NAME_SIZE + 2 + LIMIT_SUBJECT_SIZE)
+};
+
+static void key_of_principal(const char *subject, struct entry_key *ret_key)
+{
+    const size_t size = strlen(subject);
+
+    ASSERT(size > PRINCIPAL_PREFIX_SIZE);
+    entry_key_make('p', subject + PRINCIPAL_PREFIX_SIZE, size - PRINCIPAL_PREFIX_SIZE, ret_key);
+}
+
+static bool decode_principal(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct principal *principal = ret;
+
+    principal->registered_index = bytes_get_u64(&reader);
+    principal->updated_index = bytes_get_u64(&reader);
+    principal->reinstated_index = bytes_get_u64(&reader);
+    principal->kind = bytes_get_u8(&reader);
+    principal->suspended = bytes_get_u8(&reader) == 1;
+    principal->had_key = bytes_get_u8(&reader) == 1;
+    bytes_get_copy(&reader, principal->suspension.bytes, 32);
+    principal->unit = entry_text_get(&reader);
+    principal->site = entry_text_get(&reader);
+    principal->responsible = entry_text_get(&reader);
+    principal->keys_count = bytes_get_u8(&reader);
+    if (principal->keys_count > LIMIT_PRINCIPAL_KEYS) return false;
+    bytes_get_copy(&reader, principal->keys, principal->keys_count * sizeof *principal->keys);
+    principal->roles_count = bytes_get_u8(&reader);
+    if (principal->roles_count > PRINCIPAL_ROLES_MAX) return false;
+    for (uint32_t i = 0; i < principal->roles_count; i++) {
+        struct held_role *role = &principal->roles[i];
+
+        role->expires_ms = bytes_get_u64(&reader);
+        role->granted_index = bytes_get_u64(&reader);
+        role->name.size = bytes_get_u8(&reader);
+        role->name.data = bytes_get(&reader, role->name.size);
+        role->scope = entry_text_get(&reader);
+        if (reader.bad) return false;
+        role->role = role_named((const char *)role->name.data, role->name.size);
+    }
+    return bytes_reader_done(&reader);
+}
+
+enum tally_err principal_get(const struct entries *entries, const char *subject,
+                             bool *ret_found, struct principal *ret_principal)
+{
+    struct entry_key key;
+    enum tally_err err;
+
+    key_of_principal(subject, &key);
+    err = entry_read(entries, &key, "principal", decode_principal, ret_principal, ret_found);
+    if (!*ret_found) *ret_principal = (struct principal){0};
+    return err;
+}
+
+enum tally_err principal_put(const struct entries *entries, const char *subject,
+                             const struct principal *principal)
+{
+    uint8_t *value = arena_alloc(entries->arena, PRINCIPAL_SIZE_MAX);
+    struct bytes_writer writer = bytes_writer(value, PRINCIPAL_SIZE_MAX);
+    struct entry_key key;
+
+    if (value == NULL) return TALLY_E_NO_MEMORY;
+    ASSERT(principal->roles_count <= PRINCIPAL_ROLES_MAX);
+    ASSERT(principal->keys_count <= LIMIT_PRINCIPAL_KEYS);
+    bytes_put_u64(&writer, principal->registered_index);
+    bytes_put_u64(&writer, principal->updated_index);
+    bytes_put_u64(&writer, principal->reinstated_index);
+    bytes_put_u8(&writer, principal->kind);
+    bytes_put_u8(&writer, principal->suspended ? 1 : 0);
+    bytes_put_u8(&writer, principal->had_key ? 1 : 0);
+    bytes_put(&writer, principal->suspension.bytes, 32);
+    entry_text_put(&writer, principal->unit);
+    entry_text_put(&writer, principal->site);
+    entry_text_put(&writer, principal->responsible);
+    bytes_put_u8(&writer, (uint8_t)principal->keys_count);
+    bytes_put(&writer, principal->keys, principal->keys_count * sizeof *principal->keys);
+    bytes_put_u8(&writer, (uint8_t)principal->roles_count);
+    for (uint32_t i = 0; i < principal->roles_count; i++) {
+        const struct held_role *role = &principal->roles[i];
+
+        bytes_put_u64(&writer, role->expires_ms);
+        bytes_put_u64(&writer, role->granted_index);
+        bytes_put_u8(&writer, (uint8_t)role->name.size);
+        bytes_put(&writer, role->name.data, role->name.size);
+        entry_text_put(&writer, role->scope);
+    }
+    ASSERT(!writer.bad);
+    key_of_principal(subject, &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}
+
+static void key_of_role(struct bytes principal, const struct held_role *role,
+                        struct entry_key *ret_key)
+{
+    const struct bytes parts[] = {principal, role->name, role->scope};
+    struct hash_state state;
+    struct tally_hash hash;
+
+    hash_begin(&state);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        hash_update(&state, parts[i].data, parts[i].size);
+        hash_update(&state, "", 1);
+    }
+    hash_finish(&state, &hash);
+    entry_key_make('Z', hash.bytes, sizeof hash.bytes, ret_key);
+}
+
+enum tally_err role_since_get(const struct entries *entries, struct bytes principal,
+                              const struct held_role *role, uint64_t *ret_index)
+{
+    struct entry_key key;
+
+    *ret_index = 0;
+    key_of_role(principal, role, &key);
+    return entry_read(entries, &key, "beginning of a role", entry_decode_number, ret_index,
+                      NULL);
+}
+
+enum tally_err role_since_put(const struct entries *entries, struct bytes principal,
+                              const struct held_role *role, uint64_t index)
+{
+    struct entry_key key;
+
+    key_of_role(principal, role, &key);
+    return entry_put_number(entries, &key, index);
+}
+
+/* ---- keys ---- */
+
+static bool decode_key(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct ledger_key *key = ret;
+    uint8_t ends;
+    size_t rest;
+
+    bytes_get_copy(&reader, key->public_key, sizeof key->public_key);
+    key->line = bytes_get_u32(&reader);
+    key->enrolled_index = bytes_get_u64(&reader);
+    ends = bytes_get_u8(&reader);
+    key->revoked = ends >= 1;
+    key->rotated = ends == 2;
+    key->revoked_index = bytes_get_u64(&reader);
+    rest = reader.size - reader.at;
+    if (rest > LIMIT_SUBJECT_SIZE) return false;
+    bytes_get_copy(&reader, key->principal, rest);
+    key->principal[rest] = '\0';
+    return bytes_reader_done(&reader) && ends <= 2;
+}
+
+enum tally_err key_get(const struct entries *entries, const uint8_t key_id[32], bool *ret_found,
+                       struct ledger_key *ret_key)
+{
+    struct entry_key key;
+
+    entry_key_make('k', key_id, 32, &key);
+    return entry_read(entries, &key, "key", decode_key, ret_key, ret_found);
+}
+
+enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
+                       const struct ledger_key *key)
+{
+    uint8_t value[32 + 4 + 8 + 1 + 8 + LIMIT_SUBJECT_SIZE];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key name;
+
+    bytes_put(&writer, key->public_key, sizeof key->public_key);
+    bytes_put_u32(&writer, key->line);
+    bytes_put_u64(&writer, key->enrolled_index);
+    bytes_put_u8(&writer, (uint8_t)((key->revoked ? 1 : 0) + (key->rotated ? 1 : 0)));
+    bytes_put_u64(&writer, key->revoked ? key->revoked_index : 0);
+    bytes_put(&writer, key->principal, strlen(key->principal));
+    ASSERT(!writer.bad);
+    entry_key_make('k', key_id, 32, &name);
+    return entry_put(entries, &name, bytes_of(value, writer.at));
+}
+
+/* ---- who has a role ---- */
+
+static bool decode_roster(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct roster *roster = ret;
+
+    roster->count = bytes_get_u8(&reader);
+    if (roster->count > ROSTER_MAX) return false;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const size_t size = bytes_get_u8(&reader);
+
+        roster->persons[i] = bytes_of(bytes_get(&reader, size), reader.bad ? 0 : size);
+    }
+    return bytes_reader_done(&reader);
+}
+
+enum tally_err roster_get(const struct entries *entries, struct bytes role,
+                          struct roster *ret_roster)
+{
+    struct entry_key key;
+
+    ret_roster->count = 0;
+    entry_key_make('z', role.data, role.size, &key);
+    return entry_read(entries, &key, "roster of a role", decode_roster, ret_roster, NULL);
+}
+
+enum tally_err roster_put(const struct entries *entries, struct bytes role,
+                          const struct roster *roster)
+{
+    enum { ROSTER_SIZE_MAX = 1 + ROSTER_MAX * (1 + PRINCIPAL_PREFIX_SIZE + LIMIT_NAME_SIZE) };
+    uint8_t *value = arena_alloc(entries->arena, ROSTER_SIZE_MAX);
+    struct bytes_writer writer = bytes_writer(value, ROSTER_SIZE_MAX);
+    struct entry_key key;
+
+    if (value == NULL) return TALLY_E_NO_MEMORY;
+    ASSERT(roster->count <= ROSTER_MAX);
+    bytes_put_u8(&writer, (uint8_t)roster->count);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        bytes_put_u8(&writer, (uint8_t)roster->persons[i].size);
+        bytes_put(&writer, roster->persons[i].data, roster->persons[i].size);
+    }
+    ASSERT(!writer.bad);
+    entry_key_make('z', role.data, role.size, &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}
+
+/* ---- parties ---- */
+
+void parties_encode(struct bytes_writer *writer, const struct parties *parties)
+{
+    ASSERT(parties->count <= PARTIES_MAX);
+    bytes_put_u8(writer, (uint8_t)parties->count);
+    for (uint32_t i = 0; i < parties->count; i++) entry_text_put(writer, parties->items[i]);
+}
+
+void parties_decode(struct bytes_reader *reader, struct parties *ret_parties)
+{
+    ret_parties->count = bytes_get_u8(reader);
+    if (ret_parties->count > PARTIES_MAX) {
+        reader->bad = true;
+        ret_parties->count = 0;
+    }
+    for (uint32_t i = 0; i < ret_parties->count; i++)
+        ret_parties->items[i] = entry_text_get(reader);
+}

@@ -1,0 +1,105 @@
+#include "governance/state/shown.h"
+
+#include "crypto/hash.h"
+#include "governance/state/subject.h"
+
+enum { HASH = 1 + TALLY_HASH_BYTES, GROUP_BYTES = 3 };
+
+/* Anybody may have made the key: what is read of it must be there. */
+bool shown(struct bytes key)
+{
+    const size_t behind = key.size < HASH ? 0 : key.size - HASH; /* a hash */
+
+    if (key.size < 2) return key.size == 1 && key.data[0] == 'g';
+    switch (key.data[0]) {
+    case 'a': /* not with 8: what one subject says of its bytes */
+        return key.size >= HASH && behind <= 1;
+    case 'f': /* not with 1: who made weights */
+    case 'l':
+        return key.size >= HASH && (behind == 0 || behind == 8);
+    case 'v':
+        return key.size >= HASH && (behind == 0 || behind == 2);
+    case 'r':
+        return key.size == HASH;
+    case 's':
+    case 'V':
+    case 'X':
+        return true;
+    case 'x':
+        return key.data[1] != 0 || key.size > 1 + HASH;
+    case 'y':
+        return key.size == 1 + 4 || key.size == 1 + 8 || key.size == 2 + 8;
+    default:
+        return false;
+    }
+}
+
+struct bytes shown_part(struct bytes key, struct bytes value)
+{
+    return key.data[0] != 's' || value.data == NULL ? value : topic_head(value);
+}
+
+struct bytes shown_value(struct bytes key, struct bytes part, struct arena *arena)
+{
+    static const uint8_t no_list[8]; /* nothing is in it */
+    uint8_t *value;
+
+    if (key.data[0] != 's') return arena_copy(arena, part);
+    value = arena_alloc(arena, part.size + sizeof no_list);
+    if (value == NULL) return (struct bytes){0};
+    memcpy(value, part.data, part.size);
+    memcpy(value + part.size, no_list, sizeof no_list);
+    return bytes_of(value, part.size + sizeof no_list);
+}
+
+/* The first two words of a path. */
+static struct bytes house(struct bytes path)
+{
+    size_t size = 0;
+
+    for (int words = 0; size < path.size && path.data[size] != 0; size++) {
+        if (path.data[size] == '/' && ++words == 2) break;
+    }
+    return bytes_of(path.data, size);
+}
+
+static struct bytes group_of(struct bytes key)
+{
+    static const char ledger[] = "ledger";
+    const struct bytes name = bytes_of(key.data + 1, key.size - 1);
+
+    switch (key.data[0]) {
+    case 'a':
+    case 'f':
+    case 'l':
+    case 'v':
+        return bytes_of(name.data, TALLY_HASH_BYTES);
+    case 'x':
+        if (name.data[0] == 0) return bytes_of(name.data + 1, TALLY_HASH_BYTES);
+        return house(name);
+    case 's':
+    case 'V':
+    case 'X':
+        return house(name);
+    case 'y':
+        if (name.size == 8) return key; /* the basis of a record */
+        return bytes_of(ledger, sizeof ledger - 1);
+    case 'g':
+    case 'r':
+        return bytes_of(ledger, sizeof ledger - 1);
+    default:
+        return key;
+    }
+}
+
+void shown_leaf(struct bytes key, struct bytes part, struct map_leaf *ret_leaf)
+{
+    const struct bytes group = group_of(key);
+    struct tally_hash head;
+
+    hash_sha256(key.data, key.size, &ret_leaf->place);
+    hash_sha256(group.data, group.size, &head);
+    memcpy(ret_leaf->place.bytes, head.bytes, GROUP_BYTES);
+    ret_leaf->value = (struct tally_hash){{0}};
+    if (part.data != NULL) hash_sha256(part.data, part.size, &ret_leaf->value);
+}

@@ -1,0 +1,416 @@
+#include "governance/state/stage.h"
+
+#include "base/assert.h"
+
+enum {
+    REQUEST_VERSION = 1,
+    APPROVAL_VERSION = 1,
+    STAGE_VERSION = 2,
+    ENDPOINT_VERSION = 1,
+    CONSENT_VERSION = 1
+};
+enum { DEPLOYED_SIZE_MAX = 2 + LIMIT_SUBJECT_SIZE + 2 + LIMIT_NAME_SIZE + 32 };
+_Static_assert(sizeof(struct tally_hash) == 32, "a list of hashes is read in place");
+_Static_assert(_Alignof(struct tally_hash) == 1, "at any place");
+
+/* ---- requests and approvals ---- */
+
+static bool decode_request(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader), state = bytes_get_u8(&reader);
+    struct request *request = ret;
+
+    request->state = (enum request_state)state;
+    request->list = bytes_get_u64(&reader);
+    request->time_ms = bytes_get_u64(&reader);
+    request->expires_ms = bytes_get_u64(&reader);
+    bytes_get_copy(&reader, request->manifest_root.bytes, 32);
+    bytes_get_copy(&reader, request->policy_digest.bytes, 32);
+    request->environment = entry_text_get(&reader);
+    parties_decode(&reader, &request->by);
+    request->approvals_count = bytes_get_u16(&reader);
+    request->evidence_count = bytes_get_u16(&reader);
+    request->evidence = (const struct tally_hash *)(const void *)bytes_get(
+        &reader, (size_t)request->evidence_count * 32);
+    return bytes_reader_done(&reader) && version == REQUEST_VERSION && state <= REQUEST_DONE &&
+           request->approvals_count <= REQUEST_APPROVALS_MAX;
+}
+
+enum tally_err request_get(const struct entries *entries, const struct tally_hash *name,
+                           bool *ret_found, struct request *ret_request)
+{
+    struct entry_key key;
+
+    entry_key_make('q', name->bytes, sizeof name->bytes, &key);
+    return entry_read(entries, &key, "request", decode_request, ret_request, ret_found);
+}
+
+enum tally_err request_put(const struct entries *entries, const struct tally_hash *name,
+                           const struct request *request)
+{
+    uint8_t value[2 + 3 * 8 + 2 * 32 + 2 + LIMIT_NAME_SIZE + PARTIES_SIZE_MAX + 2 * 2 +
+                  LIMIT_REPEATED * 32];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    ASSERT(request->approvals_count <= REQUEST_APPROVALS_MAX);
+    bytes_put_u8(&writer, REQUEST_VERSION);
+    bytes_put_u8(&writer, (uint8_t)request->state);
+    bytes_put_u64(&writer, request->list);
+    bytes_put_u64(&writer, request->time_ms);
+    bytes_put_u64(&writer, request->expires_ms);
+    bytes_put(&writer, request->manifest_root.bytes, 32);
+    bytes_put(&writer, request->policy_digest.bytes, 32);
+    entry_text_put(&writer, request->environment);
+    parties_encode(&writer, &request->by);
+    bytes_put_u16(&writer, (uint16_t)request->approvals_count);
+    bytes_put_u16(&writer, (uint16_t)request->evidence_count);
+    bytes_put(&writer, request->evidence, (size_t)request->evidence_count * 32);
+    ASSERT(!writer.bad);
+    entry_key_make('q', name->bytes, sizeof name->bytes, &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}
+
+static bool decode_approval(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader);
+    struct approval *approval = ret;
+
+    bytes_get_copy(&reader, approval->event.bytes, 32);
+    bytes_get_copy(&reader, approval->key_id.bytes, 32);
+    approval->time_ms = bytes_get_u64(&reader);
+    approval->index = bytes_get_u64(&reader);
+    approval->by = entry_text_get(&reader);
+    return bytes_reader_done(&reader) && version == APPROVAL_VERSION;
+}
+
+enum tally_err approval_at(const struct entries *entries, const struct tally_hash *request,
+                           uint32_t number, struct approval *ret_approval)
+{
+    struct entry_key key;
+    bool found;
+    enum tally_err err;
+
+    entry_key_numbered('q', request->bytes, sizeof request->bytes, number, 2, &key);
+    err = entry_read(entries, &key, "approval", decode_approval, ret_approval, &found);
+    return err != TALLY_OK || found ? err : entry_damaged(entries, "approval");
+}
+
+/* Where the approval of an event is. */
+struct approval_place {
+    struct tally_hash request;
+    uint16_t number;
+};
+
+static bool decode_place(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct approval_place *place = ret;
+
+    bytes_get_copy(&reader, place->request.bytes, sizeof place->request.bytes);
+    place->number = bytes_get_u16(&reader);
+    return bytes_reader_done(&reader);
+}
+
+enum tally_err approval_get(const struct entries *entries, const struct tally_hash *event,
+                            bool *ret_found, struct tally_hash *ret_request,
+                            struct approval *ret_approval)
+{
+    struct approval_place place;
+    struct entry_key key;
+    enum tally_err err;
+
+    entry_key_make('c', event->bytes, sizeof event->bytes, &key);
+    err = entry_read(entries, &key, "approval", decode_place, &place, ret_found);
+    if (err != TALLY_OK || !*ret_found) return err;
+    *ret_request = place.request;
+    return approval_at(entries, &place.request, place.number, ret_approval);
+}
+
+enum tally_err approval_put(const struct entries *entries, const struct tally_hash *request,
+                            uint32_t number, const struct approval *approval)
+{
+    uint8_t value[1 + 2 * 32 + 2 * 8 + 2 + LIMIT_SUBJECT_SIZE], place[32 + 2];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct bytes_writer placer = bytes_writer(place, sizeof place);
+    struct entry_key key;
+    enum tally_err err;
+
+    bytes_put_u8(&writer, APPROVAL_VERSION);
+    bytes_put(&writer, approval->event.bytes, 32);
+    bytes_put(&writer, approval->key_id.bytes, 32);
+    bytes_put_u64(&writer, approval->time_ms);
+    bytes_put_u64(&writer, approval->index);
+    entry_text_put(&writer, approval->by);
+    ASSERT(!writer.bad);
+    entry_key_numbered('q', request->bytes, sizeof request->bytes, number, 2, &key);
+    err = entry_put(entries, &key, bytes_of(value, writer.at));
+    bytes_put(&placer, request->bytes, sizeof request->bytes);
+    bytes_put_u16(&placer, (uint16_t)number);
+    entry_key_make('c', approval->event.bytes, sizeof approval->event.bytes, &key);
+    return err == TALLY_OK ? entry_put(entries, &key, bytes_of(place, sizeof place)) : err;
+}
+
+/* ---- stages ---- */
+
+/* Of what is kept of a version in an environment. */
+static void key_there(char letter, struct bytes version, struct bytes environment,
+                      struct entry_key *ret_key)
+{
+    const struct bytes parts[] = {version, environment};
+
+    entry_key_parts(letter, parts, 2, ret_key);
+}
+
+static bool decode_stage(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader), approved = bytes_get_u8(&reader);
+    struct stage *stage = ret;
+
+    stage->approved = approved == 1;
+    stage->live = bytes_get_u32(&reader);
+    bytes_get_copy(&reader, stage->transition.bytes, 32);
+    stage->index = bytes_get_u64(&reader);
+    stage->time_ms = bytes_get_u64(&reader);
+    stage->policy = bytes_get_u64(&reader);
+    bytes_get_copy(&reader, stage->request.bytes, 32);
+    return bytes_reader_done(&reader) && version == STAGE_VERSION && approved <= 1;
+}
+
+bool stage_read(struct bytes key, struct bytes value, struct bytes *ret_version,
+                struct bytes *ret_environment, struct stage *ret_stage)
+{
+    const uint8_t *version = key.data + 1, *end = memchr(version, 0, key.size - 1);
+
+    if (end == NULL || !decode_stage(value, ret_stage)) return false;
+    *ret_version = bytes_of(version, (size_t)(end - version));
+    *ret_environment = bytes_of(end + 1, (size_t)(key.data + key.size - end) - 1);
+    return true;
+}
+
+enum tally_err stage_get(const struct entries *entries, const char *version,
+                         struct bytes environment, struct stage *ret_stage)
+{
+    struct entry_key key;
+
+    *ret_stage = (struct stage){.approved = false};
+    key_there('x', text_bytes(version), environment, &key);
+    return entry_read(entries, &key, "stage of a version", decode_stage, ret_stage, NULL);
+}
+
+enum tally_err stage_put(const struct entries *entries, const char *version,
+                         struct bytes environment, const struct stage *stage)
+{
+    uint8_t value[2 + 4 + 3 * 8 + 2 * 32];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    bytes_put_u8(&writer, STAGE_VERSION);
+    bytes_put_u8(&writer, stage->approved ? 1 : 0);
+    bytes_put_u32(&writer, stage->live);
+    bytes_put(&writer, stage->transition.bytes, 32);
+    bytes_put_u64(&writer, stage->index);
+    bytes_put_u64(&writer, stage->time_ms);
+    bytes_put_u64(&writer, stage->policy);
+    bytes_put(&writer, stage->request.bytes, 32);
+    ASSERT(!writer.bad && writer.at == sizeof value);
+    key_there('x', text_bytes(version), environment, &key);
+    return entry_put(entries, &key, bytes_of(value, sizeof value));
+}
+
+/* ---- consent ---- */
+
+static bool decode_consent(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader);
+    struct consent *consent = ret;
+
+    consent->votes_count = bytes_get_u8(&reader);
+    if (consent->votes_count > REQUEST_APPROVALS_MAX) return false;
+    for (uint32_t i = 0; i < consent->votes_count; i++) {
+        bytes_get_copy(&reader, consent->votes[i].event.bytes, 32);
+        consent->votes[i].index = bytes_get_u64(&reader);
+        consent->votes[i].by = entry_text_get(&reader);
+    }
+    consent->evidence_count = bytes_get_u16(&reader);
+    consent->evidence = (const struct tally_hash *)(const void *)bytes_get(
+        &reader, (size_t)consent->evidence_count * 32);
+    return bytes_reader_done(&reader) && version == CONSENT_VERSION;
+}
+
+enum tally_err consent_get(const struct entries *entries, const char *version,
+                           struct bytes environment, struct consent *ret_consent)
+{
+    struct entry_key key;
+
+    ret_consent->votes_count = ret_consent->evidence_count = 0;
+    key_there('V', text_bytes(version), environment, &key);
+    return entry_read(entries, &key, "consent to a version", decode_consent, ret_consent, NULL);
+}
+
+enum tally_err consent_put(const struct entries *entries, const char *version,
+                           struct bytes environment, const struct consent *consent)
+{
+    const size_t room = 4 + consent->votes_count * (size_t)(32 + 8 + 2 + LIMIT_SUBJECT_SIZE) +
+                        consent->evidence_count * (size_t)32;
+    uint8_t *value = arena_alloc(entries->arena, room);
+    struct bytes_writer writer = bytes_writer(value, room);
+    struct entry_key key;
+
+    if (value == NULL) return TALLY_E_NO_MEMORY;
+    bytes_put_u8(&writer, CONSENT_VERSION);
+    bytes_put_u8(&writer, (uint8_t)consent->votes_count);
+    for (uint32_t i = 0; i < consent->votes_count; i++) {
+        bytes_put(&writer, consent->votes[i].event.bytes, 32);
+        bytes_put_u64(&writer, consent->votes[i].index);
+        entry_text_put(&writer, consent->votes[i].by);
+    }
+    bytes_put_u16(&writer, (uint16_t)consent->evidence_count);
+    bytes_put(&writer, consent->evidence, (size_t)consent->evidence_count * 32);
+    ASSERT(!writer.bad);
+    key_there('V', text_bytes(version), environment, &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}
+
+/* The environment follows the root without a byte between them. */
+static void key_of_approved(const struct tally_hash *root, struct bytes environment,
+                            struct entry_key *ret_key)
+{
+    uint8_t name[1 + 32 + LIMIT_NAME_SIZE] = {0};
+    struct bytes_writer writer = bytes_writer(name + 1, sizeof name - 1);
+
+    bytes_put(&writer, root->bytes, sizeof root->bytes);
+    bytes_put(&writer, environment.data, environment.size);
+    ASSERT(!writer.bad);
+    entry_key_make('x', name, 1 + writer.at, ret_key);
+}
+
+enum tally_err approved_get(const struct entries *entries, const struct tally_hash *root,
+                            struct bytes environment, struct bytes *ret_version)
+{
+    struct entry_key key;
+
+    key_of_approved(root, environment, &key);
+    return entry_get(entries, &key, ret_version);
+}
+
+/* The one approved before stays behind it in a chain: each version is approved there once. */
+enum tally_err approved_put(const struct entries *entries, const struct tally_hash *root,
+                            struct bytes environment, const char *version)
+{
+    struct entry_key key;
+    struct bytes before;
+    enum tally_err err = approved_get(entries, root, environment, &before);
+
+    key_there('X', text_bytes(version), environment, &key);
+    if (err == TALLY_OK && before.data != NULL) err = entry_put(entries, &key, before);
+    key_of_approved(root, environment, &key);
+    return err == TALLY_OK ? entry_put(entries, &key, text_bytes(version)) : err;
+}
+
+enum tally_err approved_before(const struct entries *entries, struct bytes version,
+                               struct bytes environment, struct bytes *ret_version)
+{
+    struct entry_key key;
+
+    key_there('X', version, environment, &key);
+    return entry_get(entries, &key, ret_version);
+}
+
+/* ---- deployments and aliases ---- */
+
+static void encode_deployed(struct bytes_writer *writer, const struct deployed *deployed)
+{
+    entry_text_put(writer, deployed->version);
+    entry_text_put(writer, deployed->name);
+    bytes_put(writer, deployed->manifest_root.bytes, 32);
+}
+
+static void get_deployed(struct bytes_reader *reader, struct deployed *ret_deployed)
+{
+    ret_deployed->version = entry_text_get(reader);
+    ret_deployed->name = entry_text_get(reader);
+    bytes_get_copy(reader, ret_deployed->manifest_root.bytes, 32);
+}
+
+static bool decode_endpoint(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader);
+    struct endpoint *endpoint = ret;
+
+    get_deployed(&reader, &endpoint->live);
+    get_deployed(&reader, &endpoint->next);
+    return bytes_reader_done(&reader) && version == ENDPOINT_VERSION;
+}
+
+enum tally_err endpoint_get(const struct entries *entries, const char *path,
+                            struct endpoint *ret_endpoint)
+{
+    struct entry_key key;
+
+    *ret_endpoint = (struct endpoint){.live = {.version = {0}}};
+    entry_key_make('d', path, strlen(path), &key);
+    return entry_read(entries, &key, "endpoint", decode_endpoint, ret_endpoint, NULL);
+}
+
+enum tally_err endpoint_put(const struct entries *entries, const char *path,
+                            const struct endpoint *endpoint)
+{
+    uint8_t value[1 + 2 * DEPLOYED_SIZE_MAX];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    bytes_put_u8(&writer, ENDPOINT_VERSION);
+    encode_deployed(&writer, &endpoint->live);
+    encode_deployed(&writer, &endpoint->next);
+    ASSERT(!writer.bad);
+    entry_key_make('d', path, strlen(path), &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}
+
+static void key_of_alias(const char *model, const char *environment, const char *alias,
+                         struct entry_key *ret_key)
+{
+    const struct bytes parts[] = {text_bytes(model), text_bytes(environment),
+                                  text_bytes(alias)};
+
+    entry_key_parts('j', parts, 3, ret_key);
+}
+
+static bool decode_deployed(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+
+    get_deployed(&reader, ret);
+    return bytes_reader_done(&reader);
+}
+
+enum tally_err alias_get(const struct entries *entries, const char *model,
+                         const char *environment, const char *alias,
+                         struct deployed *ret_deployed)
+{
+    struct entry_key key;
+
+    *ret_deployed = (struct deployed){.version = {0}};
+    key_of_alias(model, environment, alias, &key);
+    return entry_read(entries, &key, "alias", decode_deployed, ret_deployed, NULL);
+}
+
+enum tally_err alias_put(const struct entries *entries, const char *model,
+                         const char *environment, const char *alias,
+                         const struct deployed *deployed)
+{
+    uint8_t value[DEPLOYED_SIZE_MAX];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    encode_deployed(&writer, deployed);
+    ASSERT(!writer.bad);
+    key_of_alias(model, environment, alias, &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}

@@ -1,0 +1,325 @@
+#include "governance/state/subject.h"
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+
+enum { ID_SIZE = 16, ABOUT_VERSION = 1 };
+enum {
+    TOPIC_HEAD = 1,
+    TOPIC_REGISTERED = 2,
+    TOPIC_BYTES = 4,
+    TOPIC_ENDED = 8,
+    TOPIC_FAILED = 16
+};
+
+/* ---- topics ---- */
+
+void topic_key(const char *path, size_t size, struct entry_key *ret_key)
+{
+    entry_key_make('s', path, size, ret_key);
+}
+
+void topic_key_type(uint32_t type, struct entry_key *ret_key)
+{
+    ASSERT(type <= UINT16_MAX);
+    entry_key_numbered('t', NULL, 0, type, 2, ret_key);
+}
+
+size_t topic_encode(const struct topic *topic, uint8_t ret_value[TOPIC_SIZE_MAX])
+{
+    struct bytes_writer writer = bytes_writer(ret_value, TOPIC_SIZE_MAX);
+
+    bytes_put_u8(&writer, (uint8_t)((topic->has_head ? TOPIC_HEAD : 0) |
+                                    (topic->registered ? TOPIC_REGISTERED : 0) |
+                                    (topic->has_bytes ? TOPIC_BYTES : 0) |
+                                    (topic->ended ? TOPIC_ENDED : 0) |
+                                    (topic->failed ? TOPIC_FAILED : 0)));
+    bytes_put_u64(&writer, topic->list);
+    bytes_put_u64(&writer, topic->events);
+    bytes_put_u64(&writer, topic->records);
+    if (topic->records > 0) bytes_put(&writer, topic->story.bytes, 32);
+    if (topic->has_head) {
+        bytes_put_u64(&writer, topic->head_index);
+        bytes_put(&writer, topic->head.bytes, 32);
+    }
+    if (topic->registered) bytes_put(&writer, topic->registration.bytes, 32);
+    if (topic->has_bytes) bytes_put(&writer, topic->manifest_root.bytes, 32);
+    bytes_put_u64(&writer, topic->count);
+    bytes_put(&writer, topic->tail, topic->count % LIST_CHUNK * LIST_ENTRY_SIZE);
+    ASSERT(!writer.bad);
+    return writer.at;
+}
+
+static void get_head(struct bytes_reader *reader, struct topic *ret_topic)
+{
+    const uint8_t flags = bytes_get_u8(reader);
+
+    *ret_topic = (struct topic){.has_head = (flags & TOPIC_HEAD) != 0,
+                                .registered = (flags & TOPIC_REGISTERED) != 0,
+                                .has_bytes = (flags & TOPIC_BYTES) != 0,
+                                .ended = (flags & TOPIC_ENDED) != 0,
+                                .failed = (flags & TOPIC_FAILED) != 0};
+    if (flags >= 2 * TOPIC_FAILED) reader->bad = true;
+    ret_topic->list = bytes_get_u64(reader);
+    ret_topic->events = bytes_get_u64(reader);
+    ret_topic->records = bytes_get_u64(reader);
+    if (ret_topic->records > 0) bytes_get_copy(reader, ret_topic->story.bytes, 32);
+    if (ret_topic->has_head) {
+        ret_topic->head_index = bytes_get_u64(reader);
+        bytes_get_copy(reader, ret_topic->head.bytes, 32);
+    }
+    if (ret_topic->registered) bytes_get_copy(reader, ret_topic->registration.bytes, 32);
+    if (ret_topic->has_bytes) bytes_get_copy(reader, ret_topic->manifest_root.bytes, 32);
+}
+
+bool topic_decode(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct topic *topic = ret;
+
+    get_head(&reader, topic);
+    topic->count = bytes_get_u64(&reader);
+    bytes_get_copy(&reader, topic->tail, topic->count % LIST_CHUNK * LIST_ENTRY_SIZE);
+    return bytes_reader_done(&reader);
+}
+
+struct bytes topic_head(struct bytes value)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t flags = bytes_get_u8(&reader);
+    size_t hashes = 1; /* of the story */
+
+    (void)bytes_get(&reader, 2 * 8);
+    if (bytes_get_u64(&reader) == 0) return (struct bytes){0};
+    if ((flags & TOPIC_HEAD) != 0) hashes++;
+    if ((flags & TOPIC_REGISTERED) != 0) hashes++;
+    if ((flags & TOPIC_BYTES) != 0) hashes++;
+    (void)bytes_get(&reader, hashes * 32 + ((flags & TOPIC_HEAD) != 0 ? 8 : 0));
+    return bytes_of(value.data, reader.bad ? 0 : reader.at);
+}
+
+void topic_tell(struct topic *topic, const struct tally_hash *leaf)
+{
+    struct hash_state state;
+
+    hash_begin(&state);
+    hash_update(&state, topic->story.bytes, sizeof topic->story.bytes);
+    hash_update(&state, leaf->bytes, sizeof leaf->bytes);
+    hash_finish(&state, &topic->story);
+    topic->records++;
+}
+
+enum tally_err topic_get(const struct entries *entries, const struct entry_key *key,
+                         bool *ret_found, struct topic *ret_topic)
+{
+    enum tally_err err;
+
+    if (entries->subject != NULL)
+        return entries->subject(entries->context, key, ret_found, ret_topic, entries->diag);
+    err = entry_read(entries, key, "subject", topic_decode, ret_topic, ret_found);
+    if (!*ret_found) *ret_topic = (struct topic){0};
+    return err;
+}
+
+enum tally_err topic_find(const struct entries *entries, const char *path, size_t size,
+                          bool *ret_found, struct topic *ret_topic)
+{
+    struct entry_key key;
+
+    topic_key(path, size, &key);
+    return topic_get(entries, &key, ret_found, ret_topic);
+}
+
+/* ---- what else is known of a subject ---- */
+
+static bool decode_about(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader);
+    struct about *about = ret;
+
+    about->tier = bytes_get_u8(&reader);
+    about->kind = bytes_get_u8(&reader);
+    about->severity = bytes_get_u8(&reader);
+    about->deprecated = bytes_get_u8(&reader) == 1;
+    about->owner = entry_text_get(&reader);
+    about->environment = entry_text_get(&reader);
+    about->authors_count = bytes_get_u8(&reader);
+    if (about->authors_count > ABOUT_AUTHORS_MAX) return false;
+    for (uint32_t i = 0; i < about->authors_count; i++)
+        about->authors[i] = entry_text_get(&reader);
+    return bytes_reader_done(&reader) && version == ABOUT_VERSION && about->tier <= 3 &&
+           about->severity <= 4;
+}
+
+enum tally_err about_get(const struct entries *entries, const char *path, size_t size,
+                         struct about *ret_about)
+{
+    struct entry_key key;
+
+    *ret_about = (struct about){0};
+    entry_key_make('w', path, size, &key);
+    return entry_read(entries, &key, "facts of a subject", decode_about, ret_about, NULL);
+}
+
+enum tally_err about_put(const struct entries *entries, const char *path,
+                         const struct about *about)
+{
+    enum { ABOUT_SIZE_MAX = 6 + (2 + ABOUT_AUTHORS_MAX) * (2 + LIMIT_SUBJECT_SIZE) };
+    uint8_t *value = arena_alloc(entries->arena, ABOUT_SIZE_MAX);
+    struct bytes_writer writer = bytes_writer(value, ABOUT_SIZE_MAX);
+    struct entry_key key;
+
+    if (value == NULL) return TALLY_E_NO_MEMORY;
+    ASSERT(about->authors_count <= ABOUT_AUTHORS_MAX);
+    bytes_put_u8(&writer, ABOUT_VERSION);
+    bytes_put_u8(&writer, about->tier);
+    bytes_put_u8(&writer, about->kind);
+    bytes_put_u8(&writer, about->severity);
+    bytes_put_u8(&writer, about->deprecated ? 1 : 0);
+    entry_text_put(&writer, about->owner);
+    entry_text_put(&writer, about->environment);
+    bytes_put_u8(&writer, (uint8_t)about->authors_count);
+    for (uint32_t i = 0; i < about->authors_count; i++)
+        entry_text_put(&writer, about->authors[i]);
+    ASSERT(!writer.bad);
+    entry_key_make('w', path, strlen(path), &key);
+    return entry_put(entries, &key, bytes_of(value, writer.at));
+}
+
+/* ---- events ---- */
+
+static bool decode_place(struct bytes value, void *ret)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct event_place *place = ret;
+    uint8_t allowed;
+
+    place->index = bytes_get_u64(&reader);
+    allowed = bytes_get_u8(&reader);
+    place->allowed = allowed == 1;
+    place->type = bytes_get_u16(&reader);
+    place->list = bytes_get_u64(&reader);
+    return bytes_reader_done(&reader) && allowed <= 1;
+}
+
+enum tally_err event_place_get(const struct entries *entries, const struct tally_hash *event,
+                               bool *ret_found, struct event_place *ret_place)
+{
+    struct entry_key key;
+
+    entry_key_make('e', event->bytes, sizeof event->bytes, &key);
+    return entry_read(entries, &key, "event's place", decode_place, ret_place, ret_found);
+}
+
+enum tally_err event_place_put(const struct entries *entries, const struct tally_hash *event,
+                               const struct event_place *place)
+{
+    uint8_t value[8 + 1 + 2 + 8];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    struct entry_key key;
+
+    bytes_put_u64(&writer, place->index);
+    bytes_put_u8(&writer, place->allowed ? 1 : 0);
+    bytes_put_u16(&writer, place->type);
+    bytes_put_u64(&writer, place->list);
+    ASSERT(!writer.bad);
+    entry_key_make('e', event->bytes, sizeof event->bytes, &key);
+    return entry_put(entries, &key, bytes_of(value, sizeof value));
+}
+
+enum tally_err retracted_get(const struct entries *entries, const struct tally_hash *event,
+                             bool *ret_retracted, uint64_t *ret_index)
+{
+    uint64_t index = 0;
+    struct entry_key key;
+
+    entry_key_make('r', event->bytes, sizeof event->bytes, &key);
+    const enum tally_err err = entry_read(entries, &key, "end of an event", entry_decode_number,
+                                          &index, ret_retracted);
+
+    if (ret_index != NULL) *ret_index = index;
+    return err;
+}
+
+enum tally_err retracted_put(const struct entries *entries, const struct tally_hash *event,
+                             uint64_t index)
+{
+    struct entry_key key;
+
+    entry_key_make('r', event->bytes, sizeof event->bytes, &key);
+    return entry_put_number(entries, &key, index);
+}
+
+/* ---- event ids ---- */
+
+/* Without "principal/"; root keys have none. */
+static struct bytes id_of(const char *actor)
+{
+    const size_t size = strlen(actor);
+    const size_t skip = size > PRINCIPAL_PREFIX_SIZE ? PRINCIPAL_PREFIX_SIZE : 0;
+
+    return bytes_of(actor + skip, size - skip);
+}
+
+static void key_of_id(const uint8_t id[ID_SIZE], const char *actor, struct entry_key *ret_key)
+{
+    uint8_t name[ID_SIZE + LIMIT_SUBJECT_SIZE];
+    const struct bytes who = id_of(actor);
+
+    ASSERT(who.size <= LIMIT_SUBJECT_SIZE);
+    memcpy(name, id, ID_SIZE);
+    memcpy(name + ID_SIZE, who.data, who.size);
+    entry_key_make('i', name, ID_SIZE + who.size, ret_key);
+}
+
+/* The largest event id that the actor used; zeros when none. Ids begin with the time of their
+ * making, so that nearly every new event has a larger one, and no other question is needed to
+ * know that its id is new. */
+static enum tally_err newest_get(const struct entries *entries, const char *actor,
+                                 struct entry_key *ret_key, uint8_t ret_id[ID_SIZE])
+{
+    const struct bytes who = id_of(actor);
+    struct bytes value;
+    enum tally_err err;
+
+    entry_key_make('m', who.data, who.size, ret_key);
+    err = entry_get(entries, ret_key, &value);
+    memset(ret_id, 0, ID_SIZE);
+    if (err != TALLY_OK || value.data == NULL) return err;
+    if (value.size != ID_SIZE) return entry_damaged(entries, "event id");
+    memcpy(ret_id, value.data, ID_SIZE);
+    return TALLY_OK;
+}
+
+enum tally_err event_id_get(const struct entries *entries, const uint8_t id[ID_SIZE],
+                            const char *actor, struct event_id_newest *newest, bool *ret_found,
+                            uint64_t *ret_index)
+{
+    struct entry_key key;
+
+    *ret_found = false;
+    if (newest->actor == NULL || strcmp(newest->actor, actor) != 0) {
+        const enum tally_err err = newest_get(entries, actor, &key, newest->id);
+
+        newest->actor = err == TALLY_OK ? actor : NULL;
+        if (err != TALLY_OK) return err;
+    }
+    if (memcmp(id, newest->id, ID_SIZE) > 0) return TALLY_OK;
+    key_of_id(id, actor, &key);
+    return entry_read(entries, &key, "event id", entry_decode_number, ret_index, ret_found);
+}
+
+enum tally_err event_id_put(const struct entries *entries, const uint8_t id[ID_SIZE],
+                            const char *actor, uint64_t index)
+{
+    uint8_t newest[ID_SIZE] = {0};
+    struct entry_key key;
+    enum tally_err err;
+
+    key_of_id(id, actor, &key);
+    err = entry_put_number(entries, &key, index);
+    if (err == TALLY_OK) err = newest_get(entries, actor, &key, newest);
+    if (err != TALLY_OK || memcmp(id, newest, ID_SIZE) <= 0) return err;
+    return entry_put(entries, &key, bytes_of(id, ID_SIZE));
+}
