@@ -85,6 +85,31 @@ static void view_weights(const Tally__Artifact *from, struct tally_hash *ret_wei
     }
 }
 
+static void add_digests(const Tally__Artifact *from, const char *kind, struct tally_hash *to,
+                        uint32_t *count)
+{
+    for (size_t i = 0; i < from->n_aliases; i++) {
+        const Tally__Alias *alias = from->aliases[i];
+
+        if (strcmp(alias->kind, kind) == 0 && alias->digest.len == TALLY_HASH_BYTES)
+            event_view_hash(&to[(*count)++], alias->digest);
+    }
+}
+
+/* The weight digests among the aliases; false without memory. */
+static bool view_digests(const Tally__Artifact *from, struct arena *arena,
+                         struct event_artifact *to)
+{
+    struct tally_hash *digests = arena_alloc(arena, from->n_aliases * sizeof *digests);
+
+    if (digests == NULL) return false;
+    to->digests = digests;
+    add_digests(from, EVENT_ALIAS_PRIMARY, digests, &to->digests_count);
+    to->primary_count = to->digests_count;
+    add_digests(from, EVENT_ALIAS_SECONDARY, digests, &to->digests_count);
+    return true;
+}
+
 /* The lists of the envelope; false without memory. Lengths were checked. */
 static bool view_lists(const Tally__Event *from, struct arena *arena, struct event *to)
 {
@@ -108,6 +133,7 @@ static bool view_lists(const Tally__Event *from, struct arena *arena, struct eve
         artifacts[i].file_count = from->artifacts[i]->file_count;
         event_view_hash(&artifacts[i].manifest_root, from->artifacts[i]->manifest_root);
         view_weights(from->artifacts[i], &artifacts[i].weights);
+        if (!view_digests(from->artifacts[i], arena, &artifacts[i])) return false;
     }
     for (size_t i = 0; i < from->n_refs; i++) {
         refs[i].rel = (enum event_rel)from->refs[i]->rel;

@@ -53,6 +53,9 @@ struct event_artifact {
     const char *role;
     struct tally_hash manifest_root;
     struct tally_hash weights; /* its alias "weights"; zeros: it has none */
+    /* Its aliases "weights-primary", and behind them its aliases "weights-secondary". */
+    const struct tally_hash *digests;
+    uint32_t primary_count, digests_count;
     uint64_t size, file_count;
 };
 
@@ -118,6 +121,7 @@ struct event_change_of_bytes {
     uint32_t status;              /* BaseStatus of base_model.status */
     struct tally_hash quarantine; /* released: the event that it ends */
     const char *named;            /* incident or successor; "" or NULL: none */
+    uint64_t effective_ms;        /* consent_withdrawn */
 };
 
 struct event_merged {
@@ -131,6 +135,7 @@ struct event_transition {
     struct tally_hash
         request;         /* granted, rejected, transitioned; withdrawn: what is taken back */
     uint64_t expires_ms; /* requested */
+    uint32_t cause;      /* rejected: RejectionCause */
     uint32_t named_count;
     const struct tally_hash
         *named; /* requested: evidence; transitioned: approvals; ascending */
@@ -148,6 +153,8 @@ struct event_deployment {
     struct tally_hash transition;    /* started: the event that allows it */
     struct tally_hash manifest_root; /* rolled_back: what was live */
     struct tally_hash to_root;       /* rolled_back: what is live again */
+    uint32_t cause;                  /* rolled_back: DeploymentFault */
+    uint32_t mode;                   /* activated, observed: ServingMode; 0: it replaces */
 };
 
 struct event_erasure {
@@ -227,17 +234,25 @@ struct event {
             uint32_t kind;                   /* Category of an evaluation, AttestationKind */
             uint32_t verdict;                /* Result of an evaluation, AttestationVerdict */
             const char *suite;               /* of an evaluation */
+            struct tally_hash suite_digest;  /* of an evaluation */
+            uint32_t tier;                   /* RiskTier of a risk assessment */
             const char *verifier;            /* of an attestation */
         } judged; /* evaluation.recorded, risk.assessed, attestation.attached */
         struct {
             const char *site; /* organisation/<o>/site/<s>, or "" */
+            uint32_t kind;    /* EnvironmentKind */
         } environment_registered;
         struct {
             const char *model;
         } change_requested;
         struct {
             uint32_t severity; /* Severity; 0 when incident.updated leaves it as it is */
+            const char *about; /* opened: a subject, or "" */
         } incident;            /* incident.opened, incident.updated */
+        struct {
+            struct tally_hash manifest_root;
+            uint32_t kind, outcome; /* MonitoringKind, MonitoringOutcome */
+        } monitoring;
         struct {
             uint64_t to_size;
             const char *recipient; /* organisation/<o>..., or "" */
@@ -251,7 +266,7 @@ struct event {
         struct event_change_of_bytes bytes_changed;
         struct event_transition transition; /* approval.*, stage.transitioned */
         struct event_alias alias;           /* alias.* */
-        struct event_deployment deployment; /* deployment.*, but for deployment.observed */
+        struct event_deployment deployment; /* deployment.* */
         struct event_erasure erasure;       /* erasure.* */
         struct {
             const char *scope;
@@ -263,6 +278,17 @@ struct event {
         } retention_set;
     };
 };
+
+/* Kinds of an artifact's aliases that name its weights (docs/artifacts.md). */
+#define EVENT_ALIAS_PRIMARY   "weights-primary"
+#define EVENT_ALIAS_SECONDARY "weights-secondary"
+
+/* Values of correction_recorded.field that make the event an override. The last two begin with
+ * feature level 4. An override for one version names the registration of that version in its
+ * REL_APPROVES reference. */
+#define EVENT_OVERRIDE             "set_aside"
+#define EVENT_OVERRIDE_ENTIRELY    "set_aside_entirely"
+#define EVENT_OVERRIDE_FOR_VERSION "set_aside_for_version"
 
 /* SHA-256(0x00 || bytes). */
 void event_hash(struct bytes event, struct tally_hash *ret_hash);

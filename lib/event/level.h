@@ -8,9 +8,9 @@
  *
  *   level 1   root keys sign the genesis, and nothing after it
  *   level 2   root keys speak for the ledger (lib/governance/rules/people/roots.c)
- *   level 3   what is said of bytes reaches as far as its speaker's name for them; votes hold
- *             when they are given (lib/governance/eligibility); members have keys for TLS, and
- *             one log key
+ *   level 3   findings end approvals of the same model; votes are checked when they are given;
+ *             status proofs; members have keys for TLS, and one log key
+ *   level 4   eligibility as docs/eligibility.md defines it
  *
  * Pure; thread-safe. */
 #ifndef EVENT_LEVEL_H
@@ -23,7 +23,8 @@
 enum {
     LEVEL_ROOT_KEYS = 2,
     LEVEL_STANDING = 3,
-    LEVEL_NEWEST = LEVEL_STANDING, /* new ledgers begin with it */
+    LEVEL_ELIGIBILITY = 4,
+    LEVEL_NEWEST = LEVEL_ELIGIBILITY, /* new ledgers begin with it */
 };
 
 /* Does this program know the rules of the level? */

@@ -16,7 +16,7 @@ EVENT_TYPE(evaluation_retracted, "evaluation.retracted", "an evaluation counts n
 static const struct event_field evaluation_recorded[] = {
     FIELD_ENUM("category", "what was tested", INTO(judged.kind)),
     FIELD_SEGMENT("suite", "fairness-de-1", "the name of the tests", INTO(judged.suite)),
-    FIELD_HASH("suite_digest", "of the tests"),
+    FIELD_HASH("suite_digest", "of the tests", INTO(judged.suite_digest)),
     FIELD_ENUM("result", "what came out", INTO(judged.verdict)),
     FIELD_PART("metrics", &event_part_metric, "what was measured", MAYBE, SHOWN),
     FIELD_HASH("manifest_root", "of the bytes that were tested: those of the version",
@@ -31,7 +31,7 @@ EVENT_TYPE(evaluation_recorded, "evaluation.recorded", "a version was evaluated"
                         EVENT_VERSION_REGISTERED)});
 
 static const struct event_field risk_assessed[] = {
-    FIELD_ENUM("tier", "how much can go wrong"),
+    FIELD_ENUM("tier", "how much can go wrong", INTO(judged.tier)),
     FIELD_ENUM("substantial_modification", "whether it is one of the base"),
     FIELD_HASH("manifest_root", "of the bytes that were assessed: those of the version",
                INTO(judged.manifest_root)),
@@ -93,7 +93,7 @@ static const struct event_field approval_rejected[] = {
     FIELD_HASH("request", "the approval.requested", INTO(transition.request)),
     FIELD_HASH("manifest_root", "of the bytes that are rejected",
                INTO(transition.manifest_root)),
-    FIELD_ENUM("cause", "why"),
+    FIELD_ENUM("cause", "why", INTO(transition.cause)),
 };
 EVENT_TYPE(approval_rejected, "approval.rejected", "a request is rejected; that ends it",
            .subject = SUBJECT_VERSION, .roles = APPROVER, .meaning = MEANING_APPROVE,

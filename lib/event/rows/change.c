@@ -50,7 +50,8 @@ static const struct event_field dataset_consent_withdrawn[] = {
     FIELD_HASH("manifest_root", "of the data set", INTO(bytes_changed.manifest_root)),
     FIELD_ENUM("scope", "whether all of it is meant"),
     FIELD_NUMBER("records_count", 0, 0, "3", "how many records; 0: not known"),
-    FIELD_TIME("effective_ms", "1790000000000", "since when they may not be used"),
+    FIELD_TIME("effective_ms", "1790000000000", "since when they may not be used",
+               INTO(bytes_changed.effective_ms)),
 };
 EVENT_TYPE(dataset_consent_withdrawn, "dataset.consent_withdrawn",
            "people no longer consent to the use of their data", .subject = SUBJECT_DATASET,
@@ -63,7 +64,7 @@ EVENT_TYPE(code_registered, "code.registered",
            .artifact = "code", .policy = 25);
 
 static const struct event_field environment_registered[] = {
-    FIELD_ENUM("kind", "what is done there"),
+    FIELD_ENUM("kind", "what is done there", INTO(environment_registered.kind)),
     FIELD_SUBJECT("site", SUBJECT_SITE, "organisation/acme/site/oslo", "where it is", MAYBE,
                   INTO(environment_registered.site)),
 };

@@ -7,6 +7,9 @@
 #define DEPLOYMENT                                                                             \
     FIELD_SEGMENT("deployment", "d-2026-17", "its name in all its events",                     \
                   INTO(deployment.deployment))
+#define SERVING_MODE                                                                           \
+    FIELD_ENUM("mode", "absent: it replaces the others; from feature level 4 on", MAYBE,       \
+               INTO(deployment.mode))
 #define VERSION_BYTES                                                                          \
     FIELD_HASH("manifest_root", "of the version's bytes", INTO(bytes_changed.manifest_root))
 #define INCIDENT                                                                               \
@@ -29,6 +32,7 @@ EVENT_TYPE(deployment_started, "deployment.started",
 static const struct event_field deployment_activated[] = {
     DEPLOYMENT,
     FIELD_HASH("manifest_root", "as read from the endpoint", INTO(deployment.manifest_root)),
+    SERVING_MODE,
 };
 EVENT_TYPE(deployment_activated, "deployment.activated", "a version is live at an endpoint",
            .subject = SUBJECT_ENDPOINT, .roles = DEPLOYER, .meaning = MEANING_EXECUTE,
@@ -50,7 +54,7 @@ static const struct event_field deployment_rolled_back[] = {
     DEPLOYMENT,
     FIELD_HASH("from_root", "of what was live", INTO(deployment.manifest_root)),
     FIELD_HASH("to_root", "of what is live again", INTO(deployment.to_root)),
-    FIELD_ENUM("cause", "why"),
+    FIELD_ENUM("cause", "why", INTO(deployment.cause)),
 };
 static const char *check_rolled_back(const Tally__Event *event)
 {
@@ -74,20 +78,22 @@ EVENT_TYPE(deployment_retired, "deployment.retired", "a version is live no longe
            .facts = FACT_ENVIRONMENT | FACT_TIER | FACT_KIND);
 
 static const struct event_field deployment_observed[] = {
-    FIELD_HASH("manifest_root", "of what is live, whether it was deployed or not"),
+    FIELD_HASH("manifest_root", "of what is live, whether it was deployed or not",
+               INTO(deployment.manifest_root)),
     FIELD_SUBJECT("claimed_version", SUBJECT_VERSION, "model/credit-scorer/version/7",
                   "what the endpoint says it is", MAYBE),
     FIELD_ENUM("method", "how it was found out"),
     FIELD_TIME("observed_ms", "1790000000000", "when"),
+    SERVING_MODE,
 };
 EVENT_TYPE(deployment_observed, "deployment.observed", "what somebody saw to be live",
            .subject = SUBJECT_ENDPOINT, .roles = DEPLOYER | AUDITOR, .meaning = MEANING_WITNESS,
            .policy = 53, .facts = FACT_ENVIRONMENT | FACT_TIER | FACT_KIND);
 
 static const struct event_field monitoring_reported[] = {
-    FIELD_ENUM("kind", "what was watched"),
-    FIELD_ENUM("outcome", "what was found"),
-    FIELD_HASH("manifest_root", "of what was live"),
+    FIELD_ENUM("kind", "what was watched", INTO(monitoring.kind)),
+    FIELD_ENUM("outcome", "what was found", INTO(monitoring.outcome)),
+    FIELD_HASH("manifest_root", "of what was live", INTO(monitoring.manifest_root)),
     FIELD_TIME("from_ms", "1790000000000", "the beginning of the time it is about"),
     FIELD_TIME("to_ms", "1790086400000", "its end; after from_ms"),
     FIELD_HASH("report_digest", "of the report"),
@@ -106,7 +112,8 @@ EVENT_TYPE(monitoring_reported, "monitoring.reported",
 static const struct event_field incident_opened[] = {
     FIELD_ENUM("severity", "how bad it is", INTO(incident.severity)),
     FIELD_ENUM("kind", "what went wrong"),
-    FIELD_SUBJECT("about", SUBJECT_ANY, "endpoint/scoring-eu", "what it concerns", MAYBE),
+    FIELD_SUBJECT("about", SUBJECT_ANY, "endpoint/scoring-eu", "what it concerns", MAYBE,
+                  INTO(incident.about)),
     FIELD_TIME("occurred_ms", "1790000000000", "when it happened; 0: not known", MAYBE),
     FIELD_HASH("report_digest", "of the report", MAYBE),
 };

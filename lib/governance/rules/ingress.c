@@ -62,6 +62,10 @@ static uint32_t event_begins(const struct event *event)
         (event->member_changed->new_log_key ||
          sign_key_given(event->member_changed->member.tls_key)))
         return LEVEL_STANDING;
+    if ((event->type == EVENT_DEPLOYMENT_ACTIVATED ||
+         event->type == EVENT_DEPLOYMENT_OBSERVED) &&
+        event->deployment.mode != 0)
+        return LEVEL_ELIGIBILITY;
     return info == NULL ? 0 : info->level;
 }
 

@@ -1,0 +1,71 @@
+/* eligibility - the one function that says whether an artifact may run in an environment.
+ *
+ * Nodes, status proofs, reports and the deployment rules all call it, so they agree. It only
+ * reads the state, and it has no clock: the time is part of the question. docs/eligibility.md
+ * defines the answer. Below feature level 4 the verdict comes from legacy/standing.h.
+ *
+ * Ownership  Everything in an answer lives in entries->arena.
+ * Errors     Those of the entries (state/entry.h), unless a function says more.
+ * Threads    Thread-safe if each thread has its own arena. */
+#ifndef GOVERNANCE_ELIGIBILITY_ELIGIBILITY_H
+#define GOVERNANCE_ELIGIBILITY_ELIGIBILITY_H
+
+#include <tally/eligibility.h>
+
+#include "governance/state/entry.h"
+
+struct eligibility_question {
+    struct tally_hash root;   /* of the artifact */
+    struct bytes environment; /* its name */
+    const char *version;      /* only as model/<m>/version/<v>; NULL: as any version */
+    const char *model;        /* only as a version of model/<m>; NULL: of any model */
+    const struct tally_hash *base_root; /* only on the base with this root; NULL: on any */
+    bool strict;                        /* a warning makes the answer a no */
+    uint64_t time_ms;                   /* not earlier than the newest record */
+    /* Weight digests of the artifact, to find `same_weights` if its root is unknown. */
+    const struct tally_hash *weights;
+    uint32_t weights_count;
+    /* Answer by the rules of level 4 although the ledger is at a lower level. */
+    bool next_level;
+    /* Read only entries that a status proof can contain. At level 4 this changes nothing but
+     * `same_weights`. At level 3 the answer then names no inputs and has at most one warning,
+     * and `base_root` and `strict` are refused with TALLY_E_LEVEL. */
+    bool provable;
+};
+
+struct eligibility {
+    struct tally_answer answer; /* check.size is 0, and check.proof is empty */
+    /* The first later time at which the verdict or the warnings can change without a new
+     * record; 0: there is none. */
+    uint64_t changes_ms;
+    /* Indexes of the records that the answer depends on, ascending: registrations, approvals,
+     * findings, and whatever ended or cleared a finding. */
+    const uint64_t *records;
+    uint32_t records_count;
+};
+
+/* Answer the question. The entries that are read do not depend on `base_root` and `strict`, so
+ * one status proof serves every choice of these two. */
+TALLY_NODISCARD enum tally_err eligibility_answer(const struct entries *entries,
+                                                  const struct eligibility_question *question,
+                                                  struct eligibility *ret_eligibility);
+
+/* TALLY_E_NOT_FOUND, with a diagnostic, if no environment with this name is registered. */
+TALLY_NODISCARD enum tally_err eligibility_environment(const struct entries *entries,
+                                                       struct bytes environment);
+
+/* The typed warnings for the approvers of a version: rejections, incidents, breaches and
+ * rollbacks that concern its weights. They are the same at every feature level. */
+TALLY_NODISCARD enum tally_err eligibility_review(const struct entries *entries,
+                                                  const char *version, struct bytes environment,
+                                                  uint64_t time_ms,
+                                                  const struct tally_warning **ret_warnings,
+                                                  size_t *ret_count);
+
+/* Does the artifact with this root contain the weights with this digest? */
+TALLY_NODISCARD enum tally_err eligibility_contains(const struct entries *entries,
+                                                    const struct tally_hash *root,
+                                                    const struct tally_hash *digest,
+                                                    bool *ret_contains);
+
+#endif

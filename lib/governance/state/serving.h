@@ -1,0 +1,69 @@
+/* serving - stored state: what endpoints and aliases serve, and since when (entry.h).
+ *
+ *   key                                  value
+ *   'd' endpoint                         struct endpoint
+ *   'j' model, 0, environment, 0, alias  struct served: the target of the alias
+ *   'U' manifest root, environment       struct service */
+#ifndef GOVERNANCE_STATE_SERVING_H
+#define GOVERNANCE_STATE_SERVING_H
+
+#include "governance/state/entry.h"
+
+enum served_how { SERVED_LIVE, SERVED_ROLLOUT, SERVED_OBSERVED, SERVED_ALIAS };
+
+/* One artifact at an endpoint or behind an alias. Texts are never NULL. */
+struct served {
+    enum served_how how;
+    const char *version; /* "" for an observation, and for an alias that was removed */
+    const char *name;    /* of the deployment; "" for an observation and an alias */
+    struct tally_hash manifest_root;
+    uint64_t index, time_ms; /* of the record that put it into this state */
+};
+
+enum { ENDPOINT_SERVED_MAX = 1024 }; /* live artifacts; and as many observations */
+
+/* Any number of live and observed artifacts, and at most one rollout; the oldest first. */
+struct endpoint {
+    uint32_t count;
+    struct served *items; /* has capacity for one more */
+};
+TALLY_NODISCARD enum tally_err endpoint_get(const struct entries *entries, const char *path,
+                                            struct endpoint *ret_endpoint);
+TALLY_NODISCARD enum tally_err endpoint_put(const struct entries *entries, const char *path,
+                                            const struct endpoint *endpoint);
+/* The newest item in this state that has this root (NULL: any root), or NULL. */
+const struct served *endpoint_find(const struct endpoint *endpoint, enum served_how how,
+                                   const struct tally_hash *root);
+/* How many items are in this state. */
+uint32_t endpoint_count(const struct endpoint *endpoint, enum served_how how);
+/* The model (model/<m>, in the arena) as which this artifact is live at the endpoint, or else
+ * is being rolled out there. *ret_model is NULL if it is neither. */
+TALLY_NODISCARD enum tally_err endpoint_model(const struct entries *entries,
+                                              const struct endpoint *endpoint,
+                                              const struct tally_hash *root,
+                                              const char **ret_model);
+
+/* `environment` is "" for an alias without one. */
+TALLY_NODISCARD enum tally_err alias_get(const struct entries *entries, const char *model,
+                                         const char *environment, const char *alias,
+                                         struct served *ret_target);
+TALLY_NODISCARD enum tally_err alias_put(const struct entries *entries, const char *model,
+                                         const char *environment, const char *alias,
+                                         const struct served *target);
+
+/* When an artifact began to serve in an environment. All zeros: it has never served. */
+struct service {
+    uint64_t index, time_ms; /* of the record with which it began */
+    uint32_t rollouts;       /* that are under way */
+    bool confirmed;          /* it was live, observed or aliased, and not only rolled out */
+};
+TALLY_NODISCARD enum tally_err service_get(const struct entries *entries,
+                                           const struct tally_hash *root,
+                                           struct bytes environment,
+                                           struct service *ret_service);
+TALLY_NODISCARD enum tally_err service_put(const struct entries *entries,
+                                           const struct tally_hash *root,
+                                           struct bytes environment,
+                                           const struct service *service);
+
+#endif
