@@ -146,9 +146,12 @@ static void check_clauses(struct work *work, const struct policy_rule *rule,
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         if (rule->clauses[i].type != 0 && rule->effect != 0 &&
             !policy_clause_fits(rule->effect, rule->clauses[i].type))
-            config_fault(work->config, place->clauses[i],
-                         "a forbid may have actor_role, field, state and open only; write a "
-                         "require that asks for the opposite");
+            config_fault(
+                work->config, place->clauses[i],
+                rule->clauses[i].type == POLICY_CLAUSE_VALID_FOR
+                    ? "only a require rule may have valid_for; move the clause to one"
+                    : "a forbid may have actor_role, field, state and open only; write a "
+                      "require that asks for the opposite");
 }
 
 /* Errors: TALLY_E_NO_MEMORY. */

@@ -80,7 +80,7 @@ struct raw_clause {
     struct config_texts actor_role, state, not_state;
     struct raw_approvals approvals;
     struct raw_evidence evidence;
-    struct config_text base_ok, data_ok, delay;
+    struct config_text base_ok, data_ok, delay, valid_for;
     struct raw_field field;
     struct raw_open open, not_open;
 };
@@ -103,6 +103,7 @@ static const struct config_field clause_fields[] = {
     POLICY_YAML_TEXTS("not_state", struct raw_clause, not_state, POLICY_WORDS_MAX, false),
     POLICY_YAML_MAP("open", struct raw_clause, open, open_table),
     POLICY_YAML_MAP("not_open", struct raw_clause, not_open, open_table),
+    POLICY_YAML_TEXT("valid_for", struct raw_clause, valid_for, false),
 };
 const struct config_table policy_yaml_clause_table =
     POLICY_YAML_TABLE(clause_fields, struct raw_clause);
@@ -228,6 +229,7 @@ static enum policy_clause_type type_of(struct config *config, const struct raw_c
         {raw->not_state.place, POLICY_CLAUSE_STATE},
         {raw->open.place, POLICY_CLAUSE_OPEN},
         {raw->not_open.place, POLICY_CLAUSE_OPEN},
+        {raw->valid_for.place, POLICY_CLAUSE_VALID_FOR},
     };
     enum policy_clause_type type = 0;
     struct config_place first = {0, 0};
@@ -289,6 +291,9 @@ enum tally_err policy_yaml_clause(struct config *config, const struct config_map
     case POLICY_CLAUSE_OPEN:
         put_open(config, raw->not_open.place.line != 0 ? &raw->not_open : &raw->open,
                  raw->not_open.place.line != 0, ret_clause);
+        return TALLY_OK;
+    case POLICY_CLAUSE_VALID_FOR:
+        ret_clause->valid_for_ms = policy_yaml_span(config, &raw->valid_for);
         return TALLY_OK;
     }
     return TALLY_OK;

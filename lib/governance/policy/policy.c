@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "event/level.h"
 
 static uint64_t name_bit(const char *const *names, uint32_t count, const char *name)
 {
@@ -38,9 +39,41 @@ bool policy_subject_below(const char *subject, const char *prefix)
 
 bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type)
 {
+    if (type == POLICY_CLAUSE_VALID_FOR) return effect == POLICY_EFFECT_REQUIRE;
     return effect != POLICY_EFFECT_FORBID || type == POLICY_CLAUSE_ACTOR_ROLE ||
            type == POLICY_CLAUSE_FIELD || type == POLICY_CLAUSE_STATE ||
            type == POLICY_CLAUSE_OPEN;
+}
+
+static uint32_t clause_level(const struct policy_clause *clause)
+{
+    const bool untraced = clause->type == POLICY_CLAUSE_STATE &&
+                          (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0;
+
+    return untraced || clause->type == POLICY_CLAUSE_VALID_FOR ? LEVEL_ELIGIBILITY : 1;
+}
+
+uint32_t policy_level(const struct policy *policy)
+{
+    uint32_t level = policy->keep_withdrawn_ms != 0 ? LEVEL_STANDING : 1;
+    uint64_t events[2] = {0, 0};
+
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        events[0] |= rule->match.events[0];
+        events[1] |= rule->match.events[1];
+        for (uint32_t k = 0; k < rule->clauses_count; k++)
+            if (clause_level(&rule->clauses[k]) > level)
+                level = clause_level(&rule->clauses[k]);
+    }
+    for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++) {
+        const uint32_t begins = policy_event(event)->level;
+
+        if ((events[event / 64] >> event % 64 & 1) != 0 && !level_knows(level, begins))
+            level = begins;
+    }
+    return level;
 }
 
 void policy_digest(struct bytes encoded, struct tally_hash *ret_digest)

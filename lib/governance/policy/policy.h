@@ -56,6 +56,7 @@ enum policy_clause_type {
     POLICY_CLAUSE_DELAY,
     POLICY_CLAUSE_STATE,
     POLICY_CLAUSE_OPEN,
+    POLICY_CLAUSE_VALID_FOR, /* always holds; limits the lifetime of an approval */
 };
 
 struct policy_approvals {
@@ -95,6 +96,7 @@ struct policy_clause {
         bool input_needed; /* BASE_OK, DATA_OK */
         struct policy_field_need field;
         uint64_t delay_ms;
+        uint64_t valid_for_ms; /* not 0 */
         struct {
             uint32_t states;
             bool negated;
@@ -137,6 +139,10 @@ struct bytes policy_encode(const struct policy *policy, struct arena *arena);
 /* SHA-256 of the encoding: what approvals and decisions name. */
 void policy_digest(struct bytes encoded, struct tally_hash *ret_digest);
 
+/* The lowest feature level (event/level.h) at which every node can decode and apply the policy.
+ * A ledger below that level treats the policy as malformed. */
+uint32_t policy_level(const struct policy *policy);
+
 /* The bit of a role, or an environment; 0: the policy does not name it. */
 uint64_t policy_role_bit(const struct policy *policy, const char *role);
 uint64_t policy_environment_bit(const struct policy *policy, const char *environment);
@@ -145,7 +151,8 @@ const struct policy_rule *policy_rule_of(const struct policy *policy, uint32_t i
 /* Is `prefix` the first segments of `subject`, or all of it? */
 bool policy_subject_below(const char *subject, const char *prefix);
 /* May a rule of this effect have such a clause? A FORBID cannot look at what others gave
- * (approvals, evidence, inputs, delay): taking it away must never allow anything. */
+ * (approvals, evidence, inputs, delay): taking it away must never allow anything. Only a
+ * REQUIRE may have VALID_FOR. */
 bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type);
 
 #endif

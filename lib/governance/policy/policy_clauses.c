@@ -246,6 +246,8 @@ bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect 
         return is_open(clause->open.severity, view) != clause->open.negated
                    ? true
                    : lacks(miss, POLICY_LACK_OPEN);
+    case POLICY_CLAUSE_VALID_FOR:
+        return true;
     case POLICY_CLAUSE_APPROVALS:
         break;
     }

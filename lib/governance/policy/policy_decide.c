@@ -87,6 +87,15 @@ static bool subject_matches(const struct policy_match *match, const char *subjec
     return match->subjects_count == 0;
 }
 
+/* The environments of the policy that name the event's environment or its kind. */
+static uint64_t environments_of(const struct policy *policy, const struct policy_view *view)
+{
+    const uint64_t named = policy_environment_bit(policy, view->environment);
+
+    if (view->environment_kind == NULL) return named;
+    return named | policy_environment_bit(policy, view->environment_kind);
+}
+
 bool policy_matches(const struct policy *policy, const struct policy_rule *rule,
                     const struct policy_view *view)
 {
@@ -100,9 +109,8 @@ bool policy_matches(const struct policy *policy, const struct policy_rule *rule,
                       view->tier >= match->tier_min && view->tier <= match->tier_max))
         return false;
     if (match->environments != 0 &&
-        !fact_matches(
-            rule, view, FACT_ENVIRONMENT,
-            (match->environments & policy_environment_bit(policy, view->environment)) != 0))
+        !fact_matches(rule, view, FACT_ENVIRONMENT,
+                      (match->environments & environments_of(policy, view)) != 0))
         return false;
     if (match->kinds != 0 &&
         !fact_matches(rule, view, FACT_KIND, in_set(match->kinds, view->kind)))
@@ -115,6 +123,25 @@ bool policy_matches(const struct policy *policy, const struct policy_rule *rule,
                       in_set(match->actors, view->persons[view->actor].kind)))
         return false;
     return subject_matches(match, view->subject);
+}
+
+uint64_t policy_valid_for_ms(const struct policy *policy, const struct policy_view *view)
+{
+    uint64_t shortest_ms = 0;
+
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        for (uint32_t k = 0; k < rule->clauses_count; k++) {
+            const struct policy_clause *clause = &rule->clauses[k];
+
+            if (clause->type == POLICY_CLAUSE_VALID_FOR &&
+                (shortest_ms == 0 || clause->valid_for_ms < shortest_ms) &&
+                policy_matches(policy, rule, view))
+                shortest_ms = clause->valid_for_ms;
+        }
+    }
+    return shortest_ms;
 }
 
 /* ---- clauses ------------------------------------------------------------------------- */

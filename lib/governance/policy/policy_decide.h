@@ -73,6 +73,9 @@ struct policy_field {
 struct policy_view {
     uint32_t event; /* number of a type (policy_words.h) */
     const char *subject, *environment;
+    /* "production", "staging", "test" or "development". A rule that names the kind matches like
+     * one that names the environment. NULL or "": none, as below feature level 4. */
+    const char *environment_kind;
     enum policy_tier tier;
     enum policy_kind kind;
     enum policy_class data_class;
@@ -147,6 +150,9 @@ void policy_decide(const struct policy *policy, const struct policy_view *view,
 /* Does the rule match the event? Its clauses are not looked at. */
 bool policy_matches(const struct policy *policy, const struct policy_rule *rule,
                     const struct policy_view *view);
+
+/* The shortest VALID_FOR of the rules that match the event, in milliseconds; 0: no limit. */
+uint64_t policy_valid_for_ms(const struct policy *policy, const struct policy_view *view);
 
 /* Why an approval does not count for a clause, however many others do. */
 enum policy_void {

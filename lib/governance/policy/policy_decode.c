@@ -228,6 +228,9 @@ static enum tally_err take_clause(struct work *work, const Tally__PolicyClause *
         return TALLY_OK;
     case TALLY__POLICY_CLAUSE__CLAUSE_OPEN:
         return take_open(work, from->open, to);
+    case TALLY__POLICY_CLAUSE__CLAUSE_VALID_FOR:
+        to->valid_for_ms = from->valid_for->valid_for_ms;
+        return to->valid_for_ms == 0 ? malformed(work, "valid_for must not be zero") : TALLY_OK;
     case TALLY__POLICY_CLAUSE__CLAUSE__NOT_SET:
     case _TALLY__POLICY_CLAUSE__CLAUSE__CASE_IS_INT_SIZE:
         break;
@@ -261,7 +264,10 @@ static enum tally_err take_rule(struct work *work, const Tally__PolicyRule *from
     for (size_t i = 0; err == TALLY_OK && i < from->n_clauses; i++) {
         err = take_clause(work, from->clauses[i], &clauses[i]);
         if (err == TALLY_OK && !policy_clause_fits(to->effect, clauses[i].type))
-            err = malformed(work, "a forbid looks at roles, fields, states and open matters");
+            err = malformed(work,
+                            clauses[i].type == POLICY_CLAUSE_VALID_FOR
+                                ? "only a require rule may have valid_for"
+                                : "a forbid looks at roles, fields, states and open matters");
     }
     return err;
 }

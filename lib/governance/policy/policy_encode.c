@@ -16,6 +16,7 @@ struct clause_room {
         Tally__PolicyDelay delay;
         Tally__PolicyState state;
         Tally__PolicyOpen open;
+        Tally__PolicyValidFor valid_for;
     };
 };
 
@@ -98,6 +99,11 @@ static void put_clause(const struct policy_clause *from, struct clause_room *to)
         to->open.breakglass = from->open.severity == 0;
         to->open.negated = from->open.negated;
         to->clause.open = &to->open;
+        return;
+    case POLICY_CLAUSE_VALID_FOR:
+        tally__policy_valid_for__init(&to->valid_for);
+        to->valid_for.valid_for_ms = from->valid_for_ms;
+        to->clause.valid_for = &to->valid_for;
         return;
     }
 }

@@ -122,6 +122,10 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
             text_put(&text, "open incident that is %s or worse",
                      policy_word_text(POLICY_WORD_SEVERITY, clause->open.severity));
         break;
+    case POLICY_CLAUSE_VALID_FOR:
+        text_put(&text, "a renewal of the approval within %s",
+                 duration_format(clause->valid_for_ms, span));
+        break;
     }
     return to;
 }

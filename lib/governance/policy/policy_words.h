@@ -85,7 +85,8 @@
     X(8, QUARANTINED, "quarantined")                                                           \
     X(9, TAINTED, "tainted")                                                                   \
     X(10, ARCHIVED, "archived")                                                                \
-    X(11, HELD, "held")
+    X(11, HELD, "held")                                                                        \
+    X(12, UNTRACED, "untraced")
 #define POLICY_SEVERITY_TABLE(X)                                                               \
     X(1, MINOR, "minor")                                                                       \
     X(2, MAJOR, "major")                                                                       \

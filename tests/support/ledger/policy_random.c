@@ -95,8 +95,8 @@ static void make_clause(struct policy_random *random, enum policy_effect effect,
                         struct policy_clause *clause)
 {
     do {
-        const uint64_t type =
-            chance(random, 30) ? POLICY_CLAUSE_APPROVALS : 1 + draw(random, 9);
+        const uint64_t type = chance(random, 30) ? POLICY_CLAUSE_APPROVALS
+                                                 : 1 + draw(random, POLICY_CLAUSE_VALID_FOR);
 
         *clause = (struct policy_clause){.type = (enum policy_clause_type)type};
     } while (!policy_clause_fits(effect, clause->type));
@@ -134,6 +134,9 @@ static void make_clause(struct policy_random *random, enum policy_effect effect,
     case POLICY_CLAUSE_OPEN:
         clause->open.severity = (uint32_t)draw(random, 4);
         clause->open.negated = chance(random, 50);
+        return;
+    case POLICY_CLAUSE_VALID_FOR:
+        clause->valid_for_ms = (1 + draw(random, 3)) * DAY_MS;
         return;
     }
 }

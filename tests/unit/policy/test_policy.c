@@ -148,7 +148,7 @@ static void make(void)
     field.n_texts = 2;
     field.texts = texts;
     tally__policy_state__init(&state);
-    state.states = 4094;
+    state.states = 8190;
     tally__policy_open__init(&open_matter);
     open_matter.severity = 4;
     tally__policy_inputs__init(&inputs);
@@ -236,7 +236,7 @@ CHANGE(field_17, (is_field(), field.n_texts = 17))
 CHANGE(field_turned, (is_field(), texts[1] = (char *)"a"))
 CHANGE(field_empty_text, (is_field(), texts[0] = (char *)""))
 CHANGE(no_state, (is_state(), state.states = 0))
-CHANGE(state_12, (is_state(), state.states = 1 << 12))
+CHANGE(state_13, (is_state(), state.states = 1 << 13))
 CHANGE(open_nothing, (is_open(), open_matter.severity = 0))
 CHANGE(open_both, (is_open(), open_matter.breakglass = 1))
 CHANGE(open_5, (is_open(), open_matter.severity = 5))
@@ -312,7 +312,7 @@ static const struct {
     {field_turned, "ascend"},
     {field_empty_text, "ascend"},
     {no_state, "known states"},
-    {state_12, "known states"},
+    {state_13, "known states"},
     {open_nothing, "open is about"},
     {open_both, "open is about"},
     {open_5, "severity"},

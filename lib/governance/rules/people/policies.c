@@ -15,14 +15,7 @@
 /* Does every program that takes part know what it says, and the types that its rules name? */
 static bool is_known(const struct policy *policy, uint32_t level)
 {
-    if (policy->keep_withdrawn_ms != 0 && level < LEVEL_STANDING) return false;
-    for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++) {
-        if (level_knows(level, policy_event(event)->level)) continue;
-        for (uint32_t i = 0; i < policy->rules_count; i++)
-            if ((policy->rules[i].match.events[event / 64] >> event % 64 & 1) != 0)
-                return false;
-    }
-    return true;
+    return policy_level(policy) <= level;
 }
 
 static const uint64_t delay_max_ms = UINT64_C(30) * 24 * 60 * 60 * 1000;
