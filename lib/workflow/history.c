@@ -1,6 +1,7 @@
 #include "workflow/history.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "crypto/hash.h"
@@ -73,6 +74,33 @@ enum tally_err history_read(struct cluster cluster, const char *subject, uint32_
     const struct tally_log_query query = {.subject = subject, .type = type};
 
     return history_query(cluster, &query, arena, ret_history, diag);
+}
+
+static int compare_indexes(const void *a, const void *b)
+{
+    const uint64_t x = ((const struct history_event *)a)->index;
+    const uint64_t y = ((const struct history_event *)b)->index;
+
+    return x < y ? -1 : x > y;
+}
+
+enum tally_err history_read_types(struct cluster cluster, const char *subject,
+                                  const enum event_type *types, struct arena *arena,
+                                  struct history *ret_history, struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    *ret_history = (struct history){0};
+    for (; *types != 0 && err == TALLY_OK; types++) {
+        struct history more;
+
+        err = history_read(cluster, subject, *types, arena, &more, diag);
+        if (err == TALLY_OK) err = history_join(ret_history, &more, arena);
+    }
+    if (err == TALLY_OK && ret_history->count > 1)
+        qsort(ret_history->events, ret_history->count, sizeof *ret_history->events,
+              compare_indexes);
+    return err;
 }
 
 enum tally_err history_query(struct cluster cluster, const struct tally_log_query *which,

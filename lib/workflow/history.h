@@ -32,6 +32,12 @@ TALLY_NODISCARD enum tally_err history_read(struct cluster cluster, const char *
                                             uint32_t type, struct arena *arena,
                                             struct history *ret_history,
                                             struct tally_diag *diag);
+/* The same for several types; `types` ends with 0. */
+TALLY_NODISCARD enum tally_err history_read_types(struct cluster cluster, const char *subject,
+                                                  const enum event_type *types,
+                                                  struct arena *arena,
+                                                  struct history *ret_history,
+                                                  struct tally_diag *diag);
 /* The same of a query, whose limit does not matter. */
 TALLY_NODISCARD enum tally_err history_query(struct cluster cluster,
                                              const struct tally_log_query *query,

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "event/event_describe.h"
 #include "event/event_json.h"
+#include "event/level.h"
 #include "workflow/commitment.h"
 #include "workflow/history.h"
 #include "workflow/out_values.h"
@@ -55,7 +56,12 @@ static enum tally_err take_options(struct workflow_run *run)
         if (workflow_word_in(run->row->found, field->name)) continue;
         const char *text = talk_text(run->talk, workflow_option(field->name, option));
         if (text == NULL || is_none(run->row, field, text)) continue;
-        enum tally_err err = workflow_value(run, field, option, text, &value);
+        enum tally_err err = TALLY_OK;
+        if (workflow_is_add(field)) {
+            err = find_require_level(run, LEVEL_ELIGIBILITY, "--add");
+            text = "add";
+        }
+        if (err == TALLY_OK) err = workflow_value(run, field, option, text, &value);
         if (err == TALLY_OK) err = workflow_set(run, field->name, value);
         if (err != TALLY_OK) return err;
     }
@@ -254,6 +260,7 @@ enum tally_err workflow_make(struct workflow_run *run)
 
     if (err == TALLY_OK && run->row == &workflow_register) return register_make(run);
     if (err == TALLY_OK) err = take_options(run);
+    if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
     if (err == TALLY_OK) err = take_bytes(run);
     if (err == TALLY_OK) err = take_commitments(run);
     return err == TALLY_OK ? find_all(run) : err;

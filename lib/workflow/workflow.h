@@ -51,6 +51,8 @@ struct workflow {
     const char *answers_field;
     enum event_type answers;
     const struct workflow_option *more; /* options that are no fields; ends without a name */
+    /* Sets fields from the options in `more`, in every try; or NULL. */
+    enum tally_err (*take)(struct workflow_run *run);
     /* Finds what is named above, unless an earlier try did; NULL: nothing is left to find. */
     enum tally_err (*find)(struct workflow_run *run);
     const char
@@ -114,6 +116,8 @@ const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE]);
 /* "low, medium, high", the words for a field of FORM_ENUM. Returns `to`. */
 const char *workflow_words(const struct event_message *message, const struct event_field *field,
                            char to[WORKFLOW_WORDS_SIZE]);
+/* Is it the field `mode`, whose only value is offered as the flag --add? */
+bool workflow_is_add(const struct event_field *field);
 bool workflow_word_in(const char *words, const char *word); /* `words` may be NULL */
 bool workflow_ends(const char *text, const char *ending);
 

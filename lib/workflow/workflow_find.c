@@ -105,6 +105,30 @@ enum tally_err find_since(struct workflow_run *run, uint64_t time_ms, uint64_t *
     return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
 }
 
+enum tally_err find_level(struct workflow_run *run, uint32_t *ret_level)
+{
+    const struct tally_status_result *status = NULL;
+    struct tally_diag diag = {""};
+    const enum tally_err err = run->cluster.calls->status(run->cluster.client, &status, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    *ret_level = status->feature_level;
+    run->cluster.calls->free_result(status);
+    return TALLY_OK;
+}
+
+enum tally_err find_require_level(struct workflow_run *run, uint32_t level, const char *option)
+{
+    uint32_t now = 0;
+    const enum tally_err err = find_level(run, &now);
+
+    if (err != TALLY_OK || now >= level) return err;
+    return talk_failf(run->talk, TALLY_E_LEVEL,
+                      "%s needs feature level %u, but the ledger is at level %u: an admin "
+                      "raises it with 'tally cluster upgrade'",
+                      option, level, now);
+}
+
 static int compare_texts(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
@@ -214,9 +238,8 @@ struct json_t *find_ref(const char *rel, const uint8_t event_hash[32])
                      out_json_hex(event_hash, TALLY_HASH_BYTES));
 }
 
-/* Refer to the event that registered a subject. */
-static enum tally_err refer(struct workflow_run *run, const char *rel, const char *subject,
-                            json_t *refs)
+enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject,
+                          json_t *refs)
 {
     const struct tally_subject_result *result = NULL;
     const enum tally_err err = ask_subject(run, subject, &result);
@@ -237,7 +260,7 @@ static enum tally_err refer_all(struct workflow_run *run, const char *option, co
 
     while (err == TALLY_OK && text_part(&at, name, sizeof name)) {
         err = workflow_subject(run->talk, option, kind, name, subject);
-        if (err == TALLY_OK) err = refer(run, rel, subject, refs);
+        if (err == TALLY_OK) err = find_refer(run, rel, subject, refs);
     }
     return err;
 }

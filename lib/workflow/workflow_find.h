@@ -24,6 +24,8 @@ enum tally_err find_now(struct workflow_run *run);
 enum tally_err find_tested_on(struct workflow_run *run);
 /* The evaluation that --suite or --event leave. */
 enum tally_err find_retracted(struct workflow_run *run);
+/* The kind of an override, from --for and --entirely; and the finding that it names. */
+enum tally_err take_override(struct workflow_run *run);
 enum tally_err find_objection(struct workflow_run *run);
 /* The registrations of what a run uses: --base, --trained-on, --code. */
 enum tally_err find_run_inputs(struct workflow_run *run);
@@ -39,7 +41,8 @@ enum tally_err find_request(struct workflow_run *run);
 /* The open request that is answered, and what an approval repeats of it. */
 enum tally_err find_approved(struct workflow_run *run);
 enum tally_err find_rejected(struct workflow_run *run);
-/* The approval or request that its giver takes back. */
+/* The caller's own vote or request; with --approval, the transition that approved the
+ * version. */
 enum tally_err find_withdrawn(struct workflow_run *run);
 /* The open request that has come to its end, if there is one, with its approvals. */
 enum tally_err find_promoted(struct workflow_run *run);
@@ -49,16 +52,28 @@ enum tally_err find_transition(struct workflow_run *run, const char *version);
 /* ---- deployments and aliases: workflow_find_deploy.c ---- */
 
 enum tally_err find_started(struct workflow_run *run);
-/* The deployment that is under way, or the one that is live. */
+/* The deployment that is under way. */
 enum tally_err find_under_way(struct workflow_run *run);
-enum tally_err find_live(struct workflow_run *run);
-/* The same, and what was live before. */
-enum tally_err find_earlier(struct workflow_run *run);
 enum tally_err find_alias(struct workflow_run *run);
-/* The bytes that are live, and the end of the span: now. */
-enum tally_err find_monitored(struct workflow_run *run);
 /* The segment before, of the same kind of log, and the end of the span: now. */
 enum tally_err find_previous_segment(struct workflow_run *run);
+
+/* Set to_ms to the present time, unless an option gives it. */
+enum tally_err find_end_now(struct workflow_run *run);
+/* Set the deployment's name, and its root in `field`, unless options give them. */
+enum tally_err find_set_deployment(struct workflow_run *run, const char *deployment,
+                                   const char *field, const uint8_t manifest_root[32]);
+
+/* ---- one of the live versions: workflow_find_live.c ---- */
+
+/* The manifest root of the version of --version. */
+enum tally_err take_version(struct workflow_run *run);
+/* The live deployment that the options name, or the only one; else an observed artifact. */
+enum tally_err find_retired(struct workflow_run *run);
+/* The live deployment that the options name, or the only one; and what was live before it. */
+enum tally_err find_rolled_back(struct workflow_run *run);
+/* The only live artifact, and the end of the span: now. */
+enum tally_err find_monitored(struct workflow_run *run);
 
 /* ---- emergencies: workflow_find_emergency.c ---- */
 
@@ -99,6 +114,15 @@ enum tally_err find_root(struct workflow_run *run, const char *subject,
                          struct tally_hash *ret_root);
 /* The first record of a time or later. */
 enum tally_err find_since(struct workflow_run *run, uint64_t time_ms, uint64_t *ret_index);
+/* The feature level of the ledger. */
+enum tally_err find_level(struct workflow_run *run, uint32_t *ret_level);
+/* TALLY_E_LEVEL if the ledger is below the level that `option` needs. */
+enum tally_err find_require_level(struct workflow_run *run, uint32_t level, const char *option);
+/* "credit-scorer/7" for model/credit-scorer/version/7, as people type it. Returns `to`. */
+const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1]);
+/* Append a reference to the event that registered a subject. */
+enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject,
+                          struct json_t *refs);
 /* A reference to an event, as JSON. */
 struct json_t *find_ref(const char *rel, const uint8_t event_hash[32]);
 /* Put references into the event, unless `err` says that they are not all there: then that is

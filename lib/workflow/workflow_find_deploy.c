@@ -1,7 +1,6 @@
 /* workflow_find: deployments and aliases. */
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -42,8 +41,7 @@ enum tally_err find_started(struct workflow_run *run)
     return err == TALLY_OK ? name_deployment(run) : err;
 }
 
-/* The fields that name a deployment and its bytes, unless options give them. */
-static enum tally_err set_deployed(struct workflow_run *run, const char *deployment,
+enum tally_err find_set_deployment(struct workflow_run *run, const char *deployment,
                                    const char *field, const uint8_t manifest_root[32])
 {
     enum tally_err err = TALLY_OK;
@@ -64,98 +62,19 @@ enum tally_err find_under_way(struct workflow_run *run)
     enum tally_err err = ask_endpoint(run, &result);
 
     if (err != TALLY_OK) return err;
-    err = set_deployed(run, result->endpoints[0].next_deployment, "manifest_root",
-                       result->endpoints[0].next_root);
+    err = find_set_deployment(run, result->endpoints[0].next_deployment, "manifest_root",
+                              result->endpoints[0].next_root);
     run->cluster.calls->free_result(result);
     return err;
-}
-
-/* What is live, into this field. */
-static enum tally_err set_live(struct workflow_run *run, const char *field)
-{
-    const struct tally_live_result *result = NULL;
-    enum tally_err err = ask_endpoint(run, &result);
-
-    if (err != TALLY_OK) return err;
-    err = set_deployed(run, result->endpoints[0].deployment, field,
-                       result->endpoints[0].manifest_root);
-    run->cluster.calls->free_result(result);
-    return err;
-}
-
-enum tally_err find_live(struct workflow_run *run)
-{
-    return set_live(run, "manifest_root");
-}
-
-static int compare_places(const void *a, const void *b)
-{
-    const uint64_t x = ((const struct history_event *)a)->index;
-    const uint64_t y = ((const struct history_event *)b)->index;
-
-    return x < y ? -1 : x > y;
-}
-
-/* The events of two types about the subject, in the order of their records. */
-static enum tally_err read_two(struct workflow_run *run, enum event_type first,
-                               enum event_type second, struct history *ret_history)
-{
-    struct history more;
-    enum tally_err err = find_history(run, run->subject, first, ret_history);
-
-    if (err == TALLY_OK) err = find_history(run, run->subject, second, &more);
-    if (err != TALLY_OK) return err;
-    err = history_join(ret_history, &more, run->arena);
-    if (err != TALLY_OK) return talk_fail(run->talk, err, NULL);
-    qsort(ret_history->events, ret_history->count, sizeof *ret_history->events, compare_places);
-    return TALLY_OK;
-}
-
-/* The newest of these events made live what is; the one before it, what was before. */
-enum tally_err find_earlier(struct workflow_run *run)
-{
-    const struct event *before;
-    struct history history;
-    enum tally_err err = set_live(run, "from_root");
-
-    if (err != TALLY_OK || workflow_has(run, "to_root")) return err;
-    err = read_two(run, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK, &history);
-    if (err != TALLY_OK) return err;
-    if (history.count < 2)
-        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                          "nothing was live at %s before: say --to=MODEL/VERSION",
-                          run->subject);
-    before = &history.events[history.count - 2].event;
-    return workflow_set_hash(run, "to_root",
-                             before->type == EVENT_DEPLOYMENT_ROLLED_BACK
-                                 ? before->deployment.to_root.bytes
-                                 : before->deployment.manifest_root.bytes);
 }
 
 /* ---- what runs ----------------------------------------------------------------------- */
 
-static enum tally_err end_now(struct workflow_run *run)
+enum tally_err find_end_now(struct workflow_run *run)
 {
     return workflow_has(run, "to_ms")
                ? TALLY_OK
                : workflow_set(run, "to_ms", out_json_number(run->now_ms));
-}
-
-enum tally_err find_monitored(struct workflow_run *run)
-{
-    const struct tally_live_result *result = NULL;
-    enum tally_err err = end_now(run);
-
-    if (err != TALLY_OK || workflow_has(run, "manifest_root")) return err;
-    err = ask_endpoint(run, &result);
-    if (err != TALLY_OK) return err;
-    err = result->endpoints[0].deployment[0] == '\0'
-              ? talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                           "no deployment is live at %s: say --root=DIR with what is served",
-                           run->subject)
-              : workflow_set_hash(run, "manifest_root", result->endpoints[0].manifest_root);
-    run->cluster.calls->free_result(result);
-    return err;
 }
 
 enum tally_err find_previous_segment(struct workflow_run *run)
@@ -163,7 +82,7 @@ enum tally_err find_previous_segment(struct workflow_run *run)
     const char *kind = json_string_value(json_object_get(run->payload, "kind"));
     json_t *payload = NULL, *root = NULL;
     struct history history;
-    enum tally_err err = end_now(run);
+    enum tally_err err = find_end_now(run);
 
     if (err == TALLY_OK) err = find_history(run, run->subject, EVENT_OPLOG_ANCHORED, &history);
     if (err != TALLY_OK || workflow_has(run, "previous_root")) return err;
@@ -189,15 +108,19 @@ static bool same_alias(const struct workflow_run *run, const struct event *event
 
 enum tally_err find_alias(struct workflow_run *run)
 {
+    static const enum event_type types[] = {EVENT_ALIAS_SET, EVENT_ALIAS_REMOVED, 0};
     const char *version = json_string_value(json_object_get(run->payload, "version"));
+    struct tally_diag diag = {""};
     const struct event *last = NULL;
     struct tally_hash root;
     struct history history;
-    enum tally_err err = read_two(run, EVENT_ALIAS_SET, EVENT_ALIAS_REMOVED, &history);
+    enum tally_err err =
+        history_read_types(run->cluster, run->subject, types, run->arena, &history, &diag);
 
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
+    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    for (uint32_t i = 0; i < history.count; i++)
         if (same_alias(run, &history.events[i].event)) last = &history.events[i].event;
-    if (err == TALLY_OK && last != NULL && last->type == EVENT_ALIAS_SET)
+    if (last != NULL && last->type == EVENT_ALIAS_SET)
         err = workflow_set_hash(run, "old_root", last->alias.new_root.bytes);
     if (err != TALLY_OK || version == NULL) return err; /* alias.removed */
     err = find_root(run, version, &root);

@@ -6,14 +6,14 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "crypto/hash.h"
+#include "event/level.h"
 #include "workflow/out_values.h"
 #include "workflow/workflow_find.h"
 
 /* The two stages of an environment that there are. */
 static const char registered[] = "registered", approved[] = "approved";
 
-/* "credit-scorer/7" of model/credit-scorer/version/7: what people type. Returns `to`. */
-static const char *short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
+const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
 {
     const char *model = subject + strlen("model/"), *end = strchr(model, '/');
 
@@ -81,7 +81,7 @@ static void tell_missing(struct workflow_run *run, const char *environment, uint
 {
     char version[LIMIT_SUBJECT_SIZE + 1];
 
-    (void)short_version(run->subject, version);
+    (void)find_short_version(run->subject, version);
     if (missing == 0)
         (void)snprintf(run->next, sizeof run->next,
                        "tally promote --version=%s --environment=%s, when all else that the "
@@ -201,7 +201,7 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
     (void)snprintf(
         nothing, sizeof nothing,
         "no request is open; 'tally request --version=%s --environment=NAME' opens one",
-        short_version(run->subject, version));
+        find_short_version(run->subject, version));
     err = find_choose(run, &choice, "request", nothing, &found);
     ASSERT(err != TALLY_OK || *ret_row != NULL);
     return err;
@@ -254,20 +254,42 @@ static enum tally_err add_given(struct workflow_run *run, const struct tally_app
     return TALLY_OK;
 }
 
+/* The transition that approved the version in the environment. */
+static enum tally_err find_approval(struct workflow_run *run)
+{
+    const char *environment = talk_text(run->talk, "environment");
+
+    if (environment == NULL || workflow_has(run, "withdrawn"))
+        return talk_failf(run->talk, TALLY_E_INVALID,
+                          "--approval withdraws the approval for one environment: give "
+                          "--environment=NAME, and no --event");
+    enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--approval");
+    if (err == TALLY_OK) err = ask(run, run->subject, environment);
+    if (err != TALLY_OK) return err;
+    if (is_none(without_request(run)->transition))
+        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
+                          "%s is not approved for %s, so there is no approval to withdraw",
+                          run->subject, environment);
+    return workflow_set_hash(run, "withdrawn", without_request(run)->transition);
+}
+
 enum tally_err find_withdrawn(struct workflow_run *run)
 {
     const struct history_event *found = NULL;
     struct find_choice choice = {0};
 
+    if (talk_flag(run->talk, "approval")) return find_approval(run);
     if (workflow_has(run, "withdrawn")) return TALLY_OK;
     enum tally_err err = ask(run, run->subject, talk_text(run->talk, "environment"));
     for (size_t i = 0; err == TALLY_OK && i < run->approvals->approvals_count; i++)
         if (is_open(run, &run->approvals->approvals[i], true))
             err = add_given(run, &run->approvals->approvals[i], &choice);
     if (err == TALLY_OK)
-        err =
-            find_choose(run, &choice, "event",
-                        "no open request is yours, and none has an approval of yours", &found);
+        err = find_choose(
+            run, &choice, "event",
+            "no open request is yours, and none has an approval of yours; to end an "
+            "approval that is in force, add --approval --environment=NAME",
+            &found);
     return err == TALLY_OK ? workflow_set_hash(run, "withdrawn", found->event.hash.bytes) : err;
 }
 

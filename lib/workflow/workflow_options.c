@@ -39,6 +39,11 @@ bool workflow_word_in(const char *words, const char *word)
     return false;
 }
 
+bool workflow_is_add(const struct event_field *field)
+{
+    return strcmp(field->name, "mode") == 0;
+}
+
 bool workflow_ends(const char *text, const char *ending)
 {
     const size_t size = strlen(text), tail = strlen(ending);
@@ -56,7 +61,9 @@ const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE])
         {"manifest_root", "root"},
         {"compromised_since", "compromised-since"},
         {"withdrawn", "event"},
+        {"from_root", "from"},
         {"to_root", "to"},
+        {"mode", "add"},
         {"digest", "file"},
         {"root_keys", "keys"},
         {"root_threshold", "threshold"},
@@ -107,6 +114,11 @@ static struct workflow_option option_of(const struct workflow *row,
                                      .field = field};
 
     (void)workflow_option(field->name, option.name);
+    if (workflow_is_add(field)) {
+        option.flag = true;
+        option.field = NULL;
+        option.text = "add it to the others at the endpoint, instead of replacing them";
+    }
     if (is_count) {
         option.min = field->min;
         option.max = field->max == 0 ? INT64_MAX : field->max;

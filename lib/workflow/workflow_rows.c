@@ -199,7 +199,11 @@ const struct workflow workflow_rows_making[] = {
      .filled = "effective_ms",
      .find = find_now,
      .summary = "record that people no longer consent to the use of their data",
-     .text = "Which people stays off the ledger: --commit names the file that lists them.",
+     .text = "The withdrawal takes effect now, or at the past or future time of --effective. "
+             "From then on, no run starts on the data and no version that learned from them is "
+             "approved. Artifacts that had already served may run until the policy's grace "
+             "period ends.\n\nThe names of the people stay off the ledger: --commit records a "
+             "salted hash of the file that lists them.",
      .example = "--dataset=loans-2025 --scope=part --records-count=3 --commit=who.txt"},
     {.name = "code register",
      .type = EVENT_CODE_REGISTERED,

@@ -11,13 +11,31 @@ static const struct workflow_option environment[] = {
     {.name = ""},
 };
 
-static const struct workflow_option emergency[] = {
-    {.name = "emergency",
-     .argument = "INCIDENT",
-     .text =
-         "act under the emergency that you opened for it, without what the policy asks for"},
+static const struct workflow_option withdrawn[] = {
+    {.name = "environment",
+     .argument = "NAME",
+     .text = "the environment of the approval; or of the request, when several are open"},
+    {.name = "approval",
+     .flag = true,
+     .text = "end the approval that is in force for the version in that environment"},
     {.name = ""},
 };
+
+#define EMERGENCY                                                                              \
+    {                                                                                          \
+        .name = "emergency", .argument = "INCIDENT",                                           \
+        .text =                                                                                \
+            "act under the emergency that you opened for it, without what the policy asks for" \
+    }
+#define LIVE_VERSION                                                                           \
+    {                                                                                          \
+        .name = "version", .argument = "MODEL/VERSION",                                        \
+        .text = "the version, when several are live at the endpoint"                           \
+    }
+
+static const struct workflow_option emergency[] = {EMERGENCY, {.name = ""}};
+static const struct workflow_option retired[] = {LIVE_VERSION, EMERGENCY, {.name = ""}};
+static const struct workflow_option monitored[] = {LIVE_VERSION, {.name = ""}};
 
 static const struct workflow_option exported[] = {
     {.name = "log", .required = true, .argument = "DIR", .text = "directory of 'tally export'"},
@@ -27,7 +45,13 @@ static const struct workflow_option exported[] = {
 static const struct workflow_option objection[] = {
     {.name = "event",
      .argument = "HASH",
-     .text = "the event that said it, when several could be meant"},
+     .text = "the event that recorded the finding, when several could be meant"},
+    {.name = "for",
+     .argument = "MODEL/VERSION",
+     .text = "override the finding for this version only"},
+    {.name = "entirely",
+     .flag = true,
+     .text = "end the finding completely, even a withdrawal of data"},
     {.name = ""},
 };
 
@@ -39,8 +63,11 @@ const struct workflow workflow_rows_using[] = {
      .find = find_request,
      .summary = "ask for approvals of a version in an environment",
      .text =
-         "The request binds the version's bytes, its newest results and the policy in force. "
-         "When one of them changes, approvals count no longer: ask again.",
+         "The request binds the version's artifact, its newest results and the policy in "
+         "force. If one of them changes, its approvals no longer count: request again.\n\nTo "
+         "renew an approval, before or after it expires, run request, approve and promote "
+         "again (from feature level 4 on). The old approval stands until the new one replaces "
+         "it. A request that is older than the last promotion or withdrawal cannot be used.",
      .example = "--version=credit-scorer/7 --environment=production --expires=14d"},
     {.name = "approve",
      .type = EVENT_APPROVAL_GRANTED,
@@ -48,7 +75,8 @@ const struct workflow workflow_rows_using[] = {
      .filled = "environment request",
      .find = find_approved,
      .summary = "approve what a request asks for",
-     .text = "'tally pending' shows the open requests with the facts to judge them by.",
+     .text = "'tally pending' shows the open requests with the facts to judge them by. A "
+             "request to renew an approval is approved in the same way.",
      .example = "--version=credit-scorer/7 --environment=production"},
     {.name = "reject",
      .type = EVENT_APPROVAL_REJECTED,
@@ -64,10 +92,14 @@ const struct workflow workflow_rows_using[] = {
     {.name = "withdraw",
      .type = EVENT_APPROVAL_WITHDRAWN,
      .filled = "withdrawn",
-     .more = environment,
+     .more = withdrawn,
      .find = find_withdrawn,
-     .summary = "take back an approval or a request of your own",
-     .text = "It takes back your approval of the open request, or the request, if it is yours.",
+     .summary = "withdraw your vote or request, or a version's approval",
+     .text = "Without --approval, it withdraws your vote on the open request, or the request "
+             "itself if you made it.\n\nWith --approval, it ends the version's approval in one "
+             "environment (from feature level 4 on). This is not a finding: other environments "
+             "are not affected, and the version can be approved again with a new request. You "
+             "need a role that the policy asks of approvers or promoters of this version.",
      .example = "--version=credit-scorer/7"},
     {.name = "promote",
      .type = EVENT_STAGE_TRANSITIONED,
@@ -77,7 +109,9 @@ const struct workflow workflow_rows_using[] = {
      .next = "tally deploy start --endpoint=ENDPOINT --version={version}",
      .summary = "carry out an approved request: the version is approved in the environment",
      .text = "The policy in force decides whether the approvals, results and waiting time are "
-             "enough; a denial names what is missing.",
+             "enough; a denial names what is missing.\n\nFor a version that is already "
+             "approved there, it renews the approval (from feature level 4 on). The request "
+             "must be newer than the last promotion or withdrawal.",
      .example = "--version=credit-scorer/7 --environment=production"},
     {.name = "alias set",
      .type = EVENT_ALIAS_SET,
@@ -110,7 +144,9 @@ const struct workflow workflow_rows_using[] = {
      .find = find_under_way,
      .summary = "record that the version is live",
      .text = "--root takes the directory that the endpoint serves, or a root that was computed "
-             "there with 'tally adapter root': other bytes than the approved ones are denied.",
+             "there with 'tally adapter root'. Any artifact other than the approved one is "
+             "denied.\n\nThe version replaces everything that is live at the endpoint. With "
+             "--add it is served beside the others, up to 1,024 (from feature level 4 on).",
      .example = "--endpoint=scoring-eu --root=/srv/model"},
     {.name = "deploy fail",
      .type = EVENT_DEPLOYMENT_FAILED,
@@ -122,39 +158,46 @@ const struct workflow workflow_rows_using[] = {
      .example = "--endpoint=scoring-eu --cause=health"},
     {.name = "deploy rollback",
      .type = EVENT_DEPLOYMENT_ROLLED_BACK,
-     .found = "from_root",
-     .filled = "deployment to_root",
-     .find = find_earlier,
+     .filled = "deployment from_root to_root",
+     .find = find_rolled_back,
      .more = emergency,
      .summary = "record that an earlier version is live again",
-     .text =
-         "It is what was live before, unless --to names another one. Its bytes must have been "
-         "approved for the environment, and not be blocked since.",
+     .text = "A rollback replaces one live version. If several are live, --from names "
+             "it.\n\nThe target is what was live before, unless --to names another version. At "
+             "an endpoint that has served several versions at once, it is the previous version "
+             "of the same model that was not itself rolled back. The target must have been "
+             "approved for the environment, and must not be revoked or in quarantine.",
      .example = "--endpoint=scoring-eu --cause=safety"},
     {.name = "deploy retire",
      .type = EVENT_DEPLOYMENT_RETIRED,
-     .found = "manifest_root",
-     .filled = "deployment",
-     .find = find_live,
-     .more = emergency,
-     .summary = "record that a version is live no longer",
-     .text = "",
+     .filled = "deployment manifest_root",
+     .more = retired,
+     .take = take_version,
+     .find = find_retired,
+     .summary = "record that a version is no longer live",
+     .text = "If several versions are live, --version or --root names the one to remove. They "
+             "can also name an artifact that was only observed at the endpoint (from feature "
+             "level 4 on).",
      .example = "--endpoint=scoring-eu"},
     {.name = "observe",
      .type = EVENT_DEPLOYMENT_OBSERVED,
      .filled = "observed_ms",
      .find = find_now,
-     .summary = "record which bytes an endpoint serves",
+     .summary = "record which artifact an endpoint serves",
      .text =
          "--root takes the directory that is served, or a root that was computed there with "
-         "'tally adapter root'.",
+         "'tally adapter root'.\n\nThe observation replaces the earlier ones of the endpoint. "
+         "With --add it is kept beside them, up to 1,024 (from feature level 4 on).",
      .example = "--endpoint=scoring-eu --method=files --root=/srv/model"},
     {.name = "monitor",
      .type = EVENT_MONITORING_REPORTED,
      .filled = "manifest_root to_ms",
+     .more = monitored,
+     .take = take_version,
      .find = find_monitored,
      .summary = "record what monitoring found in a span of time",
-     .text = "It is about what is live, and until now, unless --root and --to say otherwise.",
+     .text = "The report is about the live version. If several are live, --version or --root "
+             "names one. The span ends now, unless --to gives its end.",
      .example = "--endpoint=scoring-eu --kind=drift --outcome=within --from=-1d "
                 "--report=drift.json --metrics=psi=0.04"},
     {.name = "anchor",
@@ -172,8 +215,10 @@ const struct workflow workflow_rows_using[] = {
      .next = "tally release --version={version} --report=FILE ends it, tally revoke makes it "
              "final",
      .more = emergency,
-     .summary = "forbid the use of a version's bytes until they are released",
-     .text = "It holds for these bytes under every name.",
+     .summary = "forbid the use of a version's weights until they are released",
+     .text = "The quarantine follows the weights to every version that contains them or is "
+             "built from them. It blocks new approvals of all of these, and ends the approvals "
+             "of those that you could have quarantined yourself.",
      .example = "--version=credit-scorer/7 --cause=safety --incident=2026-17"},
     {.name = "release",
      .type = EVENT_VERSION_RELEASED,
@@ -181,13 +226,13 @@ const struct workflow workflow_rows_using[] = {
      .filled = "quarantine",
      .answers_field = "quarantine",
      .answers = EVENT_VERSION_QUARANTINED,
-     .summary = "end the quarantine of a version's bytes",
+     .summary = "end the quarantine of a version's weights",
      .text = "",
      .example = "--version=credit-scorer/7 --report=review.pdf"},
     {.name = "revoke",
      .type = EVENT_VERSION_REVOKED,
      .found = "manifest_root",
-     .summary = "forbid the use of a version's bytes for ever",
+     .summary = "forbid the use of a version's weights permanently",
      .text = "There is no way back, and it takes two persons: --with=FILE.pub.",
      .example = "--version=credit-scorer/7 --cause=safety --with=bob.pub"},
     {.name = "deprecate",
@@ -282,11 +327,19 @@ const struct workflow workflow_rows_using[] = {
      .type = EVENT_CORRECTION_RECORDED,
      .found = "field",
      .more = objection,
+     .take = take_override,
      .find = find_objection,
-     .summary = "answer what was said against bytes: it counts no longer",
+     .summary = "override a finding, so that it no longer applies",
      .text =
-         "A quarantine, a revocation, withdrawn data or a test that failed. Two persons sign "
-         "who may revoke versions everywhere. From feature level 3 on.",
+         "A finding is a revocation, a quarantine, a failed evaluation or a withdrawal of "
+         "data. --subject is the subject under which it was recorded. Two people must sign who "
+         "may revoke versions of every model. Overrides need feature level 3, and everything "
+         "below needs level 4.\n\nA plain override of a withdrawal only lets the artifacts "
+         "that had already served keep running: nothing new is trained, approved or deployed "
+         "on the data. --entirely ends a withdrawal that was a mistake. --for exempts one "
+         "version from a finding, which still applies to everything else.\n\nA rejection, a "
+         "risk assessment or a deprecation can be overridden as well. While a finding is open "
+         "under the same subject, name it with --event.",
      .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"},
     {.name = "annotate",
      .type = EVENT_ANNOTATION_ADDED,

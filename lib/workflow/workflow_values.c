@@ -316,7 +316,7 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
 
         err = commitment_of(text, false, &hash, &diag);
         if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
-    } else if (strcmp(field->name, "to_root") == 0) {
+    } else if (workflow_word_in("from_root to_root", field->name)) {
         char subject[LIMIT_SUBJECT_SIZE + 1];
 
         err = workflow_subject(run->talk, option, SUBJECT_VERSION, text, subject);

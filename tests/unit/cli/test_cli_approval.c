@@ -169,6 +169,24 @@ START_TEST(deployments)
 }
 END_TEST
 
+/* This ledger is at level 2, whose nodes would refuse these events or ignore their meaning. */
+START_TEST(options_of_level_4_are_refused)
+{
+    static const char *const lines[] = {
+        "withdraw --version=m/1 --environment=production --approval",
+        "deploy activate --endpoint=e --root=report --add",
+        "observe --endpoint=e --method=files --root=report --add",
+        "set aside --subject=model/m/version/1 --file=report --entirely",
+        "set aside --subject=model/m/version/1 --file=report --for=m/1",
+    };
+
+    for (size_t i = 0; i < CLI_COUNT(lines); i++) {
+        cli_as("everyone", TALLY_E_LEVEL, lines[i]);
+        cli_must_say("needs feature level 4, but the ledger is at level 2");
+    }
+}
+END_TEST
+
 START_TEST(names)
 {
     cli_as("author", 0, "alias set --model=m --alias=champion --version=m/1");
@@ -365,6 +383,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, one_has_to_choose);
     tcase_add_test(all, taken_back);
     tcase_add_test(all, deployments);
+    tcase_add_test(all, options_of_level_4_are_refused);
     tcase_add_test(all, names);
     tcase_add_test(all, blocked_bytes);
     tcase_add_test(all, inbox);

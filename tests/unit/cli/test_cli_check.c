@@ -83,7 +83,7 @@ START_TEST(sets_aside)
     cli_run_write_text("report", "why");
     cli_as("approver", TALLY_E_NOT_FOUND,
            "set aside --subject=model/m/version/2 --file=report");
-    cli_must_say("nothing is said against its bytes");
+    cli_must_say("no finding is open under this subject");
     cli_as("evaluator", 0, TEST "--suite=a --result=failed --out=a");
     cli_as("evaluator", 0, TEST "--suite=b --result=passed --out=b");
     (void)cli_run("%s%s --key=approver --cluster=u", line, "one");

@@ -56,7 +56,7 @@ static const char *argument_of(const struct event_message *message,
     case FORM_HASH:
         if (event_field_is_list(message, field)) return "FILE[,FILE]";
         if (workflow_ends(field->name, "digest")) return "FILE";
-        if (strcmp(field->name, "to_root") == 0) return "MODEL/VERSION";
+        if (workflow_word_in("from_root to_root", field->name)) return "MODEL/VERSION";
         if (workflow_ends(field->name, "root")) return "DIR|ROOT";
         return workflow_ends(field->name, "key_id") ? "FILE.pub" : "HASH";
     case FORM_KEY:
