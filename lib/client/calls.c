@@ -148,11 +148,11 @@ enum tally_err tally_client_check(struct tally_client *client,
                                   struct tally_diag *diag)
 {
     const struct rpc_request request = {
-        .kind = RPC_CHECK, .fresh = query->proof, .check = *query};
+        .kind = RPC_CHECK, .fresh = query->proof, .question.check = *query};
     struct result *result = NULL;
     const enum tally_err err = client_perform(client, &request, 0, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->response.check;
+    if (err == TALLY_OK) *ret_result = &result->response.answer.check;
     return err;
 }
 

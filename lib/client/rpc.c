@@ -40,6 +40,8 @@ struct bodies {
     Tally__SubjectRequest subject;
     Tally__TransferRequest transfer;
     Tally__CheckRequest check;
+    ProtobufCBinaryData weights[TALLY_QUESTION_WEIGHTS_MAX];
+    Tally__ServingRequest serving;
     Tally__LiveRequest live;
     Tally__ApprovalsRequest approvals;
     Tally__AskRequest ask;
@@ -96,8 +98,12 @@ static void fill_transfer(const struct rpc_transfer *transfer, Tally__TransferRe
     to->signature = data_of(transfer->signature, sizeof transfer->signature);
 }
 
-static void fill_check(const struct tally_check_query *check, Tally__CheckRequest *to)
+static Tally__CheckRequest *fill_check(const struct tally_question *question,
+                                       struct bodies *bodies)
 {
+    const struct tally_check_query *check = &question->check;
+    Tally__CheckRequest *to = &bodies->check;
+
     tally__check_request__init(to);
     if (check->manifest_root != NULL) to->manifest_root = data_of(check->manifest_root, 32);
     to->environment = text_of(check->environment);
@@ -105,6 +111,27 @@ static void fill_check(const struct tally_check_query *check, Tally__CheckReques
     to->model = text_of(check->model);
     to->version = text_of(check->version);
     to->proof = check->proof;
+    if (question->base_root != NULL) to->base_root = data_of(question->base_root, 32);
+    to->strict = question->strict;
+    for (size_t i = 0; i < question->weights_count; i++)
+        bodies->weights[i] = data_of(question->weights[i].bytes, 32);
+    to->weights = bodies->weights;
+    to->n_weights = question->weights_count;
+    return to;
+}
+
+static Tally__ServingRequest *fill_serving(const struct tally_serving_query *serving,
+                                           Tally__ServingRequest *to)
+{
+    tally__serving_request__init(to);
+    to->environment = text_of(serving->environment);
+    to->endpoint = text_of(serving->endpoint);
+    if (serving->weights != NULL) to->weights = data_of(serving->weights, 32);
+    to->after = text_of(serving->after);
+    to->strict = serving->strict;
+    to->next_level = serving->next_level;
+    to->without_answers = serving->without_answers;
+    return to;
 }
 
 static void fill_live(const struct tally_live_query *live, Tally__LiveRequest *to)
@@ -126,10 +153,11 @@ static void fill_approvals(const struct tally_approvals_query *approvals,
     to->after = text_of(approvals->after);
 }
 
-static void fill_ask(struct bytes event, Tally__AskRequest *to)
+static Tally__AskRequest *fill_ask(struct bytes event, Tally__AskRequest *to)
 {
     tally__ask_request__init(to);
     to->event = data_of(event.data, event.size);
+    return to;
 }
 
 static Tally__KeyRequest *fill_key(const uint8_t key_id[32], Tally__KeyRequest *to)
@@ -155,8 +183,6 @@ static void fill_subject(const struct rpc_request *request, Tally__SubjectReques
 
 static void fill(const struct rpc_request *request, struct bodies *bodies, Tally__Request *to)
 {
-    tally__request__init(to);
-    to->fresh = request->fresh;
     switch (request->kind) {
     case RPC_NONE:
         UNREACHABLE("request_check passed it");
@@ -200,9 +226,12 @@ static void fill(const struct rpc_request *request, struct bodies *bodies, Tally
         to->transfer = &bodies->transfer;
         break;
     case RPC_CHECK:
-        fill_check(&request->check, &bodies->check);
         to->body_case = TALLY__REQUEST__BODY_CHECK;
-        to->check = &bodies->check;
+        to->check = fill_check(&request->question, bodies);
+        break;
+    case RPC_SERVING:
+        to->body_case = TALLY__REQUEST__BODY_SERVING;
+        to->serving = fill_serving(&request->serving, &bodies->serving);
         break;
     case RPC_LIVE:
         fill_live(&request->live, &bodies->live);
@@ -215,9 +244,8 @@ static void fill(const struct rpc_request *request, struct bodies *bodies, Tally
         to->approvals = &bodies->approvals;
         break;
     case RPC_ASK:
-        fill_ask(request->event, &bodies->ask);
         to->body_case = TALLY__REQUEST__BODY_ASK;
-        to->ask = &bodies->ask;
+        to->ask = fill_ask(request->event, &bodies->ask);
         break;
     case RPC_CONFIGS:
         to->body_case = TALLY__REQUEST__BODY_CONFIGS;
@@ -234,6 +262,8 @@ enum tally_err rpc_request_encode(const struct rpc_request *request, struct buff
     const enum tally_err err = rpc_request_check(request, diag);
 
     if (err != TALLY_OK) return err;
+    tally__request__init(&message);
+    message.fresh = request->fresh;
     fill(request, &bodies, &message);
     return proto_encode(&message, LIMIT_REQUEST_SIZE, ret_bytes, diag);
 }
@@ -265,6 +295,16 @@ static enum tally_err take_get(const Tally__GetRequest *from, struct rpc_get *to
     }
 }
 
+static struct tally_log_query take_log(const Tally__LogRequest *from)
+{
+    return (struct tally_log_query){.from = from->from,
+                                    .to = from->to,
+                                    .subject = from->subject,
+                                    .type = from->type,
+                                    .limit = from->limit,
+                                    .wait_ms = from->wait_ms};
+}
+
 static enum tally_err take_transfer(const Tally__TransferRequest *from, struct rpc_transfer *to,
                                     struct tally_diag *diag)
 {
@@ -278,18 +318,47 @@ static enum tally_err take_transfer(const Tally__TransferRequest *from, struct r
     return TALLY_OK;
 }
 
-static enum tally_err take_check(const Tally__CheckRequest *from, struct tally_check_query *to,
-                                 struct tally_diag *diag)
+/* An optional hash, which stays NULL if it is absent. */
+static bool borrow_hash(ProtobufCBinaryData from, const uint8_t **to)
 {
-    if (from->manifest_root.len != 0 && from->manifest_root.len != 32)
+    if (from.len == 32) *to = from.data;
+    return from.len == 0 || from.len == 32;
+}
+
+static enum tally_err take_check(const Tally__CheckRequest *from, struct arena *arena,
+                                 struct tally_question *to, struct tally_diag *diag)
+{
+    struct tally_hash *weights = arena_zalloc(arena, from->n_weights, sizeof *weights);
+
+    if (weights == NULL) return TALLY_E_NO_MEMORY;
+    *to = (struct tally_question){.check = {.environment = from->environment,
+                                            .endpoint = from->endpoint,
+                                            .model = from->model,
+                                            .version = from->version,
+                                            .proof = from->proof != 0},
+                                  .strict = from->strict != 0,
+                                  .weights = weights,
+                                  .weights_count = from->n_weights};
+    if (!borrow_hash(from->manifest_root, &to->check.manifest_root) ||
+        !borrow_hash(from->base_root, &to->base_root))
         return refuse(diag, "a manifest root has 32 bytes");
-    *to = (struct tally_check_query){.environment = from->environment,
-                                     .endpoint = from->endpoint,
-                                     .model = from->model,
-                                     .version = from->version,
-                                     .proof = from->proof != 0};
-    if (from->manifest_root.len == 32) to->manifest_root = from->manifest_root.data;
+    for (size_t i = 0; i < from->n_weights; i++)
+        if (!take_hash(from->weights[i], weights[i].bytes))
+            return refuse(diag, "a weight digest has 32 bytes");
     return TALLY_OK;
+}
+
+static enum tally_err take_serving(const Tally__ServingRequest *from,
+                                   struct tally_serving_query *to, struct tally_diag *diag)
+{
+    *to = (struct tally_serving_query){.environment = from->environment,
+                                       .endpoint = from->endpoint,
+                                       .after = from->after,
+                                       .strict = from->strict != 0,
+                                       .next_level = from->next_level != 0,
+                                       .without_answers = from->without_answers != 0};
+    if (borrow_hash(from->weights, &to->weights)) return TALLY_OK;
+    return refuse(diag, "a weight digest has 32 bytes");
 }
 
 static enum tally_err take_live(const Tally__LiveRequest *from, struct tally_live_query *to,
@@ -302,8 +371,8 @@ static enum tally_err take_live(const Tally__LiveRequest *from, struct tally_liv
     return TALLY_OK;
 }
 
-static enum tally_err take(const Tally__Request *from, struct rpc_request *to,
-                           struct tally_diag *diag)
+static enum tally_err take(const Tally__Request *from, struct arena *arena,
+                           struct rpc_request *to, struct tally_diag *diag)
 {
     to->fresh = from->fresh != 0;
     switch (from->body_case) {
@@ -318,12 +387,7 @@ static enum tally_err take(const Tally__Request *from, struct rpc_request *to,
         return take_get(from->get, &to->get, diag);
     case TALLY__REQUEST__BODY_LOG:
         to->kind = RPC_LOG;
-        to->log = (struct tally_log_query){.from = from->log->from,
-                                           .to = from->log->to,
-                                           .subject = from->log->subject,
-                                           .type = from->log->type,
-                                           .limit = from->log->limit,
-                                           .wait_ms = from->log->wait_ms};
+        to->log = take_log(from->log);
         return TALLY_OK;
     case TALLY__REQUEST__BODY_PROVE:
         to->kind = RPC_PROVE;
@@ -352,7 +416,10 @@ static enum tally_err take(const Tally__Request *from, struct rpc_request *to,
         return take_transfer(from->transfer, &to->transfer, diag);
     case TALLY__REQUEST__BODY_CHECK:
         to->kind = RPC_CHECK;
-        return take_check(from->check, &to->check, diag);
+        return take_check(from->check, arena, &to->question, diag);
+    case TALLY__REQUEST__BODY_SERVING:
+        to->kind = RPC_SERVING;
+        return take_serving(from->serving, &to->serving, diag);
     case TALLY__REQUEST__BODY_LIVE:
         to->kind = RPC_LIVE;
         return take_live(from->live, &to->live, diag);
@@ -385,7 +452,7 @@ enum rpc_kind rpc_request_kind_claimed(struct bytes bytes)
     if (bytes.size == 0 || (bytes.data[0] & 7) != WIRE_BYTES) return RPC_NONE;
     const int field = bytes.data[0] >> 3;
     const bool known = (field >= RPC_APPEND && field <= RPC_TRANSFER) ||
-                       (field >= RPC_CHECK && field <= RPC_CONFIGS);
+                       (field >= RPC_CHECK && field <= RPC_SERVING);
 
     return known ? (enum rpc_kind)field : RPC_NONE;
 }
@@ -398,7 +465,7 @@ enum tally_err rpc_request_decode(struct bytes bytes, struct arena *arena,
     enum tally_err err = proto_decode(&tally__request__descriptor, bytes, LIMIT_REQUEST_SIZE,
                                       PROTO_STRICT, arena, &message, diag);
 
-    if (err == TALLY_OK) err = take(message, &request, diag);
+    if (err == TALLY_OK) err = take(message, arena, &request, diag);
     if (err == TALLY_OK) err = rpc_request_check(&request, diag);
     if (err == TALLY_OK) *ret_request = request;
     return err;

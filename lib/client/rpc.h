@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/client.h>
+#include <tally/eligibility.h>
 #include <tally/err.h>
 
 #include "base/arena.h"
@@ -41,6 +42,7 @@ enum rpc_kind {
     RPC_APPROVALS,
     RPC_ASK,
     RPC_CONFIGS,
+    RPC_SERVING,
 };
 
 /* Hand leadership on: signed by an admin's key over rpc_transfer_text. */
@@ -74,8 +76,9 @@ struct rpc_request {
         uint8_t key_id[32];
         const char *subject;
         struct rpc_transfer transfer;
-        struct tally_check_query check; /* what is NULL may be "" after decoding */
-        struct tally_live_query live;   /* the same */
+        struct tally_question question;     /* RPC_CHECK; NULL texts are "" after decoding */
+        struct tally_live_query live;       /* the same */
+        struct tally_serving_query serving; /* the same */
         struct tally_approvals_query approvals;
         struct bytes event;      /* RPC_ASK: encoded; 1..LIMIT_EVENT_SIZE */
         uint64_t config_version; /* RPC_CONFIGS: those after it */
@@ -100,7 +103,8 @@ struct rpc_response {
         struct tally_status_result status;
         struct tally_key_result key;
         struct tally_subject_result subject;
-        struct tally_check_result check;
+        struct tally_answer answer; /* RPC_CHECK */
+        struct tally_serving_result serving;
         struct tally_live_result live;
         struct tally_approvals_result approvals;
         struct tally_ask_result ask;

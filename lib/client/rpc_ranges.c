@@ -20,9 +20,10 @@ static bool is_short(const char *text)
     return text == NULL || strlen(text) <= LIMIT_SUBJECT_SIZE;
 }
 
-static enum tally_err check_question(const struct tally_check_query *check,
+static enum tally_err check_question(const struct tally_question *question,
                                      struct tally_diag *diag)
 {
+    const struct tally_check_query *check = &question->check;
     const char *const texts[] = {check->environment, check->endpoint, check->model,
                                  check->version};
 
@@ -32,7 +33,17 @@ static enum tally_err check_question(const struct tally_check_query *check,
         return refuse(diag, "one of environment and endpoint must be named");
     if (check->manifest_root == NULL && !is_there(check->version))
         return refuse(diag, "neither bytes nor a version are named");
+    if (question->weights_count > TALLY_QUESTION_WEIGHTS_MAX)
+        return refuse(diag, "a question can have at most 256 weight digests");
     return TALLY_OK;
+}
+
+/* Of a request that lists what is live or serving. */
+static enum tally_err check_listing(const char *environment, const char *endpoint,
+                                    const char *after, struct tally_diag *diag)
+{
+    if (is_short(environment) && is_short(endpoint) && is_short(after)) return TALLY_OK;
+    return refuse(diag, "a name over 256 bytes");
 }
 
 enum tally_err rpc_request_check(const struct rpc_request *request, struct tally_diag *diag)
@@ -80,12 +91,13 @@ enum tally_err rpc_request_check(const struct rpc_request *request, struct tally
             return refuse(diag, "subject over 256 bytes");
         return TALLY_OK;
     case RPC_CHECK:
-        return check_question(&request->check, diag);
+        return check_question(&request->question, diag);
     case RPC_LIVE:
-        if (!is_short(request->live.environment) || !is_short(request->live.after) ||
-            !is_short(request->live.endpoint))
-            return refuse(diag, "a name over 256 bytes");
-        return TALLY_OK;
+        return check_listing(request->live.environment, request->live.endpoint,
+                             request->live.after, diag);
+    case RPC_SERVING:
+        return check_listing(request->serving.environment, request->serving.endpoint,
+                             request->serving.after, diag);
     case RPC_APPROVALS:
         if (!is_short(request->approvals.version) ||
             !is_short(request->approvals.environment) || !is_short(request->approvals.person) ||

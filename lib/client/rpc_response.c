@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "client/proto.h"
 #include "client/rpc.h"
+#include "client/rpc_answer.h"
 #include "rpc.pb-c.h"
 
 static ProtobufCBinaryData data_of(const void *data, size_t size)
@@ -30,7 +31,6 @@ struct parts {
         Tally__KeyResponse key;
         Tally__SubjectResponse subject;
         Tally__TransferResponse transfer;
-        Tally__CheckResponse check;
         Tally__LiveResponse live;
         Tally__ApprovalsResponse approvals;
         struct {
@@ -185,30 +185,6 @@ static void fill_subject(struct parts *parts, const struct tally_subject_result 
     to->proof = data_of(from->proof.data, from->proof.size);
 }
 
-static bool fill_check(struct parts *parts, const struct tally_check_result *from)
-{
-    Tally__CheckResponse *to = &parts->check;
-
-    tally__check_response__init(to);
-    to->answer = (uint32_t)from->answer;
-    to->why = text_of(from->why);
-    to->warning = text_of(from->warning);
-    to->environment = text_of(from->environment);
-    to->manifest_root = data_of(from->manifest_root, sizeof from->manifest_root);
-    to->version = text_of(from->version);
-    to->index = from->index;
-    to->time_ms = from->time_ms;
-    to->policy_version = from->policy_version;
-    to->size = from->size;
-    to->proof = data_of(from->proof.data, from->proof.size);
-    to->approvers = arena_zalloc(parts->arena, from->approvers_count, sizeof *to->approvers);
-    if (to->approvers == NULL) return false;
-    to->n_approvers = from->approvers_count;
-    for (size_t i = 0; i < from->approvers_count; i++)
-        to->approvers[i] = text_of(from->approvers[i]);
-    return true;
-}
-
 /* A hash that is absent is zeros. */
 static ProtobufCBinaryData hash_of(const uint8_t hash[32])
 {
@@ -342,6 +318,16 @@ static bool fill_get(struct parts *parts, const struct tally_get_result *from)
     return true;
 }
 
+static bool fill_prove(struct parts *parts, const struct tally_prove_result *from)
+{
+    Tally__ProveResponse *to = &parts->prove;
+
+    tally__prove_response__init(to);
+    to->proof = data_of(from->proof.data, from->proof.size);
+    return fill_data(parts, from->more, from->more_count, &to->n_more, &to->more) &&
+           fill_hashes(parts, from->growth, from->growth_count, &to->n_growth, &to->growth);
+}
+
 static bool fill(const struct rpc_response *from, struct parts *parts, Tally__Response *to)
 {
     switch (from->kind) {
@@ -362,12 +348,7 @@ static bool fill(const struct rpc_response *from, struct parts *parts, Tally__Re
     case RPC_PROVE:
         to->body_case = TALLY__RESPONSE__BODY_PROVE;
         to->prove = &parts->prove;
-        tally__prove_response__init(&parts->prove);
-        parts->prove.proof = data_of(from->prove.proof.data, from->prove.proof.size);
-        return fill_data(parts, from->prove.more, from->prove.more_count, &parts->prove.n_more,
-                         &parts->prove.more) &&
-               fill_hashes(parts, from->prove.growth, from->prove.growth_count,
-                           &parts->prove.n_growth, &parts->prove.growth);
+        return fill_prove(parts, &from->prove);
     case RPC_STATUS:
         to->body_case = TALLY__RESPONSE__BODY_STATUS;
         to->status = &parts->status;
@@ -389,8 +370,12 @@ static bool fill(const struct rpc_response *from, struct parts *parts, Tally__Re
         return true;
     case RPC_CHECK:
         to->body_case = TALLY__RESPONSE__BODY_CHECK;
-        to->check = &parts->check;
-        return fill_check(parts, &from->check);
+        to->check = rpc_answer_message(&from->answer, parts->arena);
+        return to->check != NULL;
+    case RPC_SERVING:
+        to->body_case = TALLY__RESPONSE__BODY_SERVING;
+        to->serving = rpc_serving_message(&from->serving, parts->arena);
+        return to->serving != NULL;
     case RPC_LIVE:
         to->body_case = TALLY__RESPONSE__BODY_LIVE;
         to->live = &parts->live;

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "client/proto.h"
 #include "client/rpc.h"
+#include "client/rpc_answer.h"
 #include "rpc.pb-c.h"
 
 enum { CODE_MAX = 255 }; /* an exit status */
@@ -164,27 +165,6 @@ static enum tally_err take_subject(const Tally__SubjectResponse *from,
     return TALLY_OK;
 }
 
-static enum tally_err take_check(const Tally__CheckResponse *from,
-                                 struct tally_check_result *to, struct tally_diag *diag)
-{
-    if (from->answer > CODE_MAX) return refuse(diag, "an answer above 255");
-    if (!take_hash(from->manifest_root, to->manifest_root))
-        return refuse(diag, "a manifest root has 32 bytes");
-    to->answer = (enum tally_err)from->answer;
-    to->why = from->why;
-    to->warning = from->warning;
-    to->environment = from->environment;
-    to->version = from->version;
-    to->index = from->index;
-    to->time_ms = from->time_ms;
-    to->policy_version = from->policy_version;
-    to->approvers = (const char *const *)from->approvers;
-    to->approvers_count = from->n_approvers;
-    to->size = from->size;
-    to->proof = take_bytes(from->proof);
-    return TALLY_OK;
-}
-
 /* One that is absent is zeros. */
 static bool take_hash_or_none(ProtobufCBinaryData from, uint8_t *to)
 {
@@ -331,7 +311,10 @@ static enum tally_err take_body(struct arena *arena, const Tally__Response *from
         return TALLY_OK;
     case TALLY__RESPONSE__BODY_CHECK:
         to->kind = RPC_CHECK;
-        return take_check(from->check, &to->check, diag);
+        return rpc_answer_read(from->check, arena, &to->answer, diag);
+    case TALLY__RESPONSE__BODY_SERVING:
+        to->kind = RPC_SERVING;
+        return rpc_serving_read(from->serving, arena, &to->serving, diag);
     case TALLY__RESPONSE__BODY_LIVE:
         to->kind = RPC_LIVE;
         return take_live(arena, from->live, &to->live, diag);

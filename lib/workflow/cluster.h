@@ -3,6 +3,7 @@
 #define WORKFLOW_CLUSTER_H
 
 #include <tally/client.h>
+#include <tally/eligibility.h>
 #include <tally/err.h>
 
 #include "workflow/talk.h"
@@ -37,6 +38,12 @@ struct cluster_calls {
     enum tally_err (*live)(struct tally_client *client, const struct tally_live_query *query,
                            const struct tally_live_result **ret_result,
                            struct tally_diag *diag);
+    enum tally_err (*answer)(struct tally_client *client, const struct tally_question *question,
+                             const struct tally_answer **ret_answer, struct tally_diag *diag);
+    enum tally_err (*serving)(struct tally_client *client,
+                              const struct tally_serving_query *query,
+                              const struct tally_serving_result **ret_result,
+                              struct tally_diag *diag);
     enum tally_err (*approvals)(struct tally_client *client,
                                 const struct tally_approvals_query *query,
                                 const struct tally_approvals_result **ret_result,

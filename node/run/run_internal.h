@@ -19,6 +19,7 @@
  *   run_watch.c    pages for monitoring; watch.h has their texts
  *   serve.c    requests of clients, on the workers
  *   serve_ask.c     what would become of an event
+ *   serve_present.c what may run, what is serving, and what waits for approval
  *   serve_status.c  those about the node itself
  *
  * Ownership: an item on a queue belongs to the queue, then to who popped it. */
@@ -385,6 +386,8 @@ void serve_status(struct run *run, struct served_request *request);
 void serve_configs(struct run *run, struct served_request *request);
 /* serve_ask.c */
 void serve_ask(struct run *run, struct served_request *request);
+/* serve_present.c */
+void serve_present(struct run *run, struct served_request *request);
 /* serve_status.c */
 void serve_transfer(struct run *run, struct served_request *request);
 /* For people, or "". Any thread. */

@@ -396,32 +396,6 @@ static void serve_subject(struct run *run, struct served_request *request)
         serve_answer(request, &response);
 }
 
-/* Questions about the present, answered from applied state. */
-static void serve_present(struct run *run, struct served_request *request)
-{
-    struct rpc_response response = {.kind = request->rpc.kind};
-    struct tally_diag diag = {{0}};
-    enum tally_err err;
-
-    if (response.kind == RPC_CHECK && request->rpc.check.proof) {
-        serve_prove_present(run, request);
-        return;
-    }
-    if (response.kind == RPC_CHECK)
-        err = ledger_check(run->store, request->arena, &request->rpc.check, &response.check,
-                           &diag);
-    else if (response.kind == RPC_LIVE)
-        err =
-            ledger_live(run->store, request->arena, &request->rpc.live, &response.live, &diag);
-    else
-        err = ledger_approvals(run->store, request->arena, &request->rpc.approvals,
-                               clock_wall_ms(), &response.approvals, &diag);
-    if (err != TALLY_OK)
-        serve_error(run, request, err, &diag);
-    else
-        serve_answer(request, &response);
-}
-
 /* ---- arrival ---- */
 
 static void dispatch(struct run *run, struct served_request *request)
@@ -454,6 +428,7 @@ static void dispatch(struct run *run, struct served_request *request)
         return;
     case RPC_CHECK:
     case RPC_LIVE:
+    case RPC_SERVING:
     case RPC_APPROVALS:
         serve_present(run, request);
         return;

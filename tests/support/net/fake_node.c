@@ -81,12 +81,15 @@ static void answer(struct client_request *request)
     case RPC_LIVE:
         response.live.next = asked.live.after;
         break;
+    case RPC_SERVING:
+        response.serving.next = asked.serving.after;
+        break;
     case RPC_ASK:
         response.ask.outcome.time_ms = asked.event.size;
         break;
     case RPC_CHECK:
-        response.check.answer = TALLY_E_REVOKED;
-        response.check.index = strlen(asked.check.environment);
+        response.answer.check.answer = TALLY_E_REVOKED;
+        response.answer.check.index = strlen(asked.question.check.environment);
         break;
     }
     reply(request, &response);

@@ -101,22 +101,23 @@ END_TEST
 START_TEST(check_request)
 {
     const uint8_t root[32] = {1, 2, 3};
-    struct rpc_request request = {
-        .kind = RPC_CHECK,
-        .fresh = true,
-        .check = {.manifest_root = root, .environment = "production", .model = "model/m"}};
+    struct rpc_request request = {.kind = RPC_CHECK,
+                                  .fresh = true,
+                                  .question.check = {.manifest_root = root,
+                                                     .environment = "production",
+                                                     .model = "model/m"}};
     struct rpc_request again = request_again(&request);
 
     ck_assert(again.fresh);
-    ck_assert_mem_eq(again.check.manifest_root, root, sizeof root);
-    ck_assert_str_eq(again.check.environment, "production");
-    ck_assert_str_eq(again.check.model, "model/m");
-    request.check =
+    ck_assert_mem_eq(again.question.check.manifest_root, root, sizeof root);
+    ck_assert_str_eq(again.question.check.environment, "production");
+    ck_assert_str_eq(again.question.check.model, "model/m");
+    request.question.check =
         (struct tally_check_query){.endpoint = "endpoint/e", .version = "model/m/version/1"};
     again = request_again(&request);
-    ck_assert_ptr_null(again.check.manifest_root);
-    ck_assert_str_eq(again.check.endpoint, "endpoint/e");
-    ck_assert_str_eq(again.check.version, "model/m/version/1");
+    ck_assert_ptr_null(again.question.check.manifest_root);
+    ck_assert_str_eq(again.question.check.endpoint, "endpoint/e");
+    ck_assert_str_eq(again.question.check.version, "model/m/version/1");
 }
 END_TEST
 
@@ -198,10 +199,11 @@ static const struct {
     {"a large event",
      {.kind = RPC_ASK, .event = {(const uint8_t *)"x", LIMIT_EVENT_SIZE + 1}},
      TALLY_E_TOO_LARGE},
-    {"no bytes", {.kind = RPC_CHECK, .check = {.environment = "e"}}, TALLY_E_INVALID},
-    {"no place", {.kind = RPC_CHECK, .check = {.version = "v"}}, TALLY_E_INVALID},
+    {"no bytes", {.kind = RPC_CHECK, .question.check = {.environment = "e"}}, TALLY_E_INVALID},
+    {"no place", {.kind = RPC_CHECK, .question.check = {.version = "v"}}, TALLY_E_INVALID},
     {"two places",
-     {.kind = RPC_CHECK, .check = {.version = "v", .environment = "e", .endpoint = "p"}},
+     {.kind = RPC_CHECK,
+      .question.check = {.version = "v", .environment = "e", .endpoint = "p"}},
      TALLY_E_INVALID},
 };
 

@@ -187,22 +187,22 @@ START_TEST(check_response)
 {
     static const char *const approvers[] = {"principal/a", "principal/b"};
     const struct rpc_response response = {.kind = RPC_CHECK,
-                                          .check = {.answer = TALLY_E_FAILED,
-                                                    .why = "the newest test failed",
-                                                    .warning = "w",
-                                                    .environment = "production",
-                                                    .manifest_root = {7},
-                                                    .version = "model/m/version/1",
-                                                    .index = 4,
-                                                    .time_ms = 5,
-                                                    .policy_version = 6,
-                                                    .approvers = approvers,
-                                                    .approvers_count = 2,
-                                                    .size = 9}};
-    const struct tally_check_result again = response_again(&response).check;
+                                          .answer.check = {.answer = TALLY_E_FAILED,
+                                                           .why = "the newest test failed",
+                                                           .warning = "w",
+                                                           .environment = "production",
+                                                           .manifest_root = {7},
+                                                           .version = "model/m/version/1",
+                                                           .index = 4,
+                                                           .time_ms = 5,
+                                                           .policy_version = 6,
+                                                           .approvers = approvers,
+                                                           .approvers_count = 2,
+                                                           .size = 9}};
+    const struct tally_check_result again = response_again(&response).answer.check;
 
     ck_assert_int_eq(again.answer, TALLY_E_FAILED);
-    ck_assert_str_eq(again.why, response.check.why);
+    ck_assert_str_eq(again.why, response.answer.check.why);
     ck_assert_str_eq(again.warning, "w");
     ck_assert_str_eq(again.environment, "production");
     ck_assert_uint_eq(again.manifest_root[0], 7);

@@ -1,0 +1,271 @@
+#include "client/rpc_answer.h"
+
+#include <string.h>
+
+#include "rpc.pb-c.h"
+
+enum { CODE_MAX = 255 }; /* an exit status */
+
+/* ---- writing ---- */
+
+/* protobuf-c's structs are not const; packing only reads them. */
+static ProtobufCBinaryData data_of(const void *data, size_t size)
+{
+    return (ProtobufCBinaryData){.len = size, .data = (uint8_t *)(uintptr_t)data};
+}
+
+static char *text_of(const char *text)
+{
+    return (char *)(uintptr_t)(text != NULL ? text : "");
+}
+
+static bool fill_check(const struct tally_check_result *from, struct arena *arena,
+                       Tally__CheckResponse *to)
+{
+    to->answer = (uint32_t)from->answer;
+    to->why = text_of(from->why);
+    to->warning = text_of(from->warning);
+    to->environment = text_of(from->environment);
+    to->manifest_root = data_of(from->manifest_root, sizeof from->manifest_root);
+    to->version = text_of(from->version);
+    to->index = from->index;
+    to->time_ms = from->time_ms;
+    to->policy_version = from->policy_version;
+    to->size = from->size;
+    to->proof = data_of(from->proof.data, from->proof.size);
+    to->approvers = arena_zalloc(arena, from->approvers_count, sizeof *to->approvers);
+    if (to->approvers == NULL) return false;
+    to->n_approvers = from->approvers_count;
+    for (size_t i = 0; i < from->approvers_count; i++)
+        to->approvers[i] = text_of(from->approvers[i]);
+    return true;
+}
+
+static Tally__AnswerInput *fill_input(const struct tally_input *from, Tally__AnswerInput *to)
+{
+    tally__answer_input__init(to);
+    to->subject = text_of(from->subject);
+    to->manifest_root = data_of(from->manifest_root, sizeof from->manifest_root);
+    return to;
+}
+
+static bool fill_inputs(const struct tally_answer *from, struct arena *arena,
+                        Tally__CheckResponse *to)
+{
+    const size_t count = from->inputs_count;
+    Tally__AnswerInput *inputs = arena_zalloc(arena, count + 1, sizeof *inputs);
+
+    to->inputs = arena_zalloc(arena, count, sizeof *to->inputs);
+    if (inputs == NULL || to->inputs == NULL) return false;
+    to->n_inputs = count;
+    for (size_t i = 0; i < count; i++) to->inputs[i] = fill_input(&from->inputs[i], &inputs[i]);
+    if (text_of(from->base.subject)[0] != '\0')
+        to->base_model = fill_input(&from->base, &inputs[count]);
+    return true;
+}
+
+static bool fill_warnings(const struct tally_answer *from, struct arena *arena,
+                          Tally__CheckResponse *to)
+{
+    const size_t count = from->warnings_count;
+    Tally__AnswerWarning *warnings = arena_zalloc(arena, count, sizeof *warnings);
+
+    to->warnings = arena_zalloc(arena, count, sizeof *to->warnings);
+    if (warnings == NULL || to->warnings == NULL) return false;
+    to->n_warnings = count;
+    for (size_t i = 0; i < count; i++) {
+        to->warnings[i] = &warnings[i];
+        tally__answer_warning__init(&warnings[i]);
+        warnings[i].type = text_of(from->warnings[i].type);
+        warnings[i].text = text_of(from->warnings[i].text);
+        warnings[i].index = from->warnings[i].index;
+    }
+    return true;
+}
+
+void *rpc_answer_message(const struct tally_answer *answer, struct arena *arena)
+{
+    Tally__CheckResponse *to = arena_alloc(arena, sizeof *to);
+
+    if (to == NULL) return NULL;
+    tally__check_response__init(to);
+    to->as_of_ms = answer->as_of_ms;
+    to->reason = text_of(answer->reason);
+    to->valid_until_ms = answer->valid_until_ms;
+    to->model = text_of(answer->model);
+    to->same_weights = text_of(answer->same_weights);
+    return fill_check(&answer->check, arena, to) && fill_inputs(answer, arena, to) &&
+                   fill_warnings(answer, arena, to)
+               ? to
+               : NULL;
+}
+
+static bool fill_item(const struct tally_serving *from, struct arena *arena, Tally__Serving *to)
+{
+    tally__serving__init(to);
+    to->how = (uint32_t)from->how;
+    to->subject = text_of(from->subject);
+    to->name = text_of(from->name);
+    to->environment = text_of(from->environment);
+    to->version = text_of(from->version);
+    to->manifest_root = data_of(from->manifest_root, sizeof from->manifest_root);
+    to->index = from->index;
+    to->time_ms = from->time_ms;
+    if (from->answer != NULL) to->answer = rpc_answer_message(from->answer, arena);
+    if (from->next_answer != NULL)
+        to->next_answer = rpc_answer_message(from->next_answer, arena);
+    return (from->answer == NULL || to->answer != NULL) &&
+           (from->next_answer == NULL || to->next_answer != NULL);
+}
+
+void *rpc_serving_message(const struct tally_serving_result *result, struct arena *arena)
+{
+    const size_t count = result->items_count;
+    Tally__Serving *items = arena_zalloc(arena, count, sizeof *items);
+    Tally__ServingResponse *to = arena_alloc(arena, sizeof *to);
+
+    if (items == NULL || to == NULL) return NULL;
+    tally__serving_response__init(to);
+    to->next = text_of(result->next);
+    to->size = result->size;
+    to->items = arena_zalloc(arena, count, sizeof *to->items);
+    if (to->items == NULL) return NULL;
+    to->n_items = count;
+    for (size_t i = 0; i < count; i++) {
+        to->items[i] = &items[i];
+        if (!fill_item(&result->items[i], arena, &items[i])) return NULL;
+    }
+    return to;
+}
+
+/* ---- reading ---- */
+
+static enum tally_err take_root(ProtobufCBinaryData from, uint8_t to[32],
+                                struct tally_diag *diag)
+{
+    if (from.len != 32) {
+        tally_diag_set(diag, "a manifest root has 32 bytes");
+        return TALLY_E_MALFORMED;
+    }
+    memcpy(to, from.data, 32);
+    return TALLY_OK;
+}
+
+static enum tally_err take_check(const Tally__CheckResponse *from,
+                                 struct tally_check_result *to, struct tally_diag *diag)
+{
+    if (from->answer > CODE_MAX) {
+        tally_diag_set(diag, "an answer above 255");
+        return TALLY_E_MALFORMED;
+    }
+    *to = (struct tally_check_result){.answer = (enum tally_err)from->answer,
+                                      .why = from->why,
+                                      .warning = from->warning,
+                                      .environment = from->environment,
+                                      .version = from->version,
+                                      .index = from->index,
+                                      .time_ms = from->time_ms,
+                                      .policy_version = from->policy_version,
+                                      .approvers = (const char *const *)from->approvers,
+                                      .approvers_count = from->n_approvers,
+                                      .size = from->size,
+                                      .proof = {from->proof.data, from->proof.len}};
+    return take_root(from->manifest_root, to->manifest_root, diag);
+}
+
+static enum tally_err take_input(const Tally__AnswerInput *from, struct tally_input *to,
+                                 struct tally_diag *diag)
+{
+    to->subject = from->subject;
+    return take_root(from->manifest_root, to->manifest_root, diag);
+}
+
+enum tally_err rpc_answer_of_check(const struct tally_check_result *check, struct arena *arena,
+                                   struct tally_answer *ret_answer)
+{
+    struct tally_warning *warning = arena_alloc(arena, sizeof *warning);
+
+    if (warning == NULL) return TALLY_E_NO_MEMORY;
+    *warning = (struct tally_warning){.type = "unspecified", .text = check->warning};
+    *ret_answer =
+        (struct tally_answer){.check = *check,
+                              .reason = check->answer == TALLY_OK ? "" : "unspecified",
+                              .model = "",
+                              .base = {.subject = ""},
+                              .warnings = warning,
+                              .warnings_count = check->warning[0] == '\0' ? 0 : 1,
+                              .same_weights = ""};
+    return TALLY_OK;
+}
+
+enum tally_err rpc_answer_read(const void *message, struct arena *arena,
+                               struct tally_answer *ret_answer, struct tally_diag *diag)
+{
+    const Tally__CheckResponse *from = message;
+    struct tally_input *inputs = arena_zalloc(arena, from->n_inputs, sizeof *inputs);
+    struct tally_warning *warnings = arena_zalloc(arena, from->n_warnings, sizeof *warnings);
+    struct tally_check_result check;
+    enum tally_err err = take_check(from, &check, diag);
+
+    if (err != TALLY_OK) return err;
+    if (from->as_of_ms == 0) return rpc_answer_of_check(&check, arena, ret_answer);
+    if (inputs == NULL || warnings == NULL) return TALLY_E_NO_MEMORY;
+    *ret_answer = (struct tally_answer){.check = check,
+                                        .reason = from->reason,
+                                        .as_of_ms = from->as_of_ms,
+                                        .valid_until_ms = from->valid_until_ms,
+                                        .model = from->model,
+                                        .base = {.subject = ""},
+                                        .inputs = inputs,
+                                        .inputs_count = from->n_inputs,
+                                        .warnings = warnings,
+                                        .warnings_count = from->n_warnings,
+                                        .same_weights = from->same_weights};
+    for (size_t i = 0; i < from->n_warnings; i++)
+        warnings[i] = (struct tally_warning){from->warnings[i]->type, from->warnings[i]->text,
+                                             from->warnings[i]->index};
+    if (from->base_model != NULL) err = take_input(from->base_model, &ret_answer->base, diag);
+    for (size_t i = 0; i < from->n_inputs && err == TALLY_OK; i++)
+        err = take_input(from->inputs[i], &inputs[i], diag);
+    return err;
+}
+
+/* *ret_answer stays NULL if the message is absent. */
+static enum tally_err take_answer(const Tally__CheckResponse *from, struct arena *arena,
+                                  const struct tally_answer **ret_answer,
+                                  struct tally_diag *diag)
+{
+    if (from == NULL) return TALLY_OK;
+    struct tally_answer *answer = arena_alloc(arena, sizeof *answer);
+
+    *ret_answer = answer;
+    return answer == NULL ? TALLY_E_NO_MEMORY : rpc_answer_read(from, arena, answer, diag);
+}
+
+enum tally_err rpc_serving_read(const void *message, struct arena *arena,
+                                struct tally_serving_result *ret_result,
+                                struct tally_diag *diag)
+{
+    const Tally__ServingResponse *from = message;
+    struct tally_serving *items = arena_zalloc(arena, from->n_items, sizeof *items);
+    enum tally_err err = items == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    for (size_t i = 0; i < from->n_items && err == TALLY_OK; i++) {
+        const Tally__Serving *item = from->items[i];
+
+        items[i] = (struct tally_serving){.how = (enum tally_serving_how)item->how,
+                                          .subject = item->subject,
+                                          .name = item->name,
+                                          .environment = item->environment,
+                                          .version = item->version,
+                                          .index = item->index,
+                                          .time_ms = item->time_ms};
+        err = take_root(item->manifest_root, items[i].manifest_root, diag);
+        if (err == TALLY_OK) err = take_answer(item->answer, arena, &items[i].answer, diag);
+        if (err == TALLY_OK)
+            err = take_answer(item->next_answer, arena, &items[i].next_answer, diag);
+    }
+    *ret_result = (struct tally_serving_result){
+        .items = items, .items_count = from->n_items, .next = from->next, .size = from->size};
+    return err;
+}
