@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "event/canon.h"
+#include "governance/policy/policy.h"
 #include "ledger.pb-c.h"
 
 static const struct tally_hash no_ledger; /* 32 zero bytes: there is none yet */
@@ -297,6 +298,16 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
     return TALLY_OK;
 }
 
+/* Every node that knows the ledger's level must be able to apply its first policy. */
+static enum tally_err check_policy(const struct event_genesis *genesis, struct arena *arena,
+                                   struct tally_diag *diag)
+{
+    struct policy policy;
+
+    if (genesis->policy.size == 0) return TALLY_OK;
+    return policy_decode_at(genesis->policy, genesis->feature_level, arena, &policy, diag);
+}
+
 enum tally_err genesis_decode(struct bytes file, struct arena *arena,
                               struct genesis *ret_genesis, struct tally_diag *diag)
 {
@@ -325,6 +336,7 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
     if (err != TALLY_OK) return err;
     err = check_envelope(genesis, diag);
     if (err == TALLY_OK) err = check_keys(&genesis->event.genesis, diag);
+    if (err == TALLY_OK) err = check_policy(&genesis->event.genesis, arena, diag);
     if (err == TALLY_OK) {
         err =
             ledger_config_decode(genesis->event.genesis.config, arena, &genesis->config, diag);

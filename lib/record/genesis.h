@@ -48,7 +48,8 @@ struct genesis {
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
                                            struct bytes *ret_file, struct tally_diag *diag);
-/* Decode a file and verify the signatures it has; missing ones are no error.
+/* Decode a file and verify the signatures it has; missing ones are no error. A policy in the
+ * file must be valid at the file's feature level.
  * Errors: TALLY_E_TOO_LARGE, TALLY_E_MALFORMED, TALLY_E_SIGNATURE, TALLY_E_SIGNERS (by a key
  * that is no root key), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err genesis_decode(struct bytes file, struct arena *arena,

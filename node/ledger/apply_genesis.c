@@ -105,8 +105,8 @@ static enum tally_err put_policy(struct apply *apply, struct bytes encoded,
 {
     const struct entries *entries = &apply->ledger->govern.entries;
     struct policy policy;
-    const enum tally_err err =
-        policy_decode(encoded, apply->ledger->scratch, &policy, apply->diag);
+    const enum tally_err err = policy_decode_at(encoded, governance->level,
+                                                apply->ledger->scratch, &policy, apply->diag);
 
     if (err != TALLY_OK) return err == TALLY_E_NO_MEMORY ? err : TALLY_E_CORRUPT;
     governance->newest = 1;

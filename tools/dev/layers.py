@@ -21,9 +21,9 @@ MAY = {
     "lib/artifact": {"crypto", "merkle"},
     "lib/event": {"crypto", "merkle"},
     "lib/note": {"crypto", "merkle"},
-    "lib/record": {"crypto", "merkle", "event"},
-    "lib/receipt": {"crypto", "merkle", "note", "event", "record"},
     "lib/governance/policy": {"crypto", "event"},
+    "lib/record": {"crypto", "merkle", "event", "policy"},  # a genesis holds the first policy
+    "lib/receipt": {"crypto", "merkle", "note", "event", "record"},
     "lib/governance/state": {"crypto", "map", "event"},
     "lib/governance/authority": {"crypto", "event", "policy", "state"},
     "lib/governance/eligibility": {"crypto", "event", "policy", "state", "authority"},

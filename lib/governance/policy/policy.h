@@ -133,6 +133,11 @@ struct policy {
 TALLY_NODISCARD enum tally_err policy_decode(struct bytes bytes, struct arena *arena,
                                              struct policy *ret_policy,
                                              struct tally_diag *diag);
+/* Decode the first policy of a ledger that begins at this feature level. Errors: those of
+ * policy_decode(); TALLY_E_MALFORMED also if policy_level() is higher. */
+TALLY_NODISCARD enum tally_err policy_decode_at(struct bytes bytes, uint32_t level,
+                                                struct arena *arena, struct policy *ret_policy,
+                                                struct tally_diag *diag);
 /* Encode a policy that keeps the limits and the orders of this file, else a decode of the bytes
  * fails. Data is NULL without memory. */
 struct bytes policy_encode(const struct policy *policy, struct arena *arena);

@@ -324,3 +324,20 @@ enum tally_err policy_decode(struct bytes bytes, struct arena *arena, struct pol
     if (err == TALLY_OK) *ret_policy = policy;
     return err;
 }
+
+enum tally_err policy_decode_at(struct bytes bytes, uint32_t level, struct arena *arena,
+                                struct policy *ret_policy, struct tally_diag *diag)
+{
+    struct policy policy;
+    const enum tally_err err = policy_decode(bytes, arena, &policy, diag);
+
+    if (err != TALLY_OK) return err;
+    if (policy_level(&policy) > level) {
+        tally_diag_set(
+            diag, "the policy %s needs feature level %u, but the ledger begins at level %u",
+            policy.name, policy_level(&policy), level);
+        return TALLY_E_MALFORMED;
+    }
+    *ret_policy = policy;
+    return TALLY_OK;
+}

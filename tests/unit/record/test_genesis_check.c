@@ -5,6 +5,7 @@
 
 #include "event/canon.h"
 #include "event/level.h"
+#include "governance/policy/policy.h"
 #include "ledger.pb-c.h"
 #include "record/genesis.h"
 #include "support/check_main.h"
@@ -112,6 +113,33 @@ static void no_members(void)
     words.config.members_count = 0;
 }
 
+/* A policy with valid_for, which begins at level 4. */
+static void level_4_policy(void)
+{
+    const struct policy_clause clause = {.type = POLICY_CLAUSE_VALID_FOR, .valid_for_ms = 1};
+    const struct policy_rule rule = {.id = POLICY_RULE_ID_MIN,
+                                     .name = "expires",
+                                     .effect = POLICY_EFFECT_REQUIRE,
+                                     .clauses_count = 1,
+                                     .clauses = &clause};
+
+    words.spec.feature_level = LEVEL_ELIGIBILITY;
+    words.spec.policy = policy_encode(
+        &(struct policy){.name = "p", .rules_count = 1, .rules = &rule}, words.arena);
+}
+
+static void policy_above_level(void)
+{
+    level_4_policy();
+    words.spec.feature_level = LEVEL_STANDING;
+}
+
+static void malformed_policy(void)
+{
+    level_4_policy();
+    words.spec.policy.size--;
+}
+
 static const struct {
     const char *name;
     void (*change)(void);
@@ -136,6 +164,9 @@ static const struct {
     {"Config of version 2", later_config, "version 1"},
     {"Config by an event", authorised_config, "version 1"},
     {"Config without members", no_members, "members"},
+    {"level 4 policy at level 4", level_4_policy, NULL},
+    {"level 4 policy at level 3", policy_above_level, "needs feature level 4"},
+    {"malformed policy", malformed_policy, ""},
 };
 
 START_TEST(one_word_changed)
