@@ -215,6 +215,7 @@ static enum tally_err put_view(struct work *work, const struct raw_case *raw,
                                                 : POLICY_EVENTS_COUNT,
         .subject = text_or(&raw->subject, ""),
         .environment = text_or(&raw->environment, ""),
+        .environment_kind = text_or(&raw->environment_kind, ""),
         .tier = (enum policy_tier)policy_yaml_word(POLICY_WORD_TIER, &raw->tier, 0),
         .kind = (enum policy_kind)policy_yaml_word(POLICY_WORD_KIND, &raw->kind, 0),
         .data_class =
@@ -340,6 +341,13 @@ static enum tally_err put_case(struct work *work, const struct raw_case *raw,
     to->expected = raw->expect.place.line != 0;
     to->allowed = policy_yaml_given(&raw->expect) &&
                   strcmp(raw->expect.text, policy_cases_verdicts[0]) == 0;
+    to->has_valid_for = policy_yaml_given(&raw->valid_for);
+    if (to->has_valid_for && strcmp(raw->valid_for.text, "unlimited") != 0)
+        to->valid_for_ms = policy_yaml_span(work->config, &raw->valid_for);
+    if (to->has_valid_for &&
+        (!to->allowed || to->view.event != policy_event_of(EVENT_STAGE_TRANSITIONED)))
+        config_fault(work->config, raw->valid_for.place,
+                     "only an allowed stage.transitioned has a lifetime; drop 'valid_for'");
     if (to->allowed && raw->failed.count > 0)
         config_fault(work->config, raw->failed.place,
                      "nothing fails when it is allowed; drop 'failed'");

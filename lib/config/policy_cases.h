@@ -32,6 +32,8 @@ struct policy_case {
     bool allowed;
     uint32_t failed_count;
     const uint16_t *failed; /* ascending */
+    bool has_valid_for;     /* it states the lifetime of the approval */
+    uint64_t valid_for_ms;  /* 0: unlimited */
 };
 
 struct policy_cases {

@@ -48,6 +48,8 @@ static const struct config_table field_table =
 
 const char *const policy_cases_reviews[] = {"unreviewed", "none", NULL};
 const char *const policy_cases_verdicts[] = {"allowed", "denied", NULL};
+static const char *const environment_kinds[] = {"development", "test", "staging", "production",
+                                                NULL};
 
 #define CASE_NAME(word)                                                                        \
     {                                                                                          \
@@ -70,6 +72,7 @@ const char *const policy_cases_verdicts[] = {"allowed", "denied", NULL};
          .max = LIMIT_SUBJECT_SIZE,                                                            \
          .offset = offsetof(struct raw_case, subject)},                                        \
         POLICY_YAML_TEXT("environment", struct raw_case, environment, false),                  \
+        CASE_CHOICE("environment_kind", environment_kind, environment_kinds),                  \
         POLICY_YAML_WORD("tier", struct raw_case, tier, TIER, false),                          \
         POLICY_YAML_WORD("kind", struct raw_case, kind, KIND, false),                          \
         POLICY_YAML_WORD("data_class", struct raw_case, data_class, CLASS, false),             \
@@ -97,7 +100,8 @@ const char *const policy_cases_verdicts[] = {"allowed", "denied", NULL};
 
 static const struct config_field case_fields[] = {
     CASE_NAME("case"), VIEW_FIELDS, CASE_CHOICE("expect", expect, policy_cases_verdicts),
-    POLICY_YAML_TEXTS("failed", struct raw_case, failed, FAILED_MAX, false)};
+    POLICY_YAML_TEXTS("failed", struct raw_case, failed, FAILED_MAX, false),
+    POLICY_YAML_TEXT("valid_for", struct raw_case, valid_for, false)};
 static const struct config_table case_table = POLICY_YAML_TABLE(case_fields, struct raw_case);
 static const struct config_field template_fields[] = {CASE_NAME("template"), VIEW_FIELDS};
 const struct config_table policy_cases_template_table =

@@ -33,7 +33,7 @@ struct raw_field {
 struct raw_case {
     struct config_place place;
     struct config_text name, from, event, subject, environment, tier, kind, data_class, actor;
-    struct config_text base, data, breakglass, requested, expect;
+    struct config_text base, data, breakglass, requested, expect, environment_kind, valid_for;
     struct config_texts unknown, requesters, authors, evaluators, deployers, owners, states,
         incidents, failed;
     struct config_maps approvals, more_approvals, results, more_results, fields;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "event/level.h"
 #include "governance/policy/policy_survey.h"
 #include "support/ledger/policy_random.h"
 
@@ -66,6 +67,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const struct bytes again = policy_encode(&policy, arena);
 
         ASSERT(again.data == NULL || bytes_equal(again, bytes_of(data, size)));
+        ASSERT(level_known(policy_level(&policy)));
         for (uint64_t seed = 0; seed < VIEWS; seed++) {
             policy_random_view(&random_view, seed * size + (size > 0 ? data[size / 2] : 0));
             policy_decide(&policy, &random_view.view, &decision, &misses);

@@ -96,6 +96,14 @@ static bool is_asked(const struct event_type_info *info)
     return info->type != EVENT_LEDGER_GENESIS && info->type != EVENT_ROOT_ROTATED;
 }
 
+static bool can_match(const struct policy_match *match, uint32_t event)
+{
+    const struct event_type_info *info = policy_event(event);
+
+    return names_event(match, event) && is_asked(info) &&
+           (facts_of(match) & ~policy_event_facts(event)) == 0 && subject_possible(match, info);
+}
+
 static void look_at_match(struct survey *survey, uint32_t number)
 {
     const struct policy_match *match = &survey->policy->rules[number].match;
@@ -104,14 +112,8 @@ static void look_at_match(struct survey *survey, uint32_t number)
                                      .rule = (uint16_t)number};
     bool possible = false;
 
-    for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++) {
-        const struct event_type_info *info = policy_event(event);
-
-        if (names_event(match, event) && is_asked(info) &&
-            (facts_of(match) & ~policy_event_facts(event)) == 0 &&
-            subject_possible(match, info))
-            possible = true;
-    }
+    for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++)
+        possible |= can_match(match, event);
     if (!possible) {
         policy_finding_add(survey->findings, &finding);
         return;
@@ -146,7 +148,14 @@ static bool contradict(const struct policy_clause *a, const struct policy_clause
 static void look_at_clauses(struct survey *survey, uint32_t number)
 {
     const struct policy_rule *rule = &survey->policy->rules[number];
+    const bool approves = can_match(&rule->match, policy_event_of(EVENT_STAGE_TRANSITIONED));
 
+    for (uint32_t i = 0; i < rule->clauses_count; i++)
+        if (rule->clauses[i].type == POLICY_CLAUSE_VALID_FOR && !approves)
+            policy_finding_add(survey->findings,
+                               &(struct policy_finding){.type = POLICY_FINDING_NO_APPROVAL,
+                                                        .rule = (uint16_t)number,
+                                                        .clause = (uint8_t)i});
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         for (uint32_t k = 0; k < rule->clauses_count; k++)
             if (contradict(&rule->clauses[i], &rule->clauses[k]))

@@ -27,6 +27,7 @@ enum policy_finding_type {
     POLICY_FINDING_NEVER_MATCHES,  /* no event is what the rule names */
     POLICY_FINDING_EVENT_UNUSED,   /* `event` is named, but has no `fact`, or another subject */
     POLICY_FINDING_CONTRADICTION,  /* the clause and another one exclude each other */
+    POLICY_FINDING_NO_APPROVAL,    /* a VALID_FOR whose rule never matches stage.transitioned */
     POLICY_FINDING_NEVER_PERMITS,  /* wherever it permits, a FORBID without clauses matches */
     POLICY_FINDING_GATE_ROLE,      /* nobody has a role that the clause asks of the actor */
     POLICY_FINDING_GATE_APPROVALS, /* have..need places can be filled */

@@ -79,6 +79,26 @@ static void put_field(struct text *text, const struct policy_field_need *clause)
         text_put(text, "%s %s", i == 0 ? "" : ",", clause->texts[i]);
 }
 
+static bool excludes_untraced(const struct policy_clause *clause)
+{
+    return clause->state.negated && (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0;
+}
+
+static void put_state(struct text *text, const struct policy_clause *clause)
+{
+    const uint32_t others = clause->state.states & ~(UINT32_C(1) << POLICY_STATE_UNTRACED);
+    const uint32_t listed = excludes_untraced(clause) ? others : clause->state.states;
+
+    if (listed != 0) {
+        text_put(text, "the subject to be %s", clause->state.negated ? "neither " : "");
+        put_words(text, POLICY_WORD_STATE, listed);
+    }
+    if (excludes_untraced(clause))
+        text_put(text,
+                 "%sa version that names its sources ('tally register --merges=MODEL/VERSION')",
+                 listed != 0 ? ", and " : "");
+}
+
 const char *policy_text_clause(const struct policy *policy, const struct policy_clause *clause,
                                char to[POLICY_TEXT_SIZE])
 {
@@ -111,8 +131,7 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
         text_put(&text, "%s since the request", duration_format(clause->delay_ms, span));
         break;
     case POLICY_CLAUSE_STATE:
-        text_put(&text, "the subject to be %s", clause->state.negated ? "neither " : "");
-        put_words(&text, POLICY_WORD_STATE, clause->state.states);
+        put_state(&text, clause);
         break;
     case POLICY_CLAUSE_OPEN:
         text_put(&text, "%s ", clause->open.negated ? "no" : "an");
@@ -123,7 +142,7 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
                      policy_word_text(POLICY_WORD_SEVERITY, clause->open.severity));
         break;
     case POLICY_CLAUSE_VALID_FOR:
-        text_put(&text, "a renewal of the approval within %s",
+        text_put(&text, "the approval to expire after %s",
                  duration_format(clause->valid_for_ms, span));
         break;
     }
@@ -200,6 +219,8 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
         text_put(&text, "it is ");
         put_words(&text, POLICY_WORD_STATE, view->states);
         if (view->states == 0) text_put(&text, "none of the known states");
+        if (excludes_untraced(clause) && (view->states >> POLICY_STATE_UNTRACED & 1) != 0)
+            text_put(&text, "; register the artifact as a new version with --merges");
         break;
     case POLICY_LACK_OPEN:
         text_put(&text, clause->open.negated ? "there is one" : "there is none");

@@ -129,6 +129,7 @@ static void make_clause(struct policy_random *random, enum policy_effect effect,
         return;
     case POLICY_CLAUSE_STATE:
         clause->state.states = some_bits(random, 1, 4);
+        if (chance(random, 20)) clause->state.states |= UINT32_C(1) << POLICY_STATE_UNTRACED;
         clause->state.negated = chance(random, 50);
         return;
     case POLICY_CLAUSE_OPEN:
@@ -258,6 +259,8 @@ void policy_random_view(struct policy_random *random, uint64_t seed)
     view->owners = some_persons(random);
     view->requested_ms = chance(random, 80) ? some_time(random, view->now_ms) : 0;
     make_facts(random);
+    if (chance(random, 30)) view->environment_kind = environments[draw(random, ENVIRONMENTS)];
+    if (chance(random, 20)) view->states |= UINT32_C(1) << POLICY_STATE_UNTRACED;
 }
 
 void policy_random_make(struct policy_random *random, uint64_t seed)

@@ -218,6 +218,113 @@ START_TEST(one_away)
 }
 END_TEST
 
+/* ---- feature level 4 ---- */
+
+static void write_level_4(const char *expectation)
+{
+    char cases[512];
+
+    cli_run_write_text(
+        "l.yaml",
+        "name: l\nroles: [admin]\nenvironments: [production]\nrules:\n"
+        "  - {id: 1100, permit: all}\n"
+        "  - {id: 1101, require: year, clauses: [{valid_for: 365d}]}\n"
+        "  - {id: 1102, require: month, environments: [production], clauses: [{valid_for: "
+        "30d}]}\n"
+        "  - {id: 1103, require: traced, clauses: [{not_state: [held, untraced]}]}\n");
+    (void)snprintf(cases, sizeof cases,
+                   "persons: [{id: ada}]\ncases:\n"
+                   "  - {case: c, event: stage.transitioned, subject: model/m/version/1, "
+                   "actor: ada, environment: eu, %s}\n",
+                   expectation);
+    cli_run_write_text("l.cases.yaml", cases);
+}
+
+static const struct {
+    const char *expectation, *command;
+    int status;
+    const char *text; /* printed, or said if the file is malformed */
+} level_4_cases[] = {
+    {"expect: allowed, valid_for: 365d", "test", 0, "no case shows 'month'"},
+    {"environment_kind: production, expect: allowed, valid_for: 30d", "test", 0,
+     "no case shows 'year'"},
+    {"environment_kind: staging, expect: allowed, valid_for: unlimited", "test",
+     TALLY_E_INVALID, "expected valid_for unlimited, it is 365d"},
+    {"environment_kind: live, expect: allowed", "test", TALLY_E_MALFORMED, "environment_kind"},
+    {"expect: denied, valid_for: 30d", "test", TALLY_E_MALFORMED,
+     "only an allowed stage.transitioned"},
+    {"expect: allowed", "explain", 0, "the approval to expire after 365d"},
+    {"states: [untraced]", "explain", 0,
+     "it is untraced; register the artifact as a new version with --merges"},
+    {"states: [held]", "explain", 0, "it is held\n"},
+};
+
+START_TEST(level_4_case)
+{
+    write_level_4(level_4_cases[_i].expectation);
+    const int status = cli_run("policy %s l.yaml l.cases.yaml", level_4_cases[_i].command);
+
+    ck_assert_int_eq(status, level_4_cases[_i].status);
+    ck_assert_msg((status == TALLY_E_MALFORMED ? said : printed)(level_4_cases[_i].text),
+                  "%s%s", cli_run_out, cli_run_err);
+}
+END_TEST
+
+static const struct {
+    const char *rule;
+    int status;
+    const char *text;
+} lifetimes[] = {
+    {"permit: x, clauses: [{valid_for: 1d}]", TALLY_E_MALFORMED,
+     "only a require rule may have valid_for"},
+    {"forbid: x, clauses: [{valid_for: 1d}]", TALLY_E_MALFORMED,
+     "only a require rule may have valid_for"},
+    {"require: x, clauses: [{valid_for: 0d}]", TALLY_E_MALFORMED, "valid_for must not be zero"},
+    {"require: x, clauses: [{valid_for: a year}]", TALLY_E_MALFORMED, "is no span of time"},
+    {"require: x, events: [approval.granted], clauses: [{valid_for: 1d}]", TALLY_E_INVALID,
+     "valid_for has no effect in 'x'"},
+    {"require: x, subjects: [endpoint], clauses: [{valid_for: 1d}]", TALLY_E_INVALID,
+     "valid_for has no effect in 'x'"},
+    {"require: x, subjects: [model/m], clauses: [{valid_for: 1d}]", 0, "0 findings"},
+};
+
+START_TEST(check_lifetime)
+{
+    char yaml[256];
+
+    (void)snprintf(
+        yaml, sizeof yaml,
+        "name: l\nroles: [admin]\nrules:\n  - {id: 1100, permit: all}\n  - {id: 1101, %s}\n",
+        lifetimes[_i].rule);
+    cli_run_write_text("l.yaml", yaml);
+    ck_assert_int_eq(cli_run("policy check l.yaml"), lifetimes[_i].status);
+    ck_assert_msg(said(lifetimes[_i].text) || printed(lifetimes[_i].text), "%s%s", cli_run_out,
+                  cli_run_err);
+}
+END_TEST
+
+static const struct {
+    const char *line, *level;
+} levels[] = {
+    {"rules: [{id: 1100, permit: x, events: [root.rotated]}]", "1"},
+    {"rules: [{id: 1100, permit: x, clauses: [{state: [held]}]}]", "1"},
+    {"rules: []\nkeep_withdrawn: 1d", "3"},
+    {"rules: [{id: 1100, forbid: x, clauses: [{state: [held, untraced]}]}]", "4"},
+    {"rules: [{id: 1100, require: x, clauses: [{valid_for: 1d}]}]\nkeep_withdrawn: 1d", "4"},
+};
+
+START_TEST(compile_states_the_level)
+{
+    char text[256];
+
+    (void)snprintf(text, sizeof text, "name: l\nroles: [admin]\n%s\n", levels[_i].line);
+    cli_run_write_text("l.yaml", text);
+    ck_assert_int_eq(cli_run("policy compile --json --out=l.policy l.yaml"), 0);
+    (void)snprintf(text, sizeof text, "\"feature_level\": %s,", levels[_i].level);
+    ck_assert_msg(printed(text), "%s", cli_run_out);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_policy");
@@ -230,6 +337,9 @@ static Suite *make_suite(void)
     tcase_add_test(all, explain);
     tcase_add_test(all, check);
     tcase_add_test(all, one_away);
+    tcase_add_loop_test(all, level_4_case, 0, (int)CLI_COUNT(level_4_cases));
+    tcase_add_loop_test(all, check_lifetime, 0, (int)CLI_COUNT(lifetimes));
+    tcase_add_loop_test(all, compile_states_the_level, 0, (int)CLI_COUNT(levels));
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/duration.h"
 #include "base/file.h"
 #include "cli/out.h"
 #include "command/commands.h"
@@ -16,12 +17,15 @@ static enum tally_err print_compiled(struct cli *cli, const struct policy_file *
 
     if (cli_flag(cli, "json"))
         return out_json(cli,
-                        json_pack("{s:s, s:i, s:i, s:o, s:s}", "name", policy->name, "rules",
+                        json_pack("{s:s, s:i, s:i, s:i, s:o, s:s}", "name", policy->name,
+                                  "feature_level", (int)policy_level(policy), "rules",
                                   (int)policy->rules_count, "size", (int)file->encoded.size,
                                   "digest", out_json_hex(file->digest.bytes, TALLY_HASH_BYTES),
                                   "file", cli_text(cli, "out")));
     out_line(cli, "policy", "%s, %u rules, %zu bytes", policy->name, policy->rules_count,
              file->encoded.size);
+    if (policy_level(policy) > 1)
+        out_line(cli, "level", "needs feature level %u", policy_level(policy));
     out_line(cli, "digest", "%s", out_hex(file->digest.bytes, hex));
     out_line(cli, "file", "%s", cli_text(cli, "out"));
     return TALLY_OK;
@@ -72,7 +76,8 @@ const struct cli_command command_policy_compile = {
 
 /* ---- test ---------------------------------------------------------------------------- */
 
-/* What the cases have shown of each rule: a PERMIT that permitted, another that failed. */
+/* What the cases have shown of each rule: a PERMIT that permitted, another that failed or that
+ * set the expected lifetime. */
 struct seen {
     bool rules[POLICY_RULES_MAX];
 };
@@ -84,8 +89,18 @@ static bool has(const uint16_t *ids, uint32_t count, uint16_t id)
     return false;
 }
 
-static void note_seen(const struct policy *policy, const struct policy_decision *decision,
-                      struct seen *seen)
+static bool sets_lifetime(const struct policy *policy, const struct policy_rule *rule,
+                          const struct policy_case *test)
+{
+    for (uint32_t i = 0; i < rule->clauses_count; i++)
+        if (rule->clauses[i].type == POLICY_CLAUSE_VALID_FOR &&
+            rule->clauses[i].valid_for_ms == test->valid_for_ms)
+            return policy_matches(policy, rule, &test->view);
+    return false;
+}
+
+static void note_seen(const struct policy *policy, const struct policy_case *test,
+                      const struct policy_decision *decision, struct seen *seen)
 {
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
@@ -93,14 +108,22 @@ static void note_seen(const struct policy *policy, const struct policy_decision 
         if (rule->effect == POLICY_EFFECT_PERMIT)
             seen->rules[i] |= decision->permitted_by == rule->id;
         else
-            seen->rules[i] |= has(decision->failed, decision->failed_count, rule->id);
+            seen->rules[i] |= has(decision->failed, decision->failed_count, rule->id) ||
+                              sets_lifetime(policy, rule, test);
     }
 }
 
-static bool as_expected(const struct policy_case *test, const struct policy_decision *decision)
+static bool lifetime_as_expected(const struct policy *policy, const struct policy_case *test)
 {
-    return test->expected && test->allowed == decision->allowed &&
-           test->failed_count == decision->failed_count &&
+    return !test->has_valid_for ||
+           test->valid_for_ms == policy_valid_for_ms(policy, &test->view);
+}
+
+static bool as_expected(const struct policy *policy, const struct policy_case *test,
+                        const struct policy_decision *decision)
+{
+    return test->expected && lifetime_as_expected(policy, test) &&
+           test->allowed == decision->allowed && test->failed_count == decision->failed_count &&
            memcmp(test->failed, decision->failed, test->failed_count * sizeof(uint16_t)) == 0;
 }
 
@@ -117,7 +140,7 @@ static json_t *json_case(const struct policy *policy, const struct policy_case *
                          const struct policy_decision *decision)
 {
     return json_pack("{s:s, s:i, s:b, s:b, s:o, s:b, s:o}", "case", test->name, "line",
-                     (int)test->place.line, "passed", as_expected(test, decision),
+                     (int)test->place.line, "passed", as_expected(policy, test, decision),
                      "expected_allowed", test->allowed, "expected_failed",
                      json_names(policy, test->failed, test->failed_count), "allowed",
                      decision->allowed, "failed",
@@ -134,11 +157,18 @@ static void print_names(struct cli *cli, const struct policy *policy, const char
                           policy_load_rule_name(policy, ids[i]));
 }
 
+static const char *lifetime_text(uint64_t valid_for_ms, char to[DURATION_TEXT_SIZE])
+{
+    return valid_for_ms == 0 ? "unlimited" : duration_format(valid_for_ms, to);
+}
+
 /* The difference: '-' was expected to fail and did not, '+' failed and was not expected to. */
 static void print_difference(struct cli *cli, const struct policy *policy,
                              const struct policy_case *test,
                              const struct policy_decision *decision)
 {
+    char expected[DURATION_TEXT_SIZE], actual[DURATION_TEXT_SIZE];
+
     (void)fprintf(cli->out, "FAIL  %s:%u:%u: %s\n", cli->arguments[1], test->place.line,
                   test->place.column, test->name);
     if (!test->expected) {
@@ -153,6 +183,10 @@ static void print_difference(struct cli *cli, const struct policy *policy,
     if (decision->allowed && !test->allowed)
         (void)fprintf(cli->out, "      permitted by %s\n",
                       policy_load_rule_name(policy, decision->permitted_by));
+    if (!lifetime_as_expected(policy, test))
+        (void)fprintf(cli->out, "      expected valid_for %s, it is %s\n",
+                      lifetime_text(test->valid_for_ms, expected),
+                      lifetime_text(policy_valid_for_ms(policy, &test->view), actual));
     print_names(cli, policy, "-", test->failed, test->failed_count, decision->failed,
                 decision->failed_count);
     print_names(cli, policy, "+", decision->failed, decision->failed_count, test->failed,
@@ -193,9 +227,9 @@ static enum tally_err test_cases(struct cli *cli, const struct policy_load *load
         const struct policy_case *test = &load->cases.cases[i];
 
         policy_decide(policy, &test->view, &decision, NULL);
-        note_seen(policy, &decision, &seen);
+        note_seen(policy, test, &decision, &seen);
         (void)json_array_append_new(results, json_case(policy, test, &decision));
-        if (as_expected(test, &decision)) continue;
+        if (as_expected(policy, test, &decision)) continue;
         failures++;
         if (!cli_flag(cli, "json")) print_difference(cli, policy, test, &decision);
     }

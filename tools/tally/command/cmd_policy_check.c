@@ -100,6 +100,12 @@ static void describe(const struct policy_load *load, const struct policy_finding
                        "'%s' can never hold: it asks for %s, and another clause forbids that",
                        name, asked);
         return;
+    case POLICY_FINDING_NO_APPROVAL:
+        (void)snprintf(to, TEXT_SIZE,
+                       "valid_for has no effect in '%s', because the rule never matches "
+                       "stage.transitioned; move the clause to a rule that does",
+                       name);
+        return;
     case POLICY_FINDING_NEVER_PERMITS:
         (void)snprintf(to, TEXT_SIZE,
                        "'%s' never permits anything: wherever it matches, a forbid without "
@@ -139,6 +145,7 @@ static struct config_place place_of(const struct policy_load *load,
     if (finding->rule == POLICY_NO_RULE) return (struct config_place){1, 1};
     const struct policy_rule_place *place = &load->file.places[finding->rule];
     const bool is_clause = finding->type == POLICY_FINDING_CONTRADICTION ||
+                           finding->type == POLICY_FINDING_NO_APPROVAL ||
                            finding->type == POLICY_FINDING_GATE_ROLE ||
                            finding->type == POLICY_FINDING_GATE_APPROVALS ||
                            finding->type == POLICY_FINDING_GATE_EVIDENCE ||
