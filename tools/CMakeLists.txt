@@ -1,15 +1,23 @@
 # tally: everything but libc inside, so that an auditor carries one file.
 file(GLOB sources CONFIGURE_DEPENDS tally/*/*.c)
 if(sources)
-  # The policies to begin with are in the program, too: a table for explain/packs.c.
+  # The installed policies are in the program, too: a table for explain/packs.c. policies/levelN holds the editions
+  # for feature levels up to N.
   set(table)
   set(packs)
-  foreach(pack default small)
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/policies/${pack}.yaml)
-    file(READ policies/${pack}.yaml text HEX)
+  file(GLOB editions CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/policies policies/level*/*.yaml)
+  foreach(edition default.yaml small.yaml ${editions})
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/policies/${edition})
+    get_filename_component(name ${edition} NAME_WE)
+    string(MAKE_C_IDENTIFIER pack_${edition} id)
+    set(level_max UINT32_MAX)
+    if(edition MATCHES "^level([0-9]+)/")
+      set(level_max ${CMAKE_MATCH_1})
+    endif()
+    file(READ policies/${edition} text HEX)
     string(REGEX REPLACE "(..)" "0x\\1," text ${text})
-    string(APPEND table "static const uint8_t pack_${pack}[] = {${text}};\n")
-    string(APPEND packs "{\"${pack}\", pack_${pack}, sizeof pack_${pack}},")
+    string(APPEND table "static const uint8_t ${id}[] = {${text}};\n")
+    string(APPEND packs "{\"${name}\", ${level_max}, ${id}, sizeof ${id}},")
   endforeach()
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
   file(CONFIGURE OUTPUT ${generated}/explain/packs_table.h CONTENT "${table}static const struct pack packs[] = {${packs}};\n"

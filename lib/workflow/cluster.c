@@ -48,6 +48,18 @@ const struct cluster_calls cluster_client_calls = {
     .free_result = tally_client_result_free,
 };
 
+enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
+                             struct tally_diag *diag)
+{
+    const struct tally_status_result *status = NULL;
+    const enum tally_err err = cluster.calls->status(cluster.client, &status, diag);
+
+    if (err != TALLY_OK) return err;
+    *ret_level = status->feature_level;
+    cluster.calls->free_result(status);
+    return TALLY_OK;
+}
+
 enum tally_err cluster_refused(const struct talk *talk, enum tally_err err,
                                const struct tally_diag *diag)
 {

@@ -59,6 +59,11 @@ struct cluster {
     struct tally_client *client;
 };
 
+/* The ledger's feature level at the node that answers. Errors: those of
+ * tally_client_status(). */
+TALLY_NODISCARD enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
+                                             struct tally_diag *diag);
+
 /* Say why a call failed, with what to do about it. Returns `err`. */
 enum tally_err cluster_refused(const struct talk *talk, enum tally_err err,
                                const struct tally_diag *diag);

@@ -62,10 +62,12 @@ struct workflow {
     const char *example; /* own options and arguments of an example */
 };
 
-/* The policy of a file, or the one of this name when `file` is NULL, encoded into the arena.
- * `context` is that of the talk. Errors are said. */
+/* The policy of a file, encoded into the arena. If `file` is NULL, it is the edition of the
+ * installed policy `name` for this feature level. `context` is that of the talk. Errors are
+ * said. */
 typedef enum tally_err workflow_policy(void *context, const char *file, const char *name,
-                                       struct arena *arena, struct bytes *ret_policy);
+                                       uint32_t level, struct arena *arena,
+                                       struct bytes *ret_policy);
 
 /* One event in the making. */
 struct workflow_run {

@@ -15,27 +15,45 @@ static enum tally_err read_compiled(struct workflow_run *run, const char *path,
                                     struct bytes *ret_policy)
 {
     struct tally_diag diag = {""};
-    struct policy *policy = arena_alloc(run->arena, sizeof *policy);
 
     if (path == NULL)
         return talk_failf(run->talk, TALLY_E_INVALID,
                           "--file=POLICY is missing, which 'tally policy compile' writes");
-    enum tally_err err = policy == NULL
-                             ? TALLY_E_NO_MEMORY
-                             : disk_read(path, POLICY_SIZE_MAX, run->arena, ret_policy, &diag);
-    if (err == TALLY_OK) err = policy_decode(*ret_policy, run->arena, policy, &diag);
+    const enum tally_err err = disk_read(path, POLICY_SIZE_MAX, run->arena, ret_policy, &diag);
     return err == TALLY_OK ? TALLY_OK : talk_fail(run->talk, err, &diag);
+}
+
+/* The ledger would only call the policy malformed, so explain what it needs. */
+static enum tally_err check_policy_level(struct workflow_run *run, struct bytes encoded,
+                                         uint32_t level)
+{
+    struct tally_diag diag = {""};
+    struct policy policy;
+    const enum tally_err err = policy_decode(encoded, run->arena, &policy, &diag);
+
+    if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+    if (policy_level(&policy) <= level) return TALLY_OK;
+    return talk_failf(run->talk, TALLY_E_LEVEL,
+                      "the policy %s needs feature level %u, but the ledger is at level %u: "
+                      "run 'tally cluster upgrade' first, or omit --file to publish an "
+                      "installed policy in the edition for this level",
+                      policy.name, policy_level(&policy), level);
 }
 
 static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *ret_digest)
 {
     const char *path = talk_text(run->talk, "file");
+    struct tally_diag diag = {""};
     struct bytes policy = {0};
-    const enum tally_err err =
-        run->policy == NULL ? read_compiled(run, path, &policy)
-                            : run->policy(run->talk->context, path,
-                                          strrchr(run->subject, '/') + 1, run->arena, &policy);
+    uint32_t level = 0;
+    enum tally_err err = cluster_level(run->cluster, &level, &diag);
 
+    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    err = run->policy == NULL
+              ? read_compiled(run, path, &policy)
+              : run->policy(run->talk->context, path, strrchr(run->subject, '/') + 1, level,
+                            run->arena, &policy);
+    if (err == TALLY_OK) err = check_policy_level(run, policy, level);
     if (err != TALLY_OK) return err;
     policy_digest(policy, ret_digest);
     char *hex = arena_alloc(run->arena, 2 * policy.size + 1);

@@ -141,7 +141,8 @@ const struct workflow workflow_rows_making[] = {
          "--policy is the name that stands in the file. 'tally policy check' and 'tally policy "
          "test' look at it first. The first one is signed by two admins, or by the only one; "
          "later ones as the policy in force says. The one that is in force is not recorded "
-         "again.",
+         "again. Without --file, an installed policy is published in the edition for the "
+         "ledger's feature level.",
      .example = "--policy=default --file=default.yaml --delay=1d --with=bob.pub"},
     /* ---- where ---- */
     {.name = "environment register",

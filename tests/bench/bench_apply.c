@@ -276,10 +276,12 @@ static void run_store(struct bench *bench, struct store *store, const char *name
     store_close(store);
 }
 
-static void run_types(struct bench *bench)
+static void run_types(struct bench *bench, uint32_t level)
 {
     struct ledger_run holder = {.fixture = bench->fixture};
-    const struct bytes policy = policy_run_file(&holder, "tools/policies/default.yaml");
+    const struct bytes policy = policy_run_file(
+        &holder, level < LEVEL_ELIGIBILITY ? "tools/policies/level3/default.yaml"
+                                           : "tools/policies/default.yaml");
     double us[2][KINDS]; /* of apply: without the policy, and with it */
 
     printf("\n%-24s %6s %8s %8s %8s %8s\n", "in memory", "bytes", "SHA-256", "decode", "apply",
@@ -312,6 +314,7 @@ int main(int argc, char **argv)
 {
     const uint64_t events = argc > 1 ? strtoull(argv[1], NULL, 10) : EVENTS;
     const uint64_t blocks = (events > TYPE_EVENTS ? events : TYPE_EVENTS) / BATCH + 1;
+    const uint32_t level = argc > 3 ? (uint32_t)strtoul(argv[3], NULL, 10) : LEVEL_NEWEST;
     char made[] = "/tmp/bench_apply.XXXXXX", path[4096], command[4200];
     const char *directory = argc > 2 ? argv[2] : mkdtemp(made);
     struct tally_diag diag = {{0}};
@@ -326,8 +329,7 @@ int main(int argc, char **argv)
         bench.us[i] = calloc(blocks, sizeof *bench.us[i]);
         ASSERT(bench.us[i] != NULL);
     }
-    fixture_open_level(&bench.fixture, 1,
-                       argc > 3 ? (uint32_t)strtoul(argv[3], NULL, 10) : LEVEL_NEWEST);
+    fixture_open_level(&bench.fixture, 1, level);
 
     printf("%-8s %8s %6s %8s %8s %8s %8s\n", "store", "events", "bytes", "SHA-256", "decode",
            "apply", "flush");
@@ -337,7 +339,7 @@ int main(int argc, char **argv)
     must(store_rocksdb_create(path, &diag), &diag);
     must(store_rocksdb_open(path, &store, &diag), &diag);
     run_store(&bench, store, "rocksdb", events);
-    run_types(&bench);
+    run_types(&bench, level);
     fixture_close(&bench.fixture);
     for (int i = 0; i < FIGURES; i++) free(bench.us[i]);
     snprintf(command, sizeof command, "rm -rf '%s'", path);

@@ -225,7 +225,7 @@ def main() -> None:
         sys.exit(77)
     pictures = sys.argv[1] if len(sys.argv) > 1 else None
     address = "127.%d.%d.9:%d" % (random.randint(20, 219), random.randint(2, 251), PORT)
-    options = ["--feature-level=3", "--policy=%s/tools/policies/small.yaml" % SOURCE, "--people=" + PEOPLE]
+    options = ["--feature-level=3", "--policy=small", "--people=" + PEOPLE]
     with Cluster(options=options) as cluster:
         os.environ.update(cluster.env)
         make_ledger(cluster)

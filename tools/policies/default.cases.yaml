@@ -295,6 +295,28 @@ cases:
      expect: denied, failed: [production_low_approved, production_medium_approved, production_high_approved,
                               production_high_validated, production_high_evaluated, production_high_risk_assessed]}
 
+  # ---- how long an approval lasts ------------------------------------------------------------
+  - {case: "production, high tier: approved for a year", from: production_high, expect: allowed, valid_for: 365d}
+  - {case: "staging, high tier: approved for a year", from: staging_high, expect: allowed, valid_for: 365d}
+  - {case: "production, medium tier: the approval does not expire", from: production_medium, expect: allowed,
+     valid_for: unlimited}
+
+  # ---- merges --------------------------------------------------------------------------------
+  - {case: "production: a merge names its sources", from: production_medium, kind: merge, expect: allowed}
+  - {case: "production: a merge names no source", from: production_medium, kind: merge, states: [untraced],
+     expect: denied, failed: [production_merge_traced]}
+  - {case: "production: a quantised copy names no source", from: production_medium, kind: quantised, states: [untraced],
+     expect: allowed}
+  - {case: "staging: a merge names no source", from: staging, tier: low, kind: merge, states: [untraced], expect: allowed}
+
+  # ---- environments are matched by kind, too -------------------------------------------------
+  - {case: "production-eu has the permit of production", from: production_medium, environment: production-eu,
+     environment_kind: production, expect: allowed}
+  - {case: "production-eu has the gates of production", from: production_medium, environment: production-eu,
+     environment_kind: production, approvals: [{by: bo, age: 1h}], expect: denied, failed: [production_medium_approved]}
+  - {case: "no rule permits an environment of the kind test", from: production_medium, environment: lab,
+     environment_kind: test, expect: denied, failed: [no_permit]}
+
   # ---- rollback, quarantine, revocation ------------------------------------------------------
   - {case: "rollback, low tier: the deployer", event: deployment.rolled_back, subject: endpoint/scoring, tier: low,
      environment: production, actor: dev, expect: allowed}

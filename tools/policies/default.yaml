@@ -5,6 +5,8 @@
 #   tally policy compile --out=mine.policy mine.yaml
 #
 # What is in no permit is denied. A rule's id stands in every denial: never give it to another rule.
+#
+# This edition needs feature level 4. level3/default.yaml is the edition for ledgers at levels 1 to 3.
 name: default
 roles:
   - admin        # policy administrator
@@ -150,6 +152,12 @@ rules:
     clauses:
       - base_ok: if_any
       - data_ok: if_any
+  - id: 1520
+    require: high_tier_approval_expires     # to renew it, request, approve and promote the version again
+    events: [stage.transitioned]
+    tiers: [high]
+    clauses:
+      - valid_for: 365d
 
   # ---- to staging ----------------------------------------------------------------------------
   - id: 1600
@@ -180,6 +188,13 @@ rules:
     environments: [production]
     clauses:
       - actor_role: [owner, deployer]
+  - id: 1611
+    require: production_merge_traced        # otherwise a finding about a merged adapter would not reach the merge
+    events: [stage.transitioned]
+    environments: [production]
+    kinds: [merge]
+    clauses:
+      - not_state: [untraced]
   - id: 1620
     require: production_low_approved
     events: [stage.transitioned]

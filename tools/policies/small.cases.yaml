@@ -90,6 +90,10 @@ cases:
   # ---- what it was made of --------------------------------------------------------------------
   - {case: "promoted, and the consent to its data was withdrawn", from: production, data: consent_withdrawn,
      approvals: [{by: bo, age: 1h}], expect: denied, failed: [inputs_in_order]}
+  - {case: "promoted, a merge that names its sources", from: production, kind: merge, approvals: [{by: bo, age: 1h}],
+     expect: allowed}
+  - {case: "promoted, a merge that names no source", from: production, kind: merge, states: [untraced],
+     approvals: [{by: bo, age: 1h}], expect: denied, failed: [production_merge_traced]}
   - {case: "deployed, and nothing is wrong with its inputs", from: deploy, expect: allowed}
   - {case: "deployed, and its data are in quarantine", from: deploy, data: quarantined, expect: denied,
      failed: [inputs_in_order]}

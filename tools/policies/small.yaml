@@ -4,6 +4,8 @@
 #   tally policy check --persons=persons.yaml --one-away small.yaml
 #
 # Copy it, change it, and give the copy another name. A rule's id stands in every denial: never give it to another rule.
+#
+# This edition needs feature level 4. level3/small.yaml is the edition for ledgers at levels 1 to 3.
 name: small
 roles:
   - admin        # who may do what
@@ -108,6 +110,13 @@ rules:
       - evidence: {kind: security, max_age: 30d, by: [evaluator], exclude_author: true}
       - evidence: {kind: risk_assessment}
       - delay: 24h
+  - id: 2313
+    require: production_merge_traced      # otherwise a finding about a merged adapter would not reach the merge
+    events: [stage.transitioned]
+    environments: [production]
+    kinds: [merge]
+    clauses:
+      - not_state: [untraced]
 
   # ---- operation: one person is enough, also at night -----------------------------------------
   - id: 2400

@@ -108,7 +108,8 @@ static enum tally_err status(struct tally_client *client,
     result->feature_level = ledger_level(ledger_cluster.run.ledger);
     result->time_ms = ledger_time_ms(ledger_cluster.run.ledger);
     if (ledger_read_policy(ledger_cluster.run.store, result->time_ms, &result->policy_version,
-                           diag) != TALLY_OK)
+                           diag) != TALLY_OK ||
+        ledger_read_level(ledger_cluster.run.store, &result->feature_level, diag) != TALLY_OK)
         return TALLY_E_CORRUPT;
     memcpy(result->ledger_id, ledger_cluster.run.fixture.ledger_id.bytes, TALLY_HASH_BYTES);
     *ret_result = result;

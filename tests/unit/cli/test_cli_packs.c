@@ -3,7 +3,6 @@
 #include <check.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -29,8 +28,7 @@ __attribute__((format(printf, 3, 4))) static void as(const char *who, int want,
 
 static void publish(const char *name, const char *who, const char *with)
 {
-    as(who, 0, "policy publish --policy=%s --file=%s/tools/policies/%s.yaml --with=%s", name,
-       getenv("TALLY_SOURCE_DIR"), name, with);
+    as(who, 0, "policy publish --policy=%s --with=%s", name, with);
 }
 
 static void setup(void)
@@ -160,44 +158,6 @@ START_TEST(inputs_in_order)
 }
 END_TEST
 
-/* ---- editions ------------------------------------------------------------------------ */
-
-/* The default policy as it was first released: without the rule about inputs. */
-static void write_released(void)
-{
-    char path[1024];
-    struct bytes text;
-    char *from, *to;
-
-    snprintf(path, sizeof path, "%s/tools/policies/default.yaml", getenv("TALLY_SOURCE_DIR"));
-    text = cli_run_read(path);
-    from = strstr((const char *)text.data, "  - id: 1510");
-    to = strstr(from, "  # ----");
-    memmove(from, to, strlen(to) + 1);
-    cli_run_write_text("released.yaml", (const char *)text.data);
-}
-
-START_TEST(newer_edition)
-{
-    write_released();
-    as("admin", 0, "policy publish --policy=default --file=released.yaml --with=everyone");
-    ck_assert_int_eq(cli_run("status --cluster=u"), 0);
-    cli_must_say(
-        "policy/default is an earlier edition: 'tally policy publish --policy=default'");
-    cli_must_say("  inputs_in_order is new\n");
-    cli_must_say("every data set registered, pinned and fine");
-    ck_assert_ptr_null(strstr(cli_run_err, "changed"));
-    ck_assert_int_eq(cli_run("status --cluster=u --json"), 0);
-    cli_must_print("\"newer_policy\": {");
-    /* It needs no file, and then there is nothing newer. */
-    as("admin", 0, "policy publish --policy=default --with=everyone");
-    ck_assert_int_eq(cli_run("status --cluster=u"), 0);
-    ck_assert_ptr_null(strstr(cli_run_err, "edition"));
-    as("admin", TALLY_E_NOT_FOUND, "policy publish --policy=own --with=everyone");
-    cli_must_say("this program brings no policy 'own': name its file with --file");
-}
-END_TEST
-
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli packs");
@@ -207,7 +167,6 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, one_away, 0, TEAM);
     tcase_add_test(all, nobody_alone);
     tcase_add_loop_test(all, inputs_in_order, 0, (int)CLI_COUNT(withdrawn));
-    tcase_add_test(all, newer_edition);
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -6,8 +6,11 @@
 #include <string.h>
 
 #include "crypto/keyfile.h"
+#include "event/level.h"
 #include "event/member_line.h"
+#include "governance/policy/policy.h"
 #include "ledger/ledger.h"
+#include "record/genesis.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 
@@ -89,6 +92,44 @@ START_TEST(older_level)
 }
 END_TEST
 
+/* Nodes that know no higher level than the ledger's must be able to apply its policy. */
+START_TEST(edition_for_the_level)
+{
+    struct arena *arena = NULL;
+    struct genesis genesis;
+    struct policy policy;
+    char options[128];
+
+    (void)snprintf(options, sizeof options,
+                   "--feature-level=%d --name=acme --people=a:admin,b:admin", _i);
+    ck_assert_msg(setup(options) == 0, "%s", cli_run_err);
+    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+    ck_assert_int_eq(genesis_decode(cli_run_read("ledger.genesis"), arena, &genesis, NULL),
+                     TALLY_OK);
+    ck_assert_int_eq(policy_decode(genesis.event.genesis.policy, arena, &policy, NULL),
+                     TALLY_OK);
+    ck_assert_uint_eq(policy_level(&policy), _i == LEVEL_STANDING ? 1 : LEVEL_ELIGIBILITY);
+    arena_close(arena);
+}
+END_TEST
+
+START_TEST(policy_above_the_level)
+{
+    cli_run_write_text("p.yaml",
+                       "name: p\nroles: [admin]\nrules:\n"
+                       "  - {id: 1100, permit: all}\n"
+                       "  - {id: 1101, require: expires, clauses: [{valid_for: 1d}]}\n");
+    ck_assert_int_eq(setup("--feature-level=3 --policy=p.yaml --name=acme --people=a:admin"),
+                     TALLY_E_INVALID);
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_err,
+               "needs feature level 4, but the ledger begins at level 3: raise the level"));
+    ck_assert(!cli_run_exists("ledger.genesis") && !cli_run_exists("a"));
+    ck_assert_int_eq(setup("--feature-level=4 --policy=p.yaml --name=acme --people=a:admin"),
+                     0);
+}
+END_TEST
+
 START_TEST(json)
 {
     ck_assert_int_eq(setup("--json --policy=small --name=acme --people=a:admin,b:admin"), 0);
@@ -147,6 +188,8 @@ static Suite *make_suite(void)
     tcase_add_test(all, begun);
     tcase_add_test(all, without_policy);
     tcase_add_test(all, older_level);
+    tcase_add_loop_test(all, edition_for_the_level, LEVEL_STANDING, LEVEL_NEWEST + 1);
+    tcase_add_test(all, policy_above_the_level);
     tcase_add_test(all, json);
     tcase_add_loop_test(all, nothing_is_left, 0, (int)(sizeof wrong / sizeof wrong[0]));
     suite_add_tcase(suite, all);

@@ -403,7 +403,7 @@ END_TEST
 /* The default policy is one that this ledger can begin with. */
 START_TEST(default_policy)
 {
-    const struct bytes policy = policy_run_file(&run, "tools/policies/default.yaml");
+    const struct bytes policy = policy_run_file(&run, "tools/policies/level3/default.yaml");
     struct fixture_spec spec = policy_run_spec(&run, 1, policy, NULL);
     struct tally_hash digest;
 

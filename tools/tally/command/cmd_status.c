@@ -100,10 +100,12 @@ static json_t *find_newer(struct cli *cli, struct tally_client *client)
     struct history_policy policy;
     struct arena *arena = NULL;
     json_t *newer = NULL;
+    uint32_t level = 0;
 
     if (arena_open(ARENA_SIZE_MAX, &arena) == TALLY_OK &&
+        cluster_level(cluster_of(client), &level, NULL) == TALLY_OK &&
         history_policy_now(cluster_of(client), arena, &policy, NULL) == TALLY_OK)
-        newer = packs_newer(cli, &policy);
+        newer = packs_newer(cli, &policy, level);
     arena_close(arena);
     return newer;
 }

@@ -5,11 +5,13 @@
 
 #include "base/bytes.h"
 #include "cli/out.h"
+#include "crypto/hash.h"
 #include "governance/policy/policy_text.h"
 
 /* Their names and texts, made by tools/CMakeLists.txt from the YAML files. */
 struct pack {
     const char *name;
+    uint32_t level_max; /* the highest feature level that gets this edition */
     const uint8_t *text;
     size_t size;
 };
@@ -20,18 +22,25 @@ static const struct {
     const char *name, *digest;
 } earlier[] = {
     {"default", "fb4dee7c85eb8ed9d47655eadf451e0b771b2a4c07364f3f2639a7e52d8b1db9"},
+    {"default", "858fd474dd82760bf10c527e2ec7568dff89764b31bf8070c808c9e9883f0afd"},
+    {"small", "a2386f87e2e593f77d05d27d2ea7ee4c47701fd022fc88f69a727a006860657a"},
 };
 
-struct bytes packs_text(const char *name)
+struct bytes packs_text(const char *name, uint32_t level)
 {
-    for (size_t i = 0; i < CLI_COUNT(packs); i++)
-        if (strcmp(packs[i].name, name) == 0) return bytes_of(packs[i].text, packs[i].size);
-    return (struct bytes){0};
+    const struct pack *found = NULL;
+
+    for (size_t i = 0; i < CLI_COUNT(packs); i++) {
+        if (strcmp(packs[i].name, name) != 0 || packs[i].level_max < level) continue;
+        if (found == NULL || packs[i].level_max < found->level_max) found = &packs[i];
+    }
+    return found == NULL ? (struct bytes){0} : bytes_of(found->text, found->size);
 }
 
-enum tally_err packs_open(struct cli *cli, const char *name, struct policy_load *load)
+enum tally_err packs_open(struct cli *cli, const char *name, uint32_t level,
+                          struct policy_load *load)
 {
-    const struct bytes text = packs_text(name);
+    const struct bytes text = packs_text(name, level);
 
     *load = (struct policy_load){0};
     if (text.data != NULL) return policy_load_text(cli, name, text, load);
@@ -116,7 +125,7 @@ static json_t *differences(const struct policy *old, const struct policy *newer)
     return list;
 }
 
-json_t *packs_newer(struct cli *cli, const struct history_policy *policy)
+json_t *packs_newer(struct cli *cli, const struct history_policy *policy, uint32_t level)
 {
     char digest[OUT_HEX_SIZE];
     struct policy_load load;
@@ -129,7 +138,8 @@ json_t *packs_newer(struct cli *cli, const struct history_policy *policy)
         found |= strcmp(earlier[i].name, policy->policy.name) == 0 &&
                  strcmp(earlier[i].digest, digest) == 0;
     if (!found) return NULL;
-    if (packs_open(cli, policy->policy.name, &load) == TALLY_OK)
+    if (packs_open(cli, policy->policy.name, level, &load) == TALLY_OK &&
+        !hash_equal(&load.file.digest, &policy->digest))
         newer = json_pack("{s:s, s:o, s:o}", "policy", policy->policy.name, "version",
                           out_json_number(policy->version), "rules",
                           differences(&policy->policy, &load.file.policy));

@@ -1,8 +1,7 @@
-/* packs - the policies to begin with that this program brings (tools/policies), and their
- * editions.
+/* packs - the installed policies (tools/policies), which are built into this program.
  *
- * A ledger keeps the policy that was published to it: a better edition reaches it when somebody
- * publishes that. One thread. */
+ * Each has an edition for every feature level. A ledger keeps the policy that was published to
+ * it until its administrators publish another edition. One thread. */
 #ifndef EXPLAIN_PACKS_H
 #define EXPLAIN_PACKS_H
 
@@ -11,16 +10,19 @@
 
 struct json_t;
 
-/* The YAML of the one with this name; the data is NULL when there is none. */
-struct bytes packs_text(const char *name);
-/* Read the one with this name. Said through cli_fail: TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err packs_open(struct cli *cli, const char *name,
+/* The YAML of the edition for a ledger at this feature level. It is static; its data is NULL if
+ * no installed policy has this name. */
+struct bytes packs_text(const char *name, uint32_t level);
+/* Read that edition. Errors, reported through cli_fail: TALLY_E_NOT_FOUND,
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err packs_open(struct cli *cli, const char *name, uint32_t level,
                                           struct policy_load *load);
 
-/* Is a ledger's policy an earlier edition of one of them? Then in what they differ; NULL: it is
- * none, or a policy of somebody's own.
+/* If a ledger's policy is a released edition, and not the one for the ledger's feature level,
+ * return their differences; the caller owns the result. Otherwise return NULL.
  *   {"policy": NAME, "version": N, "rules": [{"id", "rule", "change": "new", "changed" or
  *   "gone", "asks": [clauses in words]}]} */
-struct json_t *packs_newer(struct cli *cli, const struct history_policy *policy);
+struct json_t *packs_newer(struct cli *cli, const struct history_policy *policy,
+                           uint32_t level);
 
 #endif

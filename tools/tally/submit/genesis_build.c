@@ -108,10 +108,11 @@ static uint32_t kind_number(const char *kind)
     return strcmp(kind, "human") == 0 ? 1 : strcmp(kind, "service") == 0 ? 2 : 3;
 }
 
-/* The policy that the file names; *ret_policy is NULL when it names none, or a faulty one. */
+/* The policy that the file names; *ret_policy is NULL when it names none, or a faulty one. The
+ * name of an installed policy stands for its edition for `level`. */
 static enum tally_err load_policy(struct config *config, const struct config_text *path,
-                                  struct arena *arena, const struct policy **ret_policy,
-                                  struct bytes *ret_encoded)
+                                  uint32_t level, struct arena *arena,
+                                  const struct policy **ret_policy, struct bytes *ret_encoded)
 {
     struct policy *policy = arena_zalloc(arena, 1, sizeof *policy);
     struct config *yaml = NULL;
@@ -124,9 +125,9 @@ static enum tally_err load_policy(struct config *config, const struct config_tex
     if (path->text == NULL || path->text[0] == '\0') return TALLY_OK;
     const char *slash = strrchr(path->text, '/');
     const char *name = slash == NULL ? path->text : slash + 1;
-    err = disk_exists(path->text) || packs_text(name).data == NULL
+    err = disk_exists(path->text) || packs_text(name, level).data == NULL
               ? config_open(path->text, &yaml, &diag)
-              : config_open_text(name, packs_text(name), &yaml, &diag);
+              : config_open_text(name, packs_text(name, level), &yaml, &diag);
     if (err == TALLY_OK) err = policy_config_read(yaml, arena, &file);
     /* Of its own, not the config's. */
     if (err == TALLY_OK) err = policy_decode(file.encoded, arena, policy, &diag);
@@ -138,6 +139,18 @@ static enum tally_err load_policy(struct config *config, const struct config_tex
                  err == TALLY_E_MALFORMED ? "no policy: 'tally policy check' lists its faults"
                                           : diag.text);
     return TALLY_OK;
+}
+
+/* Below level 3 a genesis holds no policy, and the file only supplies the names of roles. */
+static void check_level(struct config *config, const struct config_text *path,
+                        const struct policy *policy, uint32_t level)
+{
+    if (policy == NULL || level < LEVEL_STANDING || policy_level(policy) <= level) return;
+    config_fault(
+        config, path->place,
+        "the policy %s needs feature level %u, but the ledger begins at level %u: raise the "
+        "level, or give the name of an installed policy to get its edition for this level",
+        policy->name, policy_level(policy), level);
 }
 
 /* Whoever is there at the beginning must be able to change the policy later. */
@@ -256,8 +269,9 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, uint64
     if (principals == NULL || roots == NULL) return TALLY_E_NO_MEMORY;
 
     const uint32_t level = feature_level(config, &file.feature_level);
-    err = load_policy(config, &file.policy, arena, &rules, &encoded);
+    err = load_policy(config, &file.policy, level, arena, &rules, &encoded);
     if (err != TALLY_OK) return err;
+    check_level(config, &file.policy, rules, level);
     check_segment(config, &file.name);
     members->version = 1;
     members->members_count = file.members.count + file.nodes.count;

@@ -8,11 +8,12 @@
 
 /* The library knows no YAML. */
 static enum tally_err compile_policy(void *context, const char *file, const char *name,
-                                     struct arena *arena, struct bytes *ret_policy)
+                                     uint32_t level, struct arena *arena,
+                                     struct bytes *ret_policy)
 {
     struct policy_load load;
     enum tally_err err = file != NULL ? policy_load_open(context, file, &load)
-                                      : packs_open(context, name, &load);
+                                      : packs_open(context, name, level, &load);
 
     if (err == TALLY_OK) {
         *ret_policy = arena_copy(arena, load.file.encoded);

@@ -1,0 +1,127 @@
+# The edition of ../small.yaml for ledgers at feature levels 1 to 3. Its digest is released: do not change its rules.
+name: small
+roles:
+  - admin        # who may do what
+  - approver     # looks at what others made
+  - auditor      # reads, and reviews emergencies
+  - author       # trains and registers
+  - deployer     # brings versions to endpoints and watches them
+  - evaluator    # runs tests
+environments: [production, staging]
+
+rules:
+  # ---- trust: two admins say who may do what --------------------------------------------------
+  - id: 2110
+    permit: admins_administer
+    events: [ledger.member_changed, ledger.upgraded, policy.published, organisation.registered, principal.registered,
+             principal.updated, principal.suspended, principal.reinstated, key.enrolled, key.revoked, role.granted,
+             role.revoked, environment.registered, endpoint.registered, retention.set]
+    clauses:
+      - actor_role: [admin]
+  - id: 2111
+    require: two_admins
+    events: [ledger.member_changed, ledger.upgraded, policy.published, organisation.registered, principal.registered,
+             principal.reinstated, key.enrolled, role.granted, environment.registered]
+    clauses:
+      - approvals: {role: [admin], count: 2, meaning: [author, approve]}
+  - id: 2112
+    permit: keys_rotated_by_their_owner
+    events: [key.rotated]
+  - id: 2113
+    forbid: machines_decide
+    events: [ledger.member_changed, ledger.upgraded, policy.published, organisation.registered, principal.registered,
+             principal.updated, principal.reinstated, key.enrolled, role.granted, role.revoked, approval.granted,
+             breakglass.opened, breakglass.reviewed]
+    actors: [service, robot]
+
+  # ---- work -----------------------------------------------------------------------------------
+  - id: 2200
+    permit: work_of_authors
+    events: [base_model.registered, base_model.status, dataset.registered, dataset.quarantined, dataset.released,
+             dataset.consent_withdrawn, code.registered, model.created, model.updated, model.archived, change.requested,
+             run.started, run.completed, run.failed, version.registered, version.deprecated, version.retired,
+             approval.requested, approval.withdrawn, erasure.requested, erasure.executed]
+    clauses:
+      - actor_role: [author]
+  - id: 2201
+    permit: tests
+    events: [evaluation.recorded, evaluation.retracted, risk.assessed, attestation.attached, attestation.retracted]
+    clauses:
+      - actor_role: [evaluator, author]
+  - id: 2202
+    permit: judged_by_approvers
+    events: [approval.granted, approval.rejected, approval.withdrawn, version.quarantined, version.released,
+             version.revoked]
+    clauses:
+      - actor_role: [approver]
+  - id: 2203
+    require: undone_by_two                # the end of a quarantine, and what is gone for good
+    events: [dataset.released, version.released, version.revoked, erasure.executed, hold.released]
+    clauses:
+      - approvals: {role: [approver, auditor], count: 2, meaning: [author, review, approve, execute]}
+  - id: 2204
+    require: tier_changed_by_another      # or an author would choose the gates for his own versions
+    events: [model.updated]
+    tiers: [medium, high]                 # the higher one of before and after
+    clauses:
+      - approvals: {role: [approver], count: 1, exclude: [requester], meaning: [review, approve]}
+
+  # ---- to staging and production --------------------------------------------------------------
+  - id: 2300
+    permit: stages
+    events: [stage.transitioned]
+    environments: [staging, production]
+    clauses:
+      - actor_role: [deployer]
+  - id: 2301
+    require: inputs_in_order              # nothing that is withdrawn, in quarantine, deprecated or revoked
+    events: [stage.transitioned, deployment.started, deployment.activated]
+    clauses:
+      - base_ok: if_any
+      - data_ok: if_any
+  - id: 2310
+    require: approved_by_another          # than who trained it
+    events: [stage.transitioned]
+    environments: [production]
+    clauses:
+      - approvals: {role: [approver], count: 1, exclude: [author]}
+  - id: 2311
+    require: evaluated
+    events: [stage.transitioned]
+    environments: [production]
+    tiers: [medium, high]
+    clauses:
+      - evidence: {kind: quality, max_age: 90d}
+  - id: 2312
+    require: high_tier_tested_by_another
+    events: [stage.transitioned]
+    environments: [production]
+    tiers: [high]
+    clauses:
+      - evidence: {kind: fairness, max_age: 30d, by: [evaluator], exclude_author: true}
+      - evidence: {kind: safety, max_age: 30d, by: [evaluator], exclude_author: true}
+      - evidence: {kind: security, max_age: 30d, by: [evaluator], exclude_author: true}
+      - evidence: {kind: risk_assessment}
+      - delay: 24h
+
+  # ---- operation: one person is enough, also at night -----------------------------------------
+  - id: 2400
+    permit: operation
+    events: [alias.set, alias.removed, deployment.started, deployment.activated, deployment.failed,
+             deployment.rolled_back, deployment.retired, deployment.observed, monitoring.reported, oplog.anchored,
+             breakglass.opened, breakglass.closed]
+    clauses:
+      - actor_role: [deployer]
+  - id: 2401
+    permit: emergencies_reviewed          # by somebody who took no part: the ledger checks that
+    events: [breakglass.reviewed]
+    clauses:
+      - actor_role: [approver, auditor]
+
+  # ---- records --------------------------------------------------------------------------------
+  - id: 2500
+    permit: records
+    events: [incident.opened, incident.updated, incident.closed, correction.recorded, annotation.added, audit.exported,
+             hold.placed, hold.released]
+    clauses:
+      - actor_role: [admin, approver, auditor, author, deployer, evaluator]
