@@ -10,7 +10,7 @@
 
 #include "artifact/manifest.h"
 #include "base/disk.h"
-#include "cli/file_list.h"
+#include "artifact/file_list.h"
 #include "config/config.h"
 #include "config/node_config.h"
 #include "crypto/keyfile.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/disk.h"
-#include "cli/file_list.h"
+#include "artifact/file_list.h"
 
 enum { DIFFERENCES_MAX = 20 };
 

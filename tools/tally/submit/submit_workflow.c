@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cli/file_list.h"
+#include "artifact/file_list.h"
 #include "explain/packs.h"
 #include "log/cluster.h"
 

@@ -3,8 +3,8 @@
  * It is there to name the file when a folder is not the one that was recorded. No verdict needs
  * it, and it is believed only as far as its root is the recorded one. One line for each file:
  * SHA-256, size, path; "\n" and "\\" stand for a new line and a backslash. One thread. */
-#ifndef CLI_FILE_LIST_H
-#define CLI_FILE_LIST_H
+#ifndef ARTIFACT_FILE_LIST_H
+#define ARTIFACT_FILE_LIST_H
 
 #include <stddef.h>
 #include <stdint.h>

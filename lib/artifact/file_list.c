@@ -1,4 +1,4 @@
-#include "cli/file_list.h"
+#include "artifact/file_list.h"
 
 #include <stdio.h>
 #include <stdlib.h>
