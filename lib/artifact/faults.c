@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "artifact/faults_internal.h"
+#include "artifact/manifest.h"
 #include "artifact/object.h"
 #include "base/file.h"
 
@@ -75,18 +76,10 @@ bool faults_are_weights(const char *path)
 
 /* ---- files by their names ------------------------------------------------------------ */
 
-static int compare_path(const void *key, const void *file)
-{
-    return strcmp(key, ((const struct tally_manifest_file *)file)->path);
-}
-
 /* NULL: there is none. */
 static const struct tally_manifest_file *find(const struct search *search, const char *path)
 {
-    const struct tally_manifest *manifest = search->manifest;
-
-    return bsearch(path, manifest->files, manifest->files_count, sizeof *manifest->files,
-                   compare_path);
+    return manifest_find(search->manifest, path);
 }
 
 /* Is there a file with this path, or a folder with something in it? */
@@ -243,7 +236,7 @@ static enum tally_err look_at_config(struct search *search,
 
 /* ---- indexes ------------------------------------------------------------------------- */
 
-static bool is_index(const char *path)
+bool faults_is_index(const char *path)
 {
     return strstr(path + folder_size(path), ".index.") != NULL && faults_ends(path, ".json");
 }
@@ -438,7 +431,7 @@ enum tally_err faults_find(const char *directory, const struct tally_manifest *m
 
         look_at_name(&search, file->path);
         err = faults_file(&search, file);
-        if (err == TALLY_OK && is_index(file->path)) err = look_at_index(&search, file);
+        if (err == TALLY_OK && faults_is_index(file->path)) err = look_at_index(&search, file);
         if (err == TALLY_OK) err = look_at_config(&search, file);
         look_at_neighbours(&search, file->path);
     }

@@ -21,6 +21,8 @@ void faults_add(struct search *search, enum tally_err err, const char *path, con
 bool faults_ends(const char *path, const char *end);
 /* Is it a file of weights, by its name? */
 bool faults_are_weights(const char *path);
+/* Is it an index of shards, by its name? */
+bool faults_is_index(const char *path);
 
 /* What a file says of itself. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err faults_file(struct search *search,

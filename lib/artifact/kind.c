@@ -89,6 +89,11 @@ static bool is_adapter_name(const char *path)
            strncmp(name, "pytorch_lora_weights.", 21) == 0;
 }
 
+bool kind_is_standard_name(const char *path)
+{
+    return is_whole_name(path) || is_adapter_name(path);
+}
+
 static bool is_one_of(const char *name, const char *const *names)
 {
     while (*names != NULL && strcmp(name, *names) != 0) names++;

@@ -37,6 +37,9 @@ enum kind kind_of(const struct kind_view *view);
 /* The file that denies that they are of this kind; NULL: they may be. */
 const char *kind_denied(const struct kind_view *view, enum kind kind);
 
+/* Is this one of the file names under which libraries save and load a model or an adapter? */
+bool kind_is_standard_name(const char *path);
+
 /* "adapter"; "" for KIND_UNKNOWN. Static. */
 const char *kind_word(enum kind kind);
 /* KIND_UNKNOWN: no such word. */

@@ -39,6 +39,7 @@ struct walk {
     uint64_t size; /* bytes of all files */
     unsigned threads;
     const struct claims *claims;
+    const struct manifest_reader *reader;
     tally_manifest_progress *progress;
     void *context;
     struct tally_diag *diag;
@@ -280,6 +281,7 @@ static enum tally_err hash_files(const struct walk *walk, int root,
                                       .directory = walk->directory,
                                       .threads = walk->threads,
                                       .claims = walk->claims,
+                                      .reader = walk->reader,
                                       .size = walk->size,
                                       .progress = walk->progress,
                                       .context = walk->context};
@@ -405,12 +407,37 @@ enum tally_err manifest_read_claims(const char *directory, const struct claims *
     return read_folder(&walk, ret_manifest);
 }
 
+enum tally_err manifest_read_with(const char *directory, const struct manifest_reader *reader,
+                                  tally_manifest_progress *progress, void *context,
+                                  struct tally_manifest *ret_manifest, struct tally_diag *diag)
+{
+    struct walk walk = {.directory = directory,
+                        .reader = reader,
+                        .progress = progress,
+                        .context = context,
+                        .diag = diag};
+
+    return read_folder(&walk, ret_manifest);
+}
+
 enum tally_err tally_manifest_read_model(const char *directory,
                                          tally_manifest_progress *progress, void *context,
                                          struct tally_manifest *ret_manifest,
                                          struct tally_diag *diag)
 {
     return manifest_read_claims(directory, NULL, progress, context, ret_manifest, diag);
+}
+
+static int compare_path_to_file(const void *path, const void *file)
+{
+    return strcmp(path, ((const struct tally_manifest_file *)file)->path);
+}
+
+const struct tally_manifest_file *manifest_find(const struct tally_manifest *manifest,
+                                                const char *path)
+{
+    return bsearch(path, manifest->files, manifest->files_count, sizeof *manifest->files,
+                   compare_path_to_file);
 }
 
 void tally_manifest_free(struct tally_manifest *manifest)

@@ -8,6 +8,7 @@
 #include <tally/manifest.h>
 
 #include "artifact/claim.h"
+#include "artifact/manifest_hash.h"
 
 enum { MANIFEST_PATH_MAX = 4096 }; /* bytes */
 
@@ -22,6 +23,18 @@ TALLY_NODISCARD enum tally_err manifest_read(const char *directory, unsigned thr
 TALLY_NODISCARD enum tally_err manifest_read_claims(
     const char *directory, const struct claims *claims, tally_manifest_progress *progress,
     void *context, struct tally_manifest *ret_manifest, struct tally_diag *diag);
+
+/* As tally_manifest_read_model(), with a second reader of every file; it may be NULL. */
+TALLY_NODISCARD enum tally_err manifest_read_with(const char *directory,
+                                                  const struct manifest_reader *reader,
+                                                  tally_manifest_progress *progress,
+                                                  void *context,
+                                                  struct tally_manifest *ret_manifest,
+                                                  struct tally_diag *diag);
+
+/* The file with this path, or NULL. */
+const struct tally_manifest_file *manifest_find(const struct tally_manifest *manifest,
+                                                const char *path);
 
 /* As tally_manifest_read(), leftovers included, with the digests of those files that `known`
  * has: the same folder, read a moment ago by tally_manifest_read_model(). */

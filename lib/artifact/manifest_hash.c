@@ -71,14 +71,60 @@ static bool same_file(const struct stat *a, const struct stat *b)
            a->st_mtim.tv_nsec == b->st_mtim.tv_nsec && a->st_ino == b->st_ino;
 }
 
+/* One call of the second reader. */
+struct second {
+    const struct manifest_reader *reader; /* NULL: there is nothing to do */
+    const char *path;
+    int fd;
+    uint64_t size;
+    enum tally_err err;
+};
+
+static void *read_second(void *context)
+{
+    struct second *second = context;
+
+    if (second->reader != NULL)
+        second->err = second->reader->read(second->reader->context, second->path, second->fd,
+                                           second->size);
+    return NULL;
+}
+
+/* Hash a file to its end. Returns 0 or an errno value. */
+static int hash_content(struct hashing *hashing, int fd, uint64_t expected, uint8_t *room,
+                        struct tally_manifest_file *file, struct claim_check *check)
+{
+    struct hash_state state;
+    uint64_t size = 0, ahead = 0;
+
+    hash_begin(&state);
+    for (;;) {
+        if (size + AHEAD_SIZE / 2 >= ahead && ahead < expected) {
+            (void)posix_fadvise(fd, (off_t)ahead, AHEAD_SIZE, POSIX_FADV_WILLNEED);
+            ahead += AHEAD_SIZE;
+        }
+        const ssize_t got = read(fd, room, READ_SIZE);
+
+        if (got < 0 && errno == EINTR) continue;
+        if (got < 0) return errno;
+        if (got == 0) break;
+        hash_update(&state, room, (size_t)got);
+        claim_update(check, room, (size_t)got);
+        size += (uint64_t)got;
+        add_done(hashing, (uint64_t)got);
+    }
+    file->size = size;
+    hash_finish(&state, &file->digest);
+    return 0;
+}
+
 /* The reason of a failure, NULL when there is none. */
 static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *room,
                                   struct tally_manifest_file *file, struct claim_check *check,
                                   enum tally_err *ret_err)
 {
-    struct hash_state state;
     struct stat before, after;
-    uint64_t size = 0, ahead = 0;
+    pthread_t thread;
 
     *ret_err = TALLY_E_IO;
     if (fstat(fd, &before) != 0) return strerror(errno);
@@ -86,30 +132,25 @@ static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *room
         *ret_err = TALLY_E_INVALID;
         return "not a regular file";
     }
-    hash_begin(&state);
-    for (;;) {
-        if (size + AHEAD_SIZE / 2 >= ahead && ahead < (uint64_t)before.st_size) {
-            (void)posix_fadvise(fd, (off_t)ahead, AHEAD_SIZE, POSIX_FADV_WILLNEED);
-            ahead += AHEAD_SIZE;
-        }
-        const ssize_t got = read(fd, room, READ_SIZE);
+    const uint64_t size = (uint64_t)before.st_size;
+    struct second second = {hashing->how->reader, file->path, fd, size, TALLY_OK};
+    const bool beside = second.reader != NULL && size >= THREADS_PAY_SIZE &&
+                        pthread_create(&thread, NULL, read_second, &second) == 0;
+    const int error = hash_content(hashing, fd, size, room, file, check);
 
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return strerror(errno);
-        if (got == 0) break;
-        hash_update(&state, room, (size_t)got);
-        claim_update(check, room, (size_t)got);
-        size += (uint64_t)got;
-        add_done(hashing, (uint64_t)got);
-    }
+    if (beside)
+        pthread_join(thread, NULL);
+    else
+        (void)read_second(&second);
+    if (error != 0) return strerror(error);
     if (fstat(fd, &after) != 0) return strerror(errno);
-    if (!same_file(&before, &after) || size != (uint64_t)before.st_size) {
+    if (!same_file(&before, &after) || file->size != size) {
         *ret_err = TALLY_E_MISMATCH;
         return "it changed while it was read: try again";
     }
-    file->size = size;
-    hash_finish(&state, &file->digest);
-    return NULL;
+    if (second.err == TALLY_OK) return NULL;
+    *ret_err = second.err;
+    return second.err == TALLY_E_IO ? "it cannot be read" : "no memory to read it";
 }
 
 /* Of several failures the first file's is told: the same whatever the threads did. */

@@ -13,12 +13,22 @@
 
 enum { MANIFEST_THREADS_MAX = 32 };
 
+/* A second reader of every file. For a large file it runs on a thread of its own while the file
+ * is hashed, so the disk is read once, and the check for changes covers both readers. `read` is
+ * called from several threads at once and must not move the descriptor's position. It returns
+ * TALLY_OK, TALLY_E_IO or TALLY_E_NO_MEMORY. */
+struct manifest_reader {
+    enum tally_err (*read)(void *context, const char *path, int fd, uint64_t size);
+    void *context;
+};
+
 struct manifest_hash {
-    int root;                    /* open directory that paths start from */
-    const char *directory;       /* its name, for messages */
-    const struct claims *claims; /* about the files, to be compared; may be NULL */
-    unsigned threads;            /* 0: as many as there is use for */
-    uint64_t size;               /* bytes of all files, as far as one knows: for `progress` */
+    int root;                             /* open directory that paths start from */
+    const char *directory;                /* its name, for messages */
+    const struct claims *claims;          /* about the files, to be compared; may be NULL */
+    const struct manifest_reader *reader; /* may be NULL */
+    unsigned threads;                     /* 0: as many as there is use for */
+    uint64_t size; /* bytes of all files, as far as one knows: for `progress` */
     tally_manifest_progress *progress; /* may be NULL; called by the calling thread only */
     void *context;
 };

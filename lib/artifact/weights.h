@@ -1,13 +1,49 @@
-/* weights - the name of the weights in a folder, whatever README, configuration and file names
- * are beside them. Pure; thread-safe. */
+/* weights - digests that identify the weights in a folder, independent of their packaging.
+ *
+ * docs/artifacts.md, "Weight digests", says which files get a digest, and docs/formats.md says
+ * how it is computed. Thread-safe: no shared state. */
 #ifndef ARTIFACT_WEIGHTS_H
 #define ARTIFACT_WEIGHTS_H
 
 #include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
 #include <tally/manifest.h>
 
-/* H("tally/weights/v1" || 0x00 || the SHA-256 digests of all files of weights, ascending). What
- * a trainer leaves to go on with (optimizer.pt, training_args.bin, ...) is none.
+#include "artifact/weights/tensors.h"
+
+enum { WEIGHTS_DIGESTS_MAX = 64 };
+
+struct weights {
+    struct tally_hash name; /* the alias "weights", see weights_name(); zeros: there is none */
+    struct tally_hash digests[WEIGHTS_DIGESTS_MAX]; /* distinct; the primary ones come first */
+    uint32_t primary_count, count;                  /* 1 <= primary_count <= count */
+    size_t omitted;                                 /* digests beyond WEIGHTS_DIGESTS_MAX */
+};
+
+/* Compute the digests of a model whose manifest was read from `directory`. This reads all
+ * safetensors and GGUF files again, several at a time. `progress` may be NULL; only the calling
+ * thread calls it. Errors, with the file in the diag: TALLY_E_IO, TALLY_E_INVALID,
+ * TALLY_E_MISMATCH (a file has changed since the manifest was read), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err weights_read(const char *directory,
+                                            const struct tally_manifest *manifest,
+                                            tally_manifest_progress *progress, void *context,
+                                            struct weights *ret_weights,
+                                            struct tally_diag *diag);
+/* The same without a second pass over the tensors: `tensors` was filled while the manifest was
+ * read (manifest_read_with()). Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err weights_of_model(const char *directory,
+                                                const struct tally_manifest *manifest,
+                                                struct tensors *tensors,
+                                                struct weights *ret_weights,
+                                                struct tally_diag *diag);
+/* Compute the digest of a data set. No file is read. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err weights_of_data(const struct tally_manifest *manifest,
+                                               struct weights *ret_weights);
+
+/* The alias "weights", which feature levels 1 to 3 use. Its value must never change:
+ * H("tally/weights/v1" || 0x00 || the ascending SHA-256 digests of the files with a weight
+ * suffix), without a trainer's state (optimizer.pt, training_args.bin, ...).
  * False: there is no such file, or no memory; the manifest root stands for the weights then. */
 bool weights_name(const struct tally_manifest *manifest, struct tally_hash *ret_name);
 /* The same of the digests, which are sorted; count > 0. */

@@ -9,6 +9,7 @@ enum {
     DIMENSIONS_MAX = 8,
     ALIGNMENT = 32,
     KEY_SIZE = 64,
+    NAME_SIZE_MAX = 1024,
 };
 
 /* Kinds of numbers, by their place: so many bytes for a block of so many. Those with bytes 0
@@ -36,8 +37,9 @@ static const uint8_t value_sizes[VALUES] = {1, 1, 2, 2, 4, 4, 4, 1, 0, 0, 8, 8, 
 
 struct reading {
     struct window file;
-    uint32_t width; /* of counts and sizes: 4 bytes in version 1 */
-    bool big;       /* the most significant byte comes first */
+    uint32_t width;                       /* of counts and sizes: 4 bytes in version 1 */
+    bool big;                             /* the most significant byte comes first */
+    const struct tensor_visitor *visitor; /* or NULL */
     struct gguf_view *view;
     uint64_t alignment;
     uint64_t data_end; /* behind the last tensor, from the start of the data */
@@ -105,16 +107,37 @@ static bool take_pair(struct reading *reading)
     return type == VALUE_LIST ? pass_list(reading) : pass_plain(reading, type);
 }
 
+/* Types that safetensors also has get its names, so that both formats describe them alike. */
+static void visit(const struct reading *reading, struct tensor_entry entry, uint64_t type)
+{
+    static const char *const names[] = {
+        [0] = "F32",  [1] = "F16",  [24] = "I8",  [25] = "I16",
+        [26] = "I32", [27] = "I64", [28] = "F64", [30] = "BF16"};
+    char numbered[32];
+    const char *name = type < sizeof names / sizeof names[0] ? names[type] : NULL;
+
+    if (name == NULL) {
+        (void)snprintf(numbered, sizeof numbered, "GGML_%llu", (unsigned long long)type);
+        name = numbered;
+    }
+    entry.dtype = bytes_of(name, strlen(name));
+    reading->visitor->visit(reading->visitor->context, &entry);
+}
+
 static bool take_tensor(struct reading *reading)
 {
-    uint64_t dimensions = 0, count = 1, one = 0, type = 0, at = 0, size = 0, end = 0;
+    uint64_t dimensions = 0, count = 1, type = 0, at = 0, size = 0, end = 0;
+    const uint64_t name_at = reading->file.at + reading->width;
+    char name[NAME_SIZE_MAX + 1];
+    struct tensor_entry entry = {0};
 
-    if (!take_text(reading, NULL, 0) || !take_number(reading, 4, &dimensions) ||
-        dimensions > DIMENSIONS_MAX)
-        return false;
-    for (uint64_t i = 0; i < dimensions; i++)
-        if (!take_number(reading, reading->width, &one) ||
-            __builtin_mul_overflow(count, one, &count))
+    if (!take_text(reading, name, sizeof name)) return false;
+    entry.name = bytes_of(name, (size_t)(reading->file.at - name_at));
+    if (!take_number(reading, 4, &dimensions) || dimensions > DIMENSIONS_MAX) return false;
+    entry.rank = (uint32_t)dimensions;
+    for (uint32_t i = entry.rank; i-- > 0;) /* GGUF lists the innermost dimension first */
+        if (!take_number(reading, reading->width, &entry.shape[i]) ||
+            __builtin_mul_overflow(count, entry.shape[i], &count))
             return false;
     if (!take_number(reading, 4, &type) || !take_number(reading, 8, &at)) return false;
     const bool known = type < sizeof numbers / sizeof numbers[0] && numbers[type].bytes > 0;
@@ -126,6 +149,12 @@ static bool take_tensor(struct reading *reading)
     if (end > reading->data_end) reading->data_end = end;
     if (!known || !numbers[type].whole) reading->view->quantised = true;
     reading->view->parameters += count;
+    if (reading->visitor == NULL) return true;
+    if (entry.name.size > NAME_SIZE_MAX) return false;
+    entry.at = at;
+    entry.size = size;
+    entry.size_unknown = !known && count > 0;
+    visit(reading, entry, type);
     return true;
 }
 
@@ -157,9 +186,17 @@ static bool take_header(struct reading *reading)
 enum tally_err gguf_read(int fd, uint64_t size, struct gguf_view *ret_view,
                          struct tally_diag *diag)
 {
+    return gguf_visit(fd, size, NULL, ret_view, diag);
+}
+
+enum tally_err gguf_visit(int fd, uint64_t size, const struct tensor_visitor *visitor,
+                          struct gguf_view *ret_view, struct tally_diag *diag)
+{
     struct gguf_view view = {.quantised = false};
-    struct reading reading = {
-        .file = {.fd = fd, .size = size}, .view = &view, .alignment = ALIGNMENT};
+    struct reading reading = {.file = {.fd = fd, .size = size},
+                              .visitor = visitor,
+                              .view = &view,
+                              .alignment = ALIGNMENT};
 
     if (!take_header(&reading)) {
         tally_diag_set(diag, reading.file.at >= size
@@ -178,6 +215,7 @@ enum tally_err gguf_read(int fd, uint64_t size, struct gguf_view *ret_view,
             (unsigned long long)size);
         return TALLY_E_MALFORMED;
     }
+    view.data_at = at;
     *ret_view = view;
     return TALLY_OK;
 }

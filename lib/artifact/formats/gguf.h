@@ -9,13 +9,16 @@
 #include <stdint.h>
 #include <tally/err.h>
 
+#include "artifact/formats/tensor.h"
+
 enum { GGUF_TEXT_SIZE = 128 };
 
 struct gguf_view {
     char type[GGUF_TEXT_SIZE];         /* general.type: model, adapter, ...; "" if unsaid */
     char architecture[GGUF_TEXT_SIZE]; /* general.architecture */
     uint64_t tensors, parameters;
-    bool quantised; /* some tensor has numbers of less than 16 bits */
+    uint64_t data_at; /* offset of the data section in the file */
+    bool quantised;   /* some tensor has numbers of less than 16 bits */
 };
 
 /* Does a file begin as one? `start` has 4 bytes. */
@@ -24,5 +27,10 @@ bool gguf_magic(const uint8_t *start);
  * in the diag; also when the file ends before its tensors do. */
 TALLY_NODISCARD enum tally_err gguf_read(int fd, uint64_t size, struct gguf_view *ret_view,
                                          struct tally_diag *diag);
+/* As gguf_read(), and report each tensor to `visitor`, which may be NULL. With a visitor, a
+ * tensor name of more than 1,024 bytes is TALLY_E_MALFORMED; llama.cpp allows 63. */
+TALLY_NODISCARD enum tally_err gguf_visit(int fd, uint64_t size,
+                                          const struct tensor_visitor *visitor,
+                                          struct gguf_view *ret_view, struct tally_diag *diag);
 
 #endif

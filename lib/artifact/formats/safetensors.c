@@ -34,6 +34,7 @@ struct parse {
     struct json_scan scan;
     struct arena *arena;
     struct tally_diag *diag;
+    const struct tensor_visitor *visitor; /* or NULL */
     struct safetensors_view *view;
     struct safetensors_dtype totals[DTYPES];
     struct tensor *tensors; /* malloc'd */
@@ -47,6 +48,7 @@ struct fields {
     bool has_dtype, has_shape, has_offsets;
     size_t dtype;
     uint64_t parameters, begin, end;
+    struct tensor_entry entry; /* for the visitor; its dtype is still escaped */
 };
 
 /* "tensor 'NAME': WHY", the name cut to what helps. */
@@ -94,6 +96,9 @@ static const char *take_shape(struct parse *parse, struct fields *fields)
         if (!number_of(&item, &value)) return "shape must be a list of whole numbers";
         if (__builtin_mul_overflow(fields->parameters, value, &fields->parameters))
             return "shape is larger than any memory";
+        if (fields->entry.rank < TENSOR_RANK_MAX)
+            fields->entry.shape[fields->entry.rank] = value;
+        fields->entry.rank++;
     }
     return NULL;
 }
@@ -133,6 +138,7 @@ static const char *take_field(struct parse *parse, const struct json_item *item,
     if (has == &fields->has_dtype) {
         if (item->kind != JSON_KIND_STRING) return "dtype must be a text";
         fields->dtype = dtype_of(item->text);
+        fields->entry.dtype = item->text;
         return NULL;
     }
     if (item->kind != JSON_KIND_ARRAY)
@@ -238,7 +244,16 @@ static enum tally_err take_tensor(struct parse *parse, const struct json_item *m
         why = item.kind == JSON_KIND_BAD ? not_json : take_field(parse, &item, &fields);
     if (why == not_json) return refuse_all(parse, not_json);
     if (why == NULL) why = check_fields(parse, &fields);
-    return why != NULL ? refuse(parse, name, why) : add_tensor(parse, name, &fields);
+    if (why != NULL) return refuse(parse, name, why);
+    if (parse->visitor != NULL) {
+        fields.entry.name = name;
+        fields.entry.dtype = plain(parse, fields.entry.dtype);
+        fields.entry.at = fields.begin;
+        fields.entry.size = fields.end - fields.begin;
+        if (fields.entry.dtype.data == NULL) return TALLY_E_NO_MEMORY;
+        parse->visitor->visit(parse->visitor->context, &fields.entry);
+    }
+    return add_tensor(parse, name, &fields);
 }
 
 /* A copy with a NUL behind it; NULL without memory. */
@@ -369,12 +384,16 @@ static void finish_view(struct parse *parse, struct bytes header)
     }
 }
 
-enum tally_err safetensors_parse(struct bytes header, uint64_t data_size, struct arena *arena,
-                                 struct safetensors_view *ret_view, struct tally_diag *diag)
+static enum tally_err parse_header(struct bytes header, uint64_t data_size,
+                                   const struct tensor_visitor *visitor, struct arena *arena,
+                                   struct safetensors_view *ret_view, struct tally_diag *diag)
 {
     struct safetensors_view view = {.header_size = header.size, .data_size = data_size};
-    struct parse parse = {
-        .scan = json_scan(header), .arena = arena, .diag = diag, .view = &view};
+    struct parse parse = {.scan = json_scan(header),
+                          .arena = arena,
+                          .diag = diag,
+                          .visitor = visitor,
+                          .view = &view};
     enum tally_err err;
 
     /* The reference reader demands it: no other format begins so. */
@@ -388,6 +407,12 @@ enum tally_err safetensors_parse(struct bytes header, uint64_t data_size, struct
     }
     free(parse.tensors);
     return err;
+}
+
+enum tally_err safetensors_parse(struct bytes header, uint64_t data_size, struct arena *arena,
+                                 struct safetensors_view *ret_view, struct tally_diag *diag)
+{
+    return parse_header(header, data_size, NULL, arena, ret_view, diag);
 }
 
 /* ---- the file ------------------------------------------------------------------------ */
@@ -415,6 +440,13 @@ enum tally_err safetensors_header_size(const uint8_t *first, uint64_t file_size,
 enum tally_err safetensors_read(int fd, struct arena *arena, struct safetensors_view *ret_view,
                                 struct tally_diag *diag)
 {
+    return safetensors_visit(fd, NULL, arena, ret_view, diag);
+}
+
+enum tally_err safetensors_visit(int fd, const struct tensor_visitor *visitor,
+                                 struct arena *arena, struct safetensors_view *ret_view,
+                                 struct tally_diag *diag)
+{
     struct stat status;
     uint8_t first[8] = {0};
     uint64_t size = 0;
@@ -434,8 +466,8 @@ enum tally_err safetensors_read(int fd, struct arena *arena, struct safetensors_
         tally_diag_set(diag, "it cannot be read");
         err = TALLY_E_IO;
     } else {
-        err = safetensors_parse(bytes_of(header, (size_t)size),
-                                (uint64_t)status.st_size - 8 - size, arena, ret_view, diag);
+        err = parse_header(bytes_of(header, (size_t)size), (uint64_t)status.st_size - 8 - size,
+                           visitor, arena, ret_view, diag);
     }
     free(header);
     return err;

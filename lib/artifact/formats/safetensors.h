@@ -11,6 +11,7 @@
 #include <stdint.h>
 #include <tally/err.h>
 
+#include "artifact/formats/tensor.h"
 #include "base/arena.h"
 #include "base/bytes.h"
 
@@ -68,6 +69,12 @@ TALLY_NODISCARD enum tally_err safetensors_parse(struct bytes header, uint64_t d
 TALLY_NODISCARD enum tally_err safetensors_read(int fd, struct arena *arena,
                                                 struct safetensors_view *ret_view,
                                                 struct tally_diag *diag);
+/* As safetensors_read(), and report each tensor to `visitor`, which may be NULL. The data
+ * section starts 8 + header_size bytes into the file. */
+TALLY_NODISCARD enum tally_err safetensors_visit(int fd, const struct tensor_visitor *visitor,
+                                                 struct arena *arena,
+                                                 struct safetensors_view *ret_view,
+                                                 struct tally_diag *diag);
 
 /* What is unusual about it, in words; `bit` is one of those above. */
 const char *safetensors_oddity(uint32_t bit);

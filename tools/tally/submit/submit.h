@@ -74,8 +74,8 @@ struct submit {
     struct json_t *extra; /* members that --json adds to the answer, or NULL; the command's */
     bool unheard;         /* no node answered before the deadline what would become of it ... */
     struct tally_diag why; /* ... and this is what was heard */
-    struct bytes files; /* what OUT.files shall hold (artifact/file_list.h); empty: no such file */
-    uint64_t index;     /* of the record, once submit_send() was OK */
+    struct bytes files;    /* what OUT.files shall hold (file_list.h); empty: no such file */
+    uint64_t index;        /* of the record, once submit_send() was OK */
     char pending_path[DISK_PATH_MAX];
     struct pending pending; /* what OUT.pending held, then what is sent */
 };

@@ -1,0 +1,290 @@
+#include "artifact/weights/classify.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "artifact/faults_internal.h"
+#include "artifact/formats/pickle.h"
+#include "artifact/formats/zip.h"
+#include "artifact/manifest.h"
+#include "artifact/weights/tensors.h"
+#include "base/file.h"
+
+enum { START_SIZE = 512, LARGE_SIZE = 1024, PATH_ROOM = MANIFEST_PATH_MAX + 32 };
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+static const char digits[] = "0123456789";
+
+/* ---- names --------------------------------------------------------------------------- */
+
+const char *classify_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash == NULL ? path : slash + 1;
+}
+
+/* The text behind `prefix`, which is compared without regard to case; NULL without it. */
+static const char *behind(const char *text, const char *prefix)
+{
+    const size_t size = strlen(prefix);
+
+    return strncasecmp(text, prefix, size) == 0 ? text + size : NULL;
+}
+
+static bool ends_with_one(const char *path, const char *const *ends, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (faults_ends(path, ends[i])) return true;
+    return false;
+}
+
+static bool has_model_name(const char *path)
+{
+    static const char *const ends[] = {
+        ".skops",  ".npz",  ".npy",       ".keras",     ".hdf5",       ".tflite",  ".ubj",
+        ".xgb",    ".bst",  ".cbm",       ".pmml",      ".nemo",       ".mlmodel", ".llamafile",
+        ".ggml",   ".ort",  ".onnx_data", ".onnx.data", ".pb",         ".pte",     ".pt2",
+        ".engine", ".plan", ".pdparams",  ".pdiparams", ".caffemodel", ".distcp",  ".mar"};
+
+    return faults_are_weights(path) || pickle_by_name(path) != PICKLE_NONE ||
+           ends_with_one(path, ends, COUNT(ends)) ||
+           strstr(classify_name(path), ".data-0") != NULL; /* TensorFlow's variables */
+}
+
+bool classify_is_documentation(const char *path)
+{
+    static const char *const stems[] = {
+        "readme",       "license",      "licence",    "copying",    "notice",     "citation",
+        "changelog",    "authors",      "use_policy", "model_card", "model-card", "modelcard",
+        "dataset_card", "dataset-card", "data_card",  "datacard",   "datasheet"};
+    static const char *const ends[] = {"", ".md", ".txt", ".rst", ".html", ".pdf", ".cff"};
+    const char *name = classify_name(path);
+
+    for (size_t i = 0; i < COUNT(stems); i++) {
+        const char *rest = behind(name, stems[i]);
+
+        if (rest == NULL) continue;
+        for (size_t j = 0; j < COUNT(ends); j++)
+            if (strcasecmp(rest, ends[j]) == 0) return true;
+        /* README_zh.md and LICENSE-MIT, but not license_plates.txt */
+        if (strchr("-_.", rest[0]) != NULL && faults_ends(name, ".md")) return true;
+        if (rest[0] == '-' && strchr(rest, '.') == NULL) return true;
+    }
+    return false;
+}
+
+/* Does `folder`, which ends at a slash, have a name such as checkpoint-500 or global_step20? */
+static bool is_checkpoint_folder(const char *folder)
+{
+    static const char *const stems[] = {"checkpoint", "ckpt",  "global_step",
+                                        "step",       "epoch", "iter"};
+
+    if (behind(folder, "checkpoints/") != NULL || behind(folder, "last-checkpoint/") != NULL)
+        return true;
+    for (size_t i = 0; i < COUNT(stems); i++) {
+        const char *rest = behind(folder, stems[i]);
+
+        if (rest != NULL && strspn(rest + strspn(rest, "-_="), digits) > 0) return true;
+    }
+    return false;
+}
+
+bool classify_is_checkpoint(const char *path)
+{
+    const char *name = classify_name(path);
+    const size_t step = strspn(name, digits);
+
+    for (const char *folder = path; folder < name; folder = strchr(folder, '/') + 1)
+        if (is_checkpoint_folder(folder)) return true;
+    return step > 0 && behind(name + step, "_adapters.") != NULL; /* as MLX names them */
+}
+
+static bool has_sibling(const struct tally_manifest *manifest, const char *path,
+                        const char *end)
+{
+    char sibling[PATH_ROOM];
+
+    (void)snprintf(sibling, sizeof sibling, "%s%s", path, end);
+    return manifest_find(manifest, sibling) != NULL;
+}
+
+bool classify_is_auxiliary(const struct tally_manifest *manifest, const char *path)
+{
+    static const char *const words[] = {
+        "optimizer",     "optim_states",   "scheduler",      "scaler",        "rng_state",
+        "random_states", "training_args",  "trainer_state",  "tokenizer",     "vocab",
+        "label_encoder", "labelencoder",   "labels",         "classes",       "vectorizer",
+        "preprocessor",  "saved_model.pb", "keras_metadata", "fingerprint.pb"};
+    const char *name = classify_name(path);
+
+    for (const char *word = name; *word != '\0'; word++) {
+        if (word > name && strchr("-_.", word[-1]) == NULL) continue;
+        for (size_t i = 0; i < COUNT(words); i++)
+            if (behind(word, words[i]) != NULL) return true;
+    }
+    return faults_ends(path, ".onnx") &&
+           (has_sibling(manifest, path, "_data") || has_sibling(manifest, path, ".data"));
+}
+
+/* ---- shards -------------------------------------------------------------------------- */
+
+/* Sets count from 1 to `total`, or from 0 if there is no shard with the number `total`. A file
+ * with any other number was added, and does not change the set. */
+static bool is_in_range(const struct tally_manifest *manifest, const char *path, size_t at,
+                        size_t width, unsigned long total)
+{
+    const unsigned long number = strtoul(path + at, NULL, 10);
+    char last[PATH_ROOM];
+
+    if (number > 0) return number <= total;
+    (void)snprintf(last, sizeof last, "%.*s%0*lu%s", (int)at, path, (int)width, total,
+                   path + at + width);
+    return manifest_find(manifest, last) == NULL;
+}
+
+bool classify_is_shard(const struct tally_manifest *manifest, const char *path, size_t *ret_at,
+                       size_t *ret_width)
+{
+    static const char *const stems[] = {"consolidated.", "mp_rank_", "params_shard_"};
+    const char *name = classify_name(path);
+
+    for (const char *number = name; *number != '\0';) {
+        const size_t width = strspn(number, digits);
+        const char *total = behind(number + width, "-of-");
+
+        if (total == NULL) total = behind(number + width, "of"); /* group1-shard1of4.bin */
+        if (width > 0 && width <= 9 && total != NULL && strspn(total, digits) > 0) {
+            *ret_at = (size_t)(number - path);
+            *ret_width = width;
+            return is_in_range(manifest, path, *ret_at, width, strtoul(total, NULL, 10));
+        }
+        number += width > 0 ? width : 1;
+    }
+    for (size_t i = 0; i < COUNT(stems); i++) {
+        const char *number = behind(name, stems[i]);
+
+        if (number == NULL || strspn(number, digits) == 0) continue;
+        *ret_at = (size_t)(number - path);
+        *ret_width = strspn(number, digits);
+        return true;
+    }
+    return false;
+}
+
+/* ---- content ------------------------------------------------------------------------- */
+
+struct magic {
+    size_t at;
+    const char *text;
+};
+
+static bool has_magic(struct bytes start, const struct magic *magics, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const size_t size = strlen(magics[i].text);
+
+        if (start.size >= magics[i].at + size &&
+            memcmp(start.data + magics[i].at, magics[i].text, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool contains(struct bytes start, const char *text)
+{
+    return memmem(start.data, start.size, text, strlen(text)) != NULL;
+}
+
+/* An ONNX file is a protobuf message that starts with a small version and a second field. */
+static bool starts_as_onnx(struct bytes start)
+{
+    static const uint8_t fields[] = {0x12, 0x1a, 0x22, 0x28, 0x32, 0x3a, 0x42};
+
+    return start.size > 3 && start.data[0] == 0x08 && start.data[1] > 0 && start.data[1] < 32 &&
+           memchr(fields, start.data[2], sizeof fields) != NULL;
+}
+
+static bool starts_as_model(struct bytes start)
+{
+    static const struct magic magics[] = {{0, "\x89HDF\r\n"}, {0, "\x93NUMPY"},     {4, "TFL3"},
+                                          {4, "ORTM"},        {0, "CBM1"},          {0, "lmgg"},
+                                          {0, "tjgg"},        {0, "tree\nversion="}};
+    const bool xgboost = start.data[0] == '{' && contains(start, "learner") &&
+                         contains(start, "attributes"); /* JSON or UBJSON */
+
+    return has_magic(start, magics, COUNT(magics)) || starts_as_onnx(start) || xgboost ||
+           (start.data[0] == '<' && contains(start, "<PMML"));
+}
+
+/* NumPy's npz, skops and Keras files are zip archives. */
+static bool is_model_archive(int fd, uint64_t size)
+{
+    struct zip zip = {0};
+    struct zip_entry entry;
+    bool found = false;
+
+    if (!zip_open(fd, size, &zip)) return false;
+    while (!found && zip_next(&zip, &entry)) {
+        char name[256];
+
+        (void)snprintf(name, sizeof name, "%.*s", (int)entry.name_size, entry.name);
+        found = has_model_name(name) || strcmp(name, "schema.json") == 0;
+    }
+    zip_close(&zip);
+    return found;
+}
+
+/* Is it binary, and none of the formats that often lie beside a model and hold no weights? */
+static bool may_hold_weights(struct bytes start)
+{
+    static const struct magic others[] = {
+        {0, "\x89PNG"}, {0, "\xff\xd8\xff"}, {0, "GIF8"},        {0, "RIFF"},  {0, "%PDF"},
+        {0, "PAR1"},    {0, "ARROW1"},       {4, "ftyp"},        {4, "<unk>"}, {4, "<pad>"},
+        {4, "<s>"},     {4, "[PAD]"},        {23, "brain.Event"}};
+
+    if (has_magic(start, others, COUNT(others))) return false;
+    for (size_t i = 0; i < start.size; i++)
+        if (start.data[i] < '\b' || (start.data[i] > '\r' && start.data[i] < 0x1b)) return true;
+    return false;
+}
+
+static enum tally_err classify_content(int fd, const struct tally_manifest_file *file,
+                                       enum file_class *ret_class)
+{
+    uint8_t first[START_SIZE] = {0};
+    const struct bytes start =
+        bytes_of(first, file->size < START_SIZE ? (size_t)file->size : START_SIZE);
+    enum pickle_kind pickle = PICKLE_NONE;
+
+    if (!file_read_at(fd, first, start.size, 0)) return TALLY_E_IO;
+    *ret_class = tensors_may_start(start) ? CLASS_TENSORS : CLASS_MODEL;
+    if (*ret_class == CLASS_TENSORS || has_model_name(file->path) || starts_as_model(start) ||
+        (bytes_begin_with(start, bytes_of("PK\3\4", 4)) && is_model_archive(fd, file->size)))
+        return TALLY_OK;
+    const enum tally_err err = pickle_by_content(fd, file->size, &pickle);
+
+    if (pickle == PICKLE_NONE)
+        *ret_class =
+            file->size >= LARGE_SIZE && may_hold_weights(start) ? CLASS_BINARY : CLASS_OTHER;
+    return err;
+}
+
+enum tally_err classify_file(int root, const struct tally_manifest_file *file,
+                             enum file_class *ret_class)
+{
+    *ret_class = CLASS_OTHER;
+    if (file->size == 0) return TALLY_OK;
+    const int fd = openat(root, file->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+    if (fd < 0) return TALLY_E_IO;
+    const enum tally_err err = classify_content(fd, file, ret_class);
+
+    (void)close(fd);
+    return err;
+}

@@ -1,0 +1,39 @@
+/* classify - what a file of a model folder is, judged by its name and its first bytes.
+ *
+ * docs/artifacts.md, "Weight digests", lists the names and formats. Thread-safe: no shared
+ * state. */
+#ifndef ARTIFACT_CLASSIFY_H
+#define ARTIFACT_CLASSIFY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <tally/err.h>
+#include <tally/manifest.h>
+
+enum file_class {
+    CLASS_OTHER,   /* text, an image, a log, or a small file of an unknown format */
+    CLASS_BINARY,  /* a large binary file of an unknown format */
+    CLASS_MODEL,   /* a model file by its name or its content */
+    CLASS_TENSORS, /* starts like a safetensors or GGUF file */
+};
+
+/* Classify a file below the open directory `root`. Errors: TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err classify_file(int root, const struct tally_manifest_file *file,
+                                             enum file_class *ret_class);
+
+/* The part of a path behind its last slash. */
+const char *classify_name(const char *path);
+/* Is it a README, a licence, a model card or the like? */
+bool classify_is_documentation(const char *path);
+/* Is it a trainer's intermediate copy, such as a file in checkpoint-500/? */
+bool classify_is_checkpoint(const char *path);
+/* Is it a file that different models can share, such as a tokenizer, a trainer's state, or a
+ * graph whose weights are in another file of the manifest? */
+bool classify_is_auxiliary(const struct tally_manifest *manifest, const char *path);
+
+/* Is it a numbered shard? If so, the number occupies `*ret_width` characters from `*ret_at`,
+ * and the other shards of the set have the same path apart from these. */
+bool classify_is_shard(const struct tally_manifest *manifest, const char *path, size_t *ret_at,
+                       size_t *ret_width);
+
+#endif

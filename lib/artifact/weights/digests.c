@@ -1,0 +1,116 @@
+#include "artifact/weights/digests.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "artifact/kind.h"
+#include "crypto/hash.h"
+
+void digests_add(struct digests *digests, const struct tally_manifest_file *file,
+                 const struct tensor_file *tensors, enum digest_rank rank)
+{
+    const size_t count = tensors != NULL ? tensors->count : 1;
+    const size_t needed = digests->members_count + count;
+
+    if (count == 0) return;
+    if (needed > digests->members_capacity) {
+        struct tally_hash *members = realloc(digests->members, 2 * needed * sizeof *members);
+
+        if (members == NULL) {
+            digests->failed = true;
+            return;
+        }
+        digests->members = members;
+        digests->members_capacity = 2 * needed;
+    }
+    memcpy(digests->members + digests->members_count,
+           tensors != NULL ? tensors->digests : &file->digest, count * sizeof file->digest);
+    digests->members_count = needed;
+    digests->has_tensors = digests->has_tensors || tensors != NULL;
+    if (digests->files_count == 0 || rank < digests->open.rank) digests->open.rank = rank;
+    digests->open.preferred = digests->files_count > 0 || kind_is_standard_name(file->path);
+    digests->open.size += file->size;
+    digests->files_count++;
+}
+
+static int compare_hashes(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct tally_hash));
+}
+
+static void hash_members(struct digests *digests, struct tally_hash *ret_hash)
+{
+    struct tally_hash *members = digests->members;
+    size_t count = 1;
+
+    qsort(members, digests->members_count, sizeof *members, compare_hashes);
+    for (size_t i = 1; i < digests->members_count; i++)
+        if (!hash_equal(&members[i], &members[count - 1])) members[count++] = members[i];
+    if (count == 1 && !digests->has_tensors)
+        *ret_hash = members[0];
+    else
+        hash_tagged("tally/weights/v2", members, count * sizeof *members, ret_hash);
+}
+
+void digests_close_set(struct digests *digests)
+{
+    if (digests->members_count == 0) return;
+    if (digests->count == digests->capacity) {
+        const size_t capacity = digests->capacity == 0 ? 16 : 2 * digests->capacity;
+        struct digest *items = realloc(digests->items, capacity * sizeof *items);
+
+        if (items == NULL) {
+            digests->failed = true;
+            return;
+        }
+        digests->items = items;
+        digests->capacity = capacity;
+    }
+    hash_members(digests, &digests->open.hash);
+    digests->items[digests->count++] = digests->open;
+    digests->open = (struct digest){0};
+    digests->members_count = digests->files_count = 0;
+    digests->has_tensors = false;
+}
+
+static int compare_importance(const void *a, const void *b)
+{
+    const struct digest *x = a, *y = b;
+
+    if (x->rank != y->rank) return x->rank < y->rank ? -1 : 1;
+    if (x->preferred != y->preferred) return x->preferred ? -1 : 1;
+    if (x->size != y->size) return x->size > y->size ? -1 : 1;
+    return compare_hashes(&x->hash, &y->hash);
+}
+
+static int compare_hash_then_importance(const void *a, const void *b)
+{
+    const int order =
+        compare_hashes(&((const struct digest *)a)->hash, &((const struct digest *)b)->hash);
+
+    return order != 0 ? order : compare_importance(a, b);
+}
+
+static void choose(struct digest *items, size_t all, struct weights *weights)
+{
+    size_t count = 1;
+
+    qsort(items, all, sizeof *items, compare_hash_then_importance);
+    for (size_t i = 1; i < all; i++)
+        if (!hash_equal(&items[i].hash, &items[count - 1].hash)) items[count++] = items[i];
+    qsort(items, count, sizeof *items, compare_importance);
+    weights->count = count < WEIGHTS_DIGESTS_MAX ? (uint32_t)count : WEIGHTS_DIGESTS_MAX;
+    weights->omitted = count - weights->count;
+    for (uint32_t i = 0; i < weights->count; i++) {
+        weights->digests[i] = items[i].hash;
+        if (items[i].rank == items[0].rank) weights->primary_count++;
+    }
+}
+
+enum tally_err digests_finish(struct digests *digests, struct weights *weights)
+{
+    if (!digests->failed && digests->count > 0) choose(digests->items, digests->count, weights);
+    free(digests->items);
+    free(digests->members);
+    return digests->failed ? TALLY_E_NO_MEMORY : TALLY_OK;
+}

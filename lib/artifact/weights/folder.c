@@ -1,0 +1,326 @@
+/* Groups the files of a folder into the sets that get a weight digest. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "artifact/faults_internal.h"
+#include "artifact/manifest.h"
+#include "artifact/object.h"
+#include "artifact/weights.h"
+#include "artifact/weights/classify.h"
+#include "artifact/weights/digests.h"
+#include "base/file.h"
+#include "crypto/hash.h"
+
+enum { INDEX_SIZE_MAX = 256 * 1024 * 1024, PATH_ROOM = 2 * MANIFEST_PATH_MAX };
+
+/* One file of the manifest. */
+struct item {
+    const struct tally_manifest_file *file;
+    const struct tensor_file *tensors;       /* NULL: its SHA-256 stands for it */
+    const struct tally_manifest_file *index; /* the last index that named it, or NULL */
+    const char *group; /* equal for files that form a set; NULL: it holds no weights */
+    enum file_class class;
+    enum digest_rank rank;
+    bool shard; /* the group is a set of numbered shards */
+};
+
+struct folder {
+    const char *directory;
+    const struct tally_manifest *manifest;
+    struct tally_diag *diag;
+    int root;
+    struct arena *arena;
+    struct item *items; /* in the order of the manifest, until add_groups() sorts them */
+    struct digests digests;
+};
+
+static int folder_size(const char *path)
+{
+    return (int)(classify_name(path) - path);
+}
+
+/* ---- single files -------------------------------------------------------------------- */
+
+static enum tally_err classify_all(struct folder *folder)
+{
+    const struct tally_manifest *manifest = folder->manifest;
+
+    folder->items = arena_zalloc(folder->arena, manifest->files_count, sizeof *folder->items);
+    if (folder->items == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        struct item *item = &folder->items[i];
+
+        item->file = &manifest->files[i];
+        if (classify_file(folder->root, item->file, &item->class) == TALLY_OK) continue;
+        tally_diag_set(folder->diag, "%s/%s: it cannot be read, or has changed: try again",
+                       folder->directory, item->file->path);
+        return TALLY_E_IO;
+    }
+    return TALLY_OK;
+}
+
+/* Hash the tensor files, and confirm that they are still those of the manifest. */
+static enum tally_err read_tensors(struct folder *folder, struct manifest_hash how)
+{
+    const struct tally_manifest *manifest = folder->manifest;
+    struct tally_manifest_file *files =
+        arena_zalloc(folder->arena, manifest->files_count, sizeof *files);
+    size_t count = 0;
+
+    if (files == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        if (folder->items[i].class != CLASS_TENSORS) continue;
+        files[count++] = manifest->files[i];
+        how.size += manifest->files[i].size;
+    }
+    how.root = folder->root;
+    how.directory = folder->directory;
+    const enum tally_err err =
+        count == 0 ? TALLY_OK : manifest_hash(&how, files, count, folder->diag);
+
+    for (size_t i = 0; err == TALLY_OK && i < count; i++) {
+        if (hash_equal(&files[i].digest, &manifest_find(manifest, files[i].path)->digest))
+            continue;
+        tally_diag_set(folder->diag, "%s/%s: it changed while the folder was read: try again",
+                       folder->directory, files[i].path);
+        return TALLY_E_MISMATCH;
+    }
+    return err;
+}
+
+/* Give a file its rank and its group, if it can hold weights. Files that are not numbered
+ * shards are grouped by directory, format and rank. */
+static enum tally_err place(struct folder *folder, struct item *item)
+{
+    const char *path = item->file->path;
+    char group[PATH_ROOM];
+    size_t at = 0, width = 0;
+
+    if (item->tensors != NULL ? item->tensors->count == 0 : item->class == CLASS_OTHER)
+        return TALLY_OK;
+    const bool checkpoint = classify_is_checkpoint(path);
+    const bool auxiliary = classify_is_auxiliary(folder->manifest, path);
+
+    if (checkpoint && auxiliary && item->tensors == NULL) return TALLY_OK;
+    item->rank = auxiliary                                   ? RANK_AUXILIARY
+                 : checkpoint || item->class == CLASS_BINARY ? RANK_CONTAINED
+                                                             : RANK_LOADED;
+    item->shard = classify_is_shard(folder->manifest, path, &at, &width);
+    if (item->shard) /* no path has two slashes in a row */
+        (void)snprintf(group, sizeof group, "%.*s//%s", (int)at, path, path + at + width);
+    else
+        (void)snprintf(group, sizeof group, "%.*s%d%d", folder_size(path), path,
+                       (int)item->class, (int)item->rank);
+    item->group = (const char *)arena_copy(folder->arena, bytes_of(group, strlen(group))).data;
+    return item->group == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* ---- sets ---------------------------------------------------------------------------- */
+
+/* Add the files that the weight_map of an index names, as one set. */
+static enum tally_err add_weight_map(struct folder *folder,
+                                     const struct tally_manifest_file *index,
+                                     const struct object *map)
+{
+    char path[PATH_ROOM];
+
+    for (uint32_t i = 0; i < map->count; i++) {
+        if (map->members[i].kind != JSON_KIND_STRING) continue;
+        const char *name = object_string(map->members[i].text, map->arena);
+
+        if (name == NULL) return TALLY_E_NO_MEMORY;
+        (void)snprintf(path, sizeof path, "%.*s%s", folder_size(index->path), index->path,
+                       name);
+        const struct tally_manifest_file *file = manifest_find(folder->manifest, path);
+        struct item *item =
+            file == NULL ? NULL : &folder->items[file - folder->manifest->files];
+
+        if (item == NULL || item->group == NULL || item->index == index) continue;
+        item->index = index;
+        digests_add(&folder->digests, file, item->tensors, item->rank);
+    }
+    digests_close_set(&folder->digests);
+    return TALLY_OK;
+}
+
+/* An index that cannot be parsed names no set. */
+static enum tally_err add_index(struct folder *folder, const struct tally_manifest_file *index)
+{
+    struct object root = {0}, map = {0};
+    struct arena *arena = NULL;
+    char path[PATH_ROOM];
+    uint8_t *data = NULL;
+    size_t size = 0;
+
+    (void)snprintf(path, sizeof path, "%s/%s", folder->directory, index->path);
+    enum tally_err err = file_read(path, INDEX_SIZE_MAX, &data, &size, folder->diag);
+    if (err == TALLY_OK) err = arena_open(0, &arena);
+    if (err == TALLY_OK) err = object_read(bytes_of(data, size), arena, &root, NULL);
+    if (err == TALLY_OK && object_has(&root, "weight_map", JSON_KIND_OBJECT))
+        err = object_read(object_find(&root, "weight_map")->text, arena, &map, NULL);
+    if (err == TALLY_OK) err = add_weight_map(folder, index, &map);
+    free(data);
+    arena_close(arena);
+    if (err == TALLY_E_NOT_FOUND) return TALLY_E_IO;
+    return err == TALLY_E_MALFORMED || err == TALLY_E_TOO_LARGE ? TALLY_OK : err;
+}
+
+/* What an index names has the index's digest. Numbered sets and unnumbered files among these
+ * are still listed as parts, so that an added index cannot hide them. */
+static enum digest_rank rank_beside_index(const struct item *item)
+{
+    return item->index != NULL ? RANK_PART : item->rank;
+}
+
+static void add_group(struct digests *digests, const struct item *items, size_t count)
+{
+    const bool shards = items[0].shard;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct item *item = &items[i];
+
+        if (!shards && item->index != NULL &&
+            strpbrk(classify_name(item->file->path), "0123456789") != NULL)
+            continue;
+        digests_add(digests, item->file, item->tensors, rank_beside_index(item));
+        if (!shards) digests_close_set(digests);
+    }
+    /* Other model files in one directory may be shards that were renamed. */
+    for (size_t i = 0; !shards && i < count; i++)
+        if (items[i].index == NULL && items[i].rank != RANK_AUXILIARY &&
+            items[i].class != CLASS_BINARY)
+            digests_add(digests, items[i].file, items[i].tensors, items[i].rank);
+    digests_close_set(digests);
+}
+
+static int compare_groups(const void *a, const void *b)
+{
+    return strcmp(((const struct item *)a)->group, ((const struct item *)b)->group);
+}
+
+static void add_groups(struct folder *folder)
+{
+    struct item *items = folder->items;
+    size_t count = 0;
+
+    for (size_t i = 0; i < folder->manifest->files_count; i++)
+        if (items[i].group != NULL) items[count++] = items[i];
+    qsort(items, count, sizeof *items, compare_groups);
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && compare_groups(&items[first], &items[end]) == 0) end++;
+        add_group(&folder->digests, items + first, end - first);
+    }
+}
+
+static bool is_content(const struct tally_manifest_file *file)
+{
+    return file->size > 0 && !classify_is_documentation(file->path);
+}
+
+/* One digest over all files but documentation, or over all files if there are no others. */
+static void add_contents(struct digests *digests, const struct tally_manifest *manifest)
+{
+    bool any = false;
+
+    for (size_t i = 0; i < manifest->files_count; i++)
+        any = any || is_content(&manifest->files[i]);
+    for (size_t i = 0; i < manifest->files_count; i++)
+        if (!any || is_content(&manifest->files[i]))
+            digests_add(digests, &manifest->files[i], NULL, RANK_LOADED);
+    digests_close_set(digests);
+}
+
+/* ---- the folder ---------------------------------------------------------------------- */
+
+static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
+{
+    const struct tally_manifest *manifest = folder->manifest;
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++) {
+        folder->items[i].tensors = tensors_find(tensors, manifest->files[i].path);
+        err = place(folder, &folder->items[i]);
+    }
+    for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++)
+        if (faults_is_index(manifest->files[i].path))
+            err = add_index(folder, &manifest->files[i]);
+    if (err != TALLY_OK) return err;
+    add_groups(folder);
+    if (folder->digests.count > 0) return TALLY_OK;
+    /* No file was recognised, so any of them can be the model. */
+    add_contents(&folder->digests, manifest);
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        if (!is_content(&manifest->files[i])) continue;
+        digests_add(&folder->digests, &manifest->files[i], NULL, RANK_PART);
+        digests_close_set(&folder->digests);
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err finish(struct digests *digests, const struct tally_manifest *manifest,
+                             struct weights *ret_weights)
+{
+    *ret_weights = (struct weights){0};
+    (void)weights_name(manifest, &ret_weights->name);
+    return digests_finish(digests, ret_weights);
+}
+
+/* `second_pass`: how to fill `tensors`; NULL if that has been done. */
+static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
+                                 const struct manifest_hash *second_pass,
+                                 struct weights *ret_weights)
+{
+    folder->root = open(folder->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder->root < 0) {
+        tally_diag_set(folder->diag, "%s: %s", folder->directory, strerror(errno));
+        return TALLY_E_IO;
+    }
+    enum tally_err err = arena_open(0, &folder->arena);
+    if (err == TALLY_OK) err = classify_all(folder);
+    if (err == TALLY_OK && second_pass != NULL) err = read_tensors(folder, *second_pass);
+    if (err == TALLY_OK) err = add_model(folder, tensors);
+    const enum tally_err finished = finish(&folder->digests, folder->manifest, ret_weights);
+
+    arena_close(folder->arena);
+    (void)close(folder->root);
+    return err == TALLY_OK ? finished : err;
+}
+
+enum tally_err weights_of_model(const char *directory, const struct tally_manifest *manifest,
+                                struct tensors *tensors, struct weights *ret_weights,
+                                struct tally_diag *diag)
+{
+    struct folder folder = {.directory = directory, .manifest = manifest, .diag = diag};
+
+    return read_model(&folder, tensors, NULL, ret_weights);
+}
+
+enum tally_err weights_read(const char *directory, const struct tally_manifest *manifest,
+                            tally_manifest_progress *progress, void *context,
+                            struct weights *ret_weights, struct tally_diag *diag)
+{
+    struct folder folder = {.directory = directory, .manifest = manifest, .diag = diag};
+    struct tensors *tensors = NULL;
+    enum tally_err err = tensors_open(&tensors);
+
+    if (err != TALLY_OK) return err;
+    const struct manifest_hash how = {
+        .reader = tensors_reader(tensors), .progress = progress, .context = context};
+
+    err = read_model(&folder, tensors, &how, ret_weights);
+    tensors_close(tensors);
+    return err;
+}
+
+enum tally_err weights_of_data(const struct tally_manifest *manifest,
+                               struct weights *ret_weights)
+{
+    struct digests digests = {0};
+
+    add_contents(&digests, manifest);
+    return finish(&digests, manifest, ret_weights);
+}

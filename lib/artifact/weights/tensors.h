@@ -1,0 +1,37 @@
+/* tensors - a table of the per-tensor digests of safetensors and GGUF files.
+ *
+ * The table is filled while a manifest is hashed. It takes 32 bytes for each tensor.
+ * docs/formats.md, "Weight digests", defines the digest of a tensor. */
+#ifndef ARTIFACT_TENSORS_H
+#define ARTIFACT_TENSORS_H
+
+#include <stddef.h>
+#include <tally/err.h>
+#include <tally/verify.h>
+
+#include "artifact/manifest_hash.h"
+
+struct tensors;
+
+struct tensor_file {
+    char *path;
+    struct tally_hash *digests; /* of the tensors that have data, in no particular order */
+    size_t count;               /* may be 0 */
+};
+
+/* Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err tensors_open(struct tensors **ret_tensors);
+void tensors_close(struct tensors *tensors); /* NULL is accepted */
+
+/* The reader that adds every valid safetensors or GGUF file to the table, whatever its name. It
+ * is thread-safe and lives as long as the table. */
+const struct manifest_reader *tensors_reader(struct tensors *tensors);
+
+/* The entry of a path, or NULL if that is no valid tensor file. The table owns the entry. Call
+ * it from one thread, after all reading has ended. */
+const struct tensor_file *tensors_find(struct tensors *tensors, const char *path);
+
+/* Can a file that starts with these bytes be a tensor file? */
+bool tensors_may_start(struct bytes start);
+
+#endif
