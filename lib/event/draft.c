@@ -34,8 +34,7 @@ enum tally_err draft_parse(struct bytes text, struct json_t **ret_draft,
     return TALLY_OK;
 }
 
-/* The type whose payload the draft has: key version_registered for version.registered. */
-static const struct event_type_info *find_type(json_t *draft)
+const struct event_type_info *draft_type(struct json_t *draft)
 {
     for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
         char key[EVENT_PAYLOAD_NAME_SIZE];
@@ -182,7 +181,7 @@ enum tally_err draft_encode(struct json_t *draft, const struct draft_fill *fill,
                             struct arena *arena, struct bytes *ret_event,
                             struct tally_diag *diag)
 {
-    const struct event_type_info *type = find_type(draft);
+    const struct event_type_info *type = draft_type(draft);
 
     if (type == NULL) {
         tally_diag_set(

@@ -28,6 +28,9 @@ struct draft_fill {
  * TALLY_E_NO_MEMORY. Free the result with json_decref(). */
 TALLY_NODISCARD enum tally_err draft_parse(struct bytes text, struct json_t **ret_draft,
                                            struct tally_diag *diag);
+/* The type whose payload the draft has, such as version.registered for the key
+ * version_registered; NULL if it has none. */
+const struct event_type_info *draft_type(struct json_t *draft);
 /* Fill in, in place, and encode into the arena.
  * Errors: TALLY_E_MALFORMED (no known payload; or as event_json_decode), TALLY_E_INVALID
  * (nothing to fill in with), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */

@@ -13,7 +13,7 @@
 #include "crypto/pem.h"
 #include "event/event_types.h"
 #include "log/cluster.h"
-#include "submit/submit.h"
+#include "submit/signers.h"
 #include "workflow/folder.h"
 
 /* Whoever reads the record sees whether the files were compared, too. */
@@ -299,7 +299,7 @@ static enum tally_err record(struct submit *submit, const struct attest_found *f
     if (err != TALLY_OK) return err;
     json_t *draft = make_draft(cli, found, has_root ? root : NULL);
     if (draft == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = submit_draft(submit, draft);
+    err = signers_draft(submit, EVENT_ATTESTATION_ATTACHED, draft);
     json_decref(draft);
     if (err != TALLY_OK) return err;
     if (!cli_flag(cli, "json")) attest_print(cli, found);
@@ -337,6 +337,7 @@ static enum tally_err run(struct cli *cli)
 static const struct cli_option options[] = {
     CLI_CLUSTER,
     CLI_KEY("secret key of the author of the event"),
+    SIGNERS_WITH,
     {.name = "subject",
      .type = CLI_TEXT,
      .required = true,
@@ -383,6 +384,7 @@ static const struct cli_exit exits[] = {
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "refused: the key is not enrolled"},
     {TALLY_E_TOO_LARGE, "FILE is longer than 128 MiB, or a PEM file longer than 64 KiB"},
+    {TALLY_E_SIGNERS, "signatures are missing; FILE.pending goes to who must sign next"},
 };
 const struct cli_command command_attest = {
     .name = "attest",

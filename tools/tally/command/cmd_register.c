@@ -1,4 +1,5 @@
 #include "command/commands.h"
+#include "submit/signers.h"
 #include "submit/submit_workflow.h"
 
 static enum tally_err run(struct cli *cli)
@@ -6,8 +7,8 @@ static enum tally_err run(struct cli *cli)
     struct submit_workflow made;
     enum tally_err err = submit_workflow_open(cli, &workflow_register, &made);
 
-    if (err == TALLY_OK) err = submit_draft(&made.submit, made.run.event);
-    if (err == TALLY_OK) err = submit_send(&made.submit);
+    if (err == TALLY_OK)
+        err = signers_append(&made.submit, EVENT_VERSION_REGISTERED, made.run.event);
     submit_workflow_close(&made);
     return err;
 }
@@ -15,6 +16,7 @@ static enum tally_err run(struct cli *cli)
 static const struct cli_option options[] = {
     CLI_CLUSTER,
     CLI_KEY("secret key of the author"),
+    SIGNERS_WITH,
     {.name = "model",
      .type = CLI_TEXT,
      .required = true,
@@ -65,6 +67,7 @@ static const struct cli_exit exits[] = {
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "refused: the key is not enrolled"},
     {TALLY_E_TOO_LARGE, "adapter_config.json"},
+    {TALLY_E_SIGNERS, "signatures are missing; FILE.pending goes to who must sign next"},
 };
 const struct cli_command command_register = {
     .name = "register",

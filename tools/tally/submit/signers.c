@@ -33,23 +33,35 @@ static enum tally_err open_one(struct cli *cli, char *text, struct signer *signe
     return TALLY_OK;
 }
 
-/* Those of --with, behind the one of --key. */
-static enum tally_err list_signers(struct submit *submit, const char *with,
-                                   enum event_type type, json_t *event, struct signers *signers)
+static enum tally_err open_all(struct submit *submit, struct signers *signers)
 {
-    struct tally_signer list[LIMIT_EVENT_SIGNERS] = {
-        {.public_key = submit->key.key.public_key}};
+    const char *with = cli_text(submit->cli, "with");
+    enum tally_err err = TALLY_OK;
     char text[DISK_PATH_MAX];
 
-    while (text_part(&with, text, sizeof text)) {
+    signers->submit = submit;
+    while (err == TALLY_OK && text_part(&with, text, sizeof text)) {
         if (signers->count + 1 == LIMIT_EVENT_SIGNERS)
             return cli_failf(submit->cli, TALLY_E_INVALID, "--with: at most %d others can sign",
                              LIMIT_EVENT_SIGNERS - 1);
-        struct signer *signer = &signers->items[signers->count++];
-        const enum tally_err err = open_one(submit->cli, text, signer);
-        if (err != TALLY_OK) return err;
-        list[signers->count].public_key = signer->public_key;
-        list[signers->count].meaning = signer->meaning;
+        err = open_one(submit->cli, text, &signers->items[signers->count++]);
+    }
+    return err;
+}
+
+/* Those of --with, behind the one of --key. */
+static enum tally_err list_signers(struct submit *submit, enum event_type type, json_t *event,
+                                   const struct signers *signers)
+{
+    struct tally_signer list[LIMIT_EVENT_SIGNERS] = {
+        {.public_key = submit->key.key.public_key}};
+
+    if (!submit->has_key)
+        return cli_failf(submit->cli, TALLY_E_INVALID,
+                         "--with needs --key, the key of the actor");
+    for (uint32_t i = 0; i < signers->count; i++) {
+        list[i + 1].public_key = signers->items[i].public_key;
+        list[i + 1].meaning = signers->items[i].meaning;
     }
     const enum tally_err err = draft_signers(event, type, list, signers->count + 1);
     return err == TALLY_OK ? err : cli_fail(submit->cli, err, NULL);
@@ -59,13 +71,25 @@ enum tally_err signers_open(struct submit *submit, enum event_type type, struct 
                             struct signers *ret_signers)
 {
     const bool by_root = cli_has(submit->cli, "as-root") && cli_flag(submit->cli, "as-root");
-    const char *with = cli_text(submit->cli, "with");
+    const enum tally_err err = open_all(submit, ret_signers);
 
-    ret_signers->submit = submit;
+    if (err != TALLY_OK) return err;
     if (by_root && json_object_set_new(event, "actor", json_string("")) != 0)
         return cli_fail(submit->cli, TALLY_E_NO_MEMORY, NULL);
-    if (with == NULL) return TALLY_OK; /* submit_draft() lists the key of --key */
-    return list_signers(submit, with, type, event, ret_signers);
+    if (ret_signers->count == 0) return TALLY_OK; /* submit_draft() lists the key of --key */
+    return list_signers(submit, type, event, ret_signers);
+}
+
+enum tally_err signers_open_listed(struct submit *submit, struct signers *ret_signers)
+{
+    const enum tally_err err = open_all(submit, ret_signers);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < ret_signers->count; i++)
+        if (!ret_signers->items[i].signs_now || ret_signers->items[i].meaning != NULL)
+            return cli_failf(submit->cli, TALLY_E_INVALID,
+                             "--with: the event already lists its required_signers; name only "
+                             "their secret key files, or change that list");
+    return err;
 }
 
 enum tally_err signers_sign(struct signers *signers)
@@ -83,7 +107,7 @@ void signers_close(struct signers *signers)
     for (uint32_t i = 0; i < signers->count; i++) keyfile_user_wipe(&signers->items[i].key);
 }
 
-enum tally_err signers_append(struct submit *submit, enum event_type type, struct json_t *event)
+enum tally_err signers_draft(struct submit *submit, enum event_type type, struct json_t *event)
 {
     struct signers signers = {0};
     enum tally_err err = signers_open(submit, type, event, &signers);
@@ -91,5 +115,12 @@ enum tally_err signers_append(struct submit *submit, enum event_type type, struc
     if (err == TALLY_OK) err = submit_draft(submit, event);
     if (err == TALLY_OK) err = signers_sign(&signers);
     signers_close(&signers);
+    return err;
+}
+
+enum tally_err signers_append(struct submit *submit, enum event_type type, struct json_t *event)
+{
+    const enum tally_err err = signers_draft(submit, type, event);
+
     return err == TALLY_OK ? submit_send(submit) : err;
 }

@@ -45,11 +45,18 @@ struct signers {
  * files, TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err signers_open(struct submit *submit, enum event_type type,
                                             struct json_t *event, struct signers *ret_signers);
+/* The same for an event that already lists its signers: --with can only name their secret
+ * keys. */
+TALLY_NODISCARD enum tally_err signers_open_listed(struct submit *submit,
+                                                   struct signers *ret_signers);
 /* After submit_draft(): let those sign whose secret keys are here. Errors: as submit_sign. */
 TALLY_NODISCARD enum tally_err signers_sign(struct signers *signers);
 void signers_close(struct signers *signers); /* zeros, or any that were opened */
 
-/* All of it, and the event is sent. Errors: as of the parts. */
+/* Open the keys, call submit_draft() and sign. Errors: those of the parts. */
+TALLY_NODISCARD enum tally_err signers_draft(struct submit *submit, enum event_type type,
+                                             struct json_t *event);
+/* The same, and the event is sent. */
 TALLY_NODISCARD enum tally_err signers_append(struct submit *submit, enum event_type type,
                                               struct json_t *event);
 
