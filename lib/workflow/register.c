@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "workflow/adapter_text.h"
+#include "workflow/history.h"
 #include "workflow/out_values.h"
 #include "workflow/workflow_find.h"
 #include "workflow/workflow_folder.h"
@@ -41,34 +42,49 @@ static enum tally_err add_base(struct workflow_run *run, json_t *refs)
     return TALLY_OK;
 }
 
-/* Refer to the registrations of the data sets of --trained-on. */
-static enum tally_err add_data(struct workflow_run *run, json_t *refs)
+/* An option that lists inputs. */
+struct inputs {
+    const char *option, *rel;
+    enum event_subject_kind kind;
+    const char *what, *command; /* for the message about one that is not registered */
+};
+
+static void add_once(json_t *refs, json_t *ref)
+{
+    bool known = false;
+
+    for (size_t i = 0; i < json_array_size(refs); i++)
+        known = known || json_equal(json_array_get(refs, i), ref) != 0;
+    if (!known) (void)json_array_append(refs, ref);
+    json_decref(ref);
+}
+
+/* Refer to the registrations of the subjects that the option names. */
+static enum tally_err add_inputs(struct workflow_run *run, const struct inputs *inputs,
+                                 json_t *refs)
 {
     char name[LIMIT_SUBJECT_SIZE + 1], subject[LIMIT_SUBJECT_SIZE + 1];
-    const char *at = talk_text(run->talk, "trained-on");
+    const char *at = talk_text(run->talk, inputs->option);
     struct tally_diag diag = {""};
 
     while (text_part(&at, name, sizeof name)) {
         const struct tally_subject_result *result = NULL;
         enum tally_err err =
-            workflow_subject(run->talk, "trained-on", SUBJECT_DATASET, name, subject);
+            workflow_subject(run->talk, inputs->option, inputs->kind, name, subject);
 
         if (err != TALLY_OK) return err;
         err = run->cluster.calls->subject(run->cluster.client, subject, &result, &diag);
         if (err == TALLY_E_NOT_FOUND)
-            return talk_failf(
-                run->talk, err,
-                "the data set '%s' is not registered; 'tally dataset register' does "
-                "it",
-                subject);
+            return talk_failf(run->talk, err, "the %s '%s' is not registered; '%s' does it",
+                              inputs->what, subject, inputs->command);
         if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
-        (void)json_array_append_new(refs, find_ref("REL_TRAINED_ON", result->registered));
+        add_once(refs, find_ref(inputs->rel, result->registered));
         run->cluster.calls->free_result(result);
     }
     return TALLY_OK;
 }
 
-/* The names must be path segments. */
+/* The names must be path segments, and a quantised copy has one source. */
 static enum tally_err check_names(const struct talk *talk)
 {
     const char *const names[] = {"model", "version"};
@@ -78,6 +94,10 @@ static enum tally_err check_names(const struct talk *talk)
             return talk_failf(talk, TALLY_E_INVALID,
                               "--%s=%s: use a-z 0-9 . _ - (at most %d characters)", names[i],
                               talk_text(talk, names[i]), LIMIT_NAME_SIZE);
+    if (talk_text(talk, "quantises") != NULL &&
+        strchr(talk_text(talk, "quantises"), ',') != NULL)
+        return talk_failf(talk, TALLY_E_INVALID,
+                          "--quantises names one version; name further sources with --merges");
     return TALLY_OK;
 }
 
@@ -175,6 +195,23 @@ static enum tally_err check_adapter(const struct talk *talk, const struct adapte
     return TALLY_OK;
 }
 
+/* The kind that --quantises or --merges implies, unless the files show another one.
+ * KIND_UNKNOWN without these options. */
+static enum kind implied_kind(const struct talk *talk, const struct kind_view *view)
+{
+    const bool quantises = talk_text(talk, "quantises") != NULL;
+
+    if (quantises && kind_denied(view, KIND_QUANTISED) == NULL) return KIND_QUANTISED;
+    if (talk_text(talk, "merges") != NULL)
+        return kind_of(view) == KIND_QUANTISED ? KIND_QUANTISED : KIND_MERGE;
+    if (!quantises) return KIND_UNKNOWN;
+    talk_note(
+        talk,
+        "kind %s, since no file shows a quantised model; --quantises still records the source",
+        kind_word(kind_of(view)));
+    return kind_of(view);
+}
+
 /* Which kind the files show, and --kind does not deny. */
 static enum tally_err choose_kind(struct workflow_run *run, const struct kind_view *view,
                                   enum kind *ret_kind)
@@ -185,7 +222,7 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
     const enum kind shown = kind_of(view);
     const char *denied = kind_denied(view, said);
 
-    *ret_kind = said != KIND_UNKNOWN ? said : shown;
+    *ret_kind = said;
     if (word != NULL && said == KIND_UNKNOWN)
         return talk_failf(talk, TALLY_E_INVALID,
                           "--kind=%.60s: use adapter, full, merge, quantised or distilled",
@@ -195,6 +232,9 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
                           "--kind=%s: %s shows that it is of the kind %s", word, denied,
                           kind_word(shown));
     if (said != KIND_UNKNOWN) return TALLY_OK;
+    *ret_kind = implied_kind(talk, view);
+    if (*ret_kind != KIND_UNKNOWN) return TALLY_OK;
+    *ret_kind = shown;
     if (run->before != NULL && run->before->type == EVENT_VERSION_REGISTERED)
         *ret_kind = (enum kind)run->before->version_registered.kind;
     else if (view->adapter != NULL && view->whole != NULL)
@@ -206,11 +246,13 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
     else if (shown == KIND_UNKNOWN)
         *ret_kind = KIND_ADAPTER;
     if (*ret_kind != KIND_ADAPTER)
-        talk_note(talk, "kind %s, as %s shows; --kind=merge or --kind=distilled says more",
-                  kind_word(*ret_kind),
+        talk_note(talk, "kind %s, as %s shows%s", kind_word(*ret_kind),
                   shown == KIND_QUANTISED ? view->quantised
                   : shown == KIND_MERGE   ? view->merged
-                                          : view->whole);
+                                          : view->whole,
+                  *ret_kind == KIND_FULL ? "; if an adapter or another version was merged into "
+                                           "it, say --merges=MODEL/VERSION"
+                                         : "");
     else if (shown == KIND_UNKNOWN)
         talk_note(talk,
                   "no file shows its kind: recorded as an adapter, unless --kind says another");
@@ -233,19 +275,68 @@ static void tell(const struct talk *talk, const struct adapter *adapter,
                   config->target_modules.count, LIMIT_REPEATED);
 }
 
+/* The subject of --run. False: there is no such option, or no answer. */
+static bool ask_about_run(struct workflow_run *run,
+                          const struct tally_subject_result **ret_result)
+{
+    const char *maker = talk_text(run->talk, "run");
+    char subject[3 * LIMIT_SUBJECT_SIZE];
+
+    if (maker == NULL) return false;
+    (void)snprintf(subject, sizeof subject, "model/%s/run/%.256s",
+                   talk_text(run->talk, "model"), maker);
+    return run->cluster.calls->subject(run->cluster.client, subject, ret_result, NULL) ==
+           TALLY_OK;
+}
+
+/* Does the run of --run start from a version? False also if the nodes do not tell. */
+static bool run_starts_from_version(struct workflow_run *run)
+{
+    const struct tally_subject_result *result = NULL;
+    struct history_event started, input;
+    struct tally_hash hash;
+
+    if (!ask_about_run(run, &result)) return false;
+    memcpy(hash.bytes, result->registered, sizeof hash.bytes);
+    run->cluster.calls->free_result(result);
+    if (history_event(run->cluster, &hash, run->arena, &started, NULL) != TALLY_OK)
+        return false;
+    for (uint32_t i = 0; i < started.event.refs_count; i++) {
+        const struct event_ref *ref = &started.event.refs[i];
+
+        if (ref->rel == REL_BASE &&
+            history_event(run->cluster, &ref->event_hash, run->arena, &input, NULL) ==
+                TALLY_OK &&
+            input.event.type == EVENT_VERSION_REGISTERED)
+            return true;
+    }
+    return false;
+}
+
+static void advise_on_sources(struct workflow_run *run, enum kind kind)
+{
+    const struct talk *talk = run->talk;
+
+    if ((kind != KIND_MERGE && kind != KIND_QUANTISED) || talk_text(talk, "merges") != NULL ||
+        talk_text(talk, "quantises") != NULL || run_starts_from_version(run))
+        return;
+    if (kind == KIND_MERGE)
+        talk_note(talk,
+                  "warning: this merge names no source version, so findings about its sources "
+                  "cannot reach it, and the default policy keeps it out of production; "
+                  "register it as a new version with --merges=MODEL/VERSION[,...]");
+    else
+        talk_note(talk, "warning: this quantised copy names no source version, so findings "
+                        "about its source cannot reach it; if it was made from a version, "
+                        "register it as a new version with --quantises=MODEL/VERSION");
+}
+
 /* The directory. What a run made must be what the run's record says. */
 static enum tally_err read_directory(struct workflow_run *run)
 {
-    const char *maker = talk_text(run->talk, "run");
     const struct tally_subject_result *made = NULL;
-    char subject[3 * LIMIT_SUBJECT_SIZE];
 
-    if (maker != NULL) {
-        (void)snprintf(subject, sizeof subject, "model/%s/run/%.256s",
-                       talk_text(run->talk, "model"), maker);
-        if (run->cluster.calls->subject(run->cluster.client, subject, &made, NULL) != TALLY_OK)
-            made = NULL;
-    }
+    if (!ask_about_run(run, &made)) made = NULL;
     const uint8_t *recorded =
         made != NULL && made->has_manifest_root ? made->manifest_root : NULL;
     const enum tally_err err = workflow_folder(run, "adapter", recorded);
@@ -279,10 +370,16 @@ static enum tally_err set_payload(struct workflow_run *run, const struct adapter
 
 static enum tally_err set_refs(struct workflow_run *run)
 {
+    static const struct inputs inputs[] = {
+        {"trained-on", "REL_TRAINED_ON", SUBJECT_DATASET, "data set", "tally dataset register"},
+        {"merges", "REL_MERGES", SUBJECT_VERSION, "source version", "tally register"},
+        {"quantises", "REL_MERGES", SUBJECT_VERSION, "source version", "tally register"},
+    };
     json_t *refs = json_array();
     enum tally_err err = add_base(run, refs);
 
-    if (err == TALLY_OK) err = add_data(run, refs);
+    for (size_t i = 0; err == TALLY_OK && i < sizeof inputs / sizeof inputs[0]; i++)
+        err = add_inputs(run, &inputs[i], refs);
     return find_set_refs(run, err, refs);
 }
 
@@ -318,6 +415,7 @@ enum tally_err register_make(struct workflow_run *run)
     if (view.whole != NULL && kind != KIND_ADAPTER) adapter.config = adapter_nothing();
     if (err == TALLY_OK) tell(run->talk, &adapter, &view);
     if (err == TALLY_OK) err = set_refs(run);
+    if (err == TALLY_OK) advise_on_sources(run, kind);
     return err == TALLY_OK ? set_payload(run, &adapter, kind) : err;
 }
 
@@ -326,6 +424,8 @@ static const struct workflow_option options[] = {
     {.name = "model", .required = true},
     {.name = "base"}, /* which is missed later, with words of its own */
     {.name = "trained-on"},
+    {.name = "merges"},
+    {.name = "quantises"},
     {.name = "run"},
     {.name = "kind"},
     {.name = "any-files", .flag = true},

@@ -260,7 +260,8 @@ EVENT_TYPE(version_registered, "version.registered",
                         "the registration of its base model", EVENT_BASE_MODEL_REGISTERED),
                     REF(REL_TRAINED_ON, 0, "a data set that it was trained on",
                         EVENT_DATASET_REGISTERED),
-                    REF(REL_MERGES, 0, "a version that it merges", EVENT_VERSION_REGISTERED)});
+                    REF(REL_MERGES, 0, "a version that it merges or quantises",
+                        EVENT_VERSION_REGISTERED)});
 
 static const struct event_field attestation_attached[] = {
     FIELD_ENUM("kind", "what it is", INTO(judged.kind)),

@@ -35,6 +35,14 @@ static const struct cli_option options[] = {
      .type = CLI_TEXT,
      .argument = "DATASET[,...]",
      .text = "registered data sets that it was trained on"},
+    {.name = "merges",
+     .type = CLI_TEXT,
+     .argument = "MODEL/VERSION[,...]",
+     .text = "registered versions that were merged into it; implies the kind merge"},
+    {.name = "quantises",
+     .type = CLI_TEXT,
+     .argument = "MODEL/VERSION",
+     .text = "registered version that it is a quantised copy of; implies the kind quantised"},
     {.name = "run",
      .type = CLI_TEXT,
      .argument = "RUN",
@@ -60,7 +68,7 @@ static const struct cli_exit exits[] = {
      "missing: what mends it is said"},
     {TALLY_E_MALFORMED,
      "adapter_config.json is no JSON object, or a file of weights is damaged"},
-    {TALLY_E_NOT_FOUND, "the base model is not registered, or no file in DIR"},
+    {TALLY_E_NOT_FOUND, "the base model or another input is not registered, or no file in DIR"},
     {TALLY_E_TIMEOUT, "the outcome is unknown; run the same command again"},
     {TALLY_E_CONFLICT, "FILE.pending holds another event"},
     {TALLY_E_QUORUM, "recorded; too few cosignatures for the trust file came in time"},
@@ -83,6 +91,9 @@ const struct cli_command command_register = {
         "and a flag if some file can run code when it is loaded.\n\n"
         "The files show whether DIR is an adapter or a whole model; --kind says how that came "
         "to be, and may not deny what they show.\n\n"
+        "A merge or a quantised copy inherits the findings and inputs of the versions that "
+        "--merges or --quantises names. A merge without a source version is recorded, but the "
+        "default policy keeps it out of production.\n\n"
         "The base model must be registered, since a name or a path does not say which bytes "
         "it was trained on. What the configuration calls it is kept as a hint, shown beside "
         "the chosen one, with a warning if they look like two models.\n\n"

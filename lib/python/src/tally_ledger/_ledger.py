@@ -208,10 +208,16 @@ class Ledger:
         version: str,
         base: str,
         trained_on: Sequence[str] = (),
+        merges: Sequence[str] = (),
+        quantises: str | None = None,
         run: str | None = None,
         **more: Option,
     ) -> Receipt:
-        """Record a folder as a version of a model: `tally register`."""
+        """Record a folder as a version of a model: `tally register`.
+
+        `merges` and `quantises` name its source versions as "MODEL/VERSION". The new version
+        inherits their findings and inputs.
+        """
         return self.command(
             "register",
             folder,
@@ -219,6 +225,8 @@ class Ledger:
             version=version,
             base=base,
             trained_on=trained_on,
+            merges=merges or None,
+            quantises=quantises,
             run=run,
             **more,
         )
