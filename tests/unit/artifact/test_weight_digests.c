@@ -1,0 +1,396 @@
+/* Goal: packaging does not change the primary digest of a model, and other values do. Method:
+ * seeded random models are written in random ways; small folders cover each rule. */
+#include <check.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "artifact/manifest.h"
+#include "artifact/weights.h"
+#include "crypto/hash.h"
+#include "support/check_main.h"
+#include "support/folder.h"
+#include "support/model.h"
+#include "support/weights.h"
+
+enum { SEEDS = 60 };
+
+/* The digests of the folder. One pass and two passes must agree. */
+static struct weights digests(void)
+{
+    struct tally_manifest manifest;
+    struct tensors *tensors = NULL;
+    struct weights once, again;
+
+    ck_assert_int_eq(tensors_open(&tensors), 0);
+    ck_assert_int_eq(manifest_read_with(model_path(""), tensors_reader(tensors), NULL, NULL,
+                                        &manifest, NULL),
+                     0);
+    ck_assert_int_eq(weights_of_model(model_path(""), &manifest, tensors, &once, NULL), 0);
+    ck_assert_int_eq(weights_read(model_path(""), &manifest, NULL, NULL, &again, NULL), 0);
+    ck_assert_mem_eq(&once, &again, sizeof once);
+    tensors_close(tensors);
+    tally_manifest_free(&manifest);
+    model_next_folder();
+    return once;
+}
+
+/* Does a finding about `a` reach `b`? */
+static bool reaches(const struct weights *a, const struct weights *b)
+{
+    for (uint32_t i = 0; i < a->primary_count; i++)
+        for (uint32_t j = 0; j < b->count; j++)
+            if (hash_equal(&a->digests[i], &b->digests[j])) return true;
+    return false;
+}
+
+static bool is_hash_of(const struct tally_hash *digest, const char *text)
+{
+    struct tally_hash hash;
+
+    hash_sha256(text, strlen(text), &hash);
+    return hash_equal(digest, &hash);
+}
+
+/* ---- random models ------------------------------------------------------------------- */
+
+static void put_randomly(struct model model, const char *directory, enum naming naming)
+{
+    static const uint32_t counts[] = {1, 2, 3, 6};
+
+    model_shuffle(&model);
+    model_put_shards(&model, directory, counts[model_pick(4)], naming);
+}
+
+static struct weights repackaged(const struct model *model, enum naming naming)
+{
+    put_randomly(*model, model_pick(2) == 0 ? "" : "peft/", naming);
+    if (model_pick(2) == 0) model_put_text("README.md", "A model.");
+    if (model_pick(2) == 0) model_put_text("training_args.bin", "\x80\x04 arguments");
+    if (model_pick(2) == 0) put_randomly(*model, "copy/", NUMBERED);
+    if (model_pick(2) == 0) put_randomly(model_random(), "checkpoint-500/", NUMBERED);
+    if (model_pick(2) == 0) model_put_text("checkpoint-500/optimizer.pt", "\x80\x04 moments");
+    return digests();
+}
+
+START_TEST(repackaging)
+{
+    model_seed((uint64_t)_i);
+    const struct model model = model_random();
+
+    model_put_safetensors("model.safetensors", model.tensors, TENSORS);
+    const struct weights plain = digests();
+
+    ck_assert_uint_eq(plain.count, 1);
+    for (enum naming naming = 0; naming < NAMINGS; naming++) {
+        const struct weights other = repackaged(&model, naming);
+
+        ck_assert_msg(reaches(&plain, &other) && reaches(&other, &plain), "naming %d", naming);
+        if (naming == RENAMED) continue;
+        ck_assert_uint_eq(other.primary_count, 1);
+        ck_assert_uint_le(other.count, 3); /* the arguments and the other checkpoint */
+    }
+}
+END_TEST
+
+/* All shards but one are those of the first model. */
+START_TEST(other_weights)
+{
+    model_seed((uint64_t)_i);
+    struct model model = model_random();
+    struct tensor *changed = &model.tensors[model_pick(TENSORS)];
+
+    model_put_shards(&model, "", 3, (enum naming)model_pick(RENAMED));
+    const struct weights before = digests();
+
+    if (model_pick(4) == 0)
+        changed->name[1] = 'o';
+    else
+        changed->data[model_pick(8 * changed->rows)] ^= (uint8_t)(1U << model_pick(8));
+    model_put_shards(&model, "", 3, (enum naming)model_pick(NAMINGS));
+    const struct weights after = digests();
+
+    ck_assert(!reaches(&before, &after) && !reaches(&after, &before));
+}
+END_TEST
+
+/* ---- tensor files -------------------------------------------------------------------- */
+
+static struct weights of_header(const char *tensor, size_t size)
+{
+    char header[256];
+
+    (void)snprintf(header, sizeof header, "{\"w\":{%s,\"data_offsets\":[0,%zu]}}", tensor,
+                   size);
+    weights_write(model_path("model.safetensors"), header, size);
+    return digests();
+}
+
+START_TEST(documented_value)
+{
+    const struct weights weights = of_header("\"dtype\":\"F32\",\"shape\":[1,2]", 8);
+    const struct weights shape = of_header("\"dtype\":\"F32\",\"shape\":[2,1]", 8);
+    const struct weights dtype = of_header("\"dtype\":\"I32\",\"shape\":[1,2]", 8);
+    char hex[65];
+
+    bytes_hex(weights.digests[0].bytes, TALLY_HASH_BYTES, hex);
+    ck_assert_str_eq(hex, "5322533a31eec4cc4749d8acbc4f43a4de5955b2f3630b9a068c6e6c93fa6897");
+    ck_assert(!reaches(&weights, &shape) && !reaches(&weights, &dtype));
+}
+END_TEST
+
+START_TEST(unknown_gguf_type)
+{
+    struct model model = model_random();
+
+    model_put_gguf("a.gguf", model.tensors, TENSORS, 1000);
+    const struct weights first = digests();
+
+    model_shuffle(&model);
+    model_put_gguf("b.gguf", model.tensors, TENSORS, 1000);
+    const struct weights second = digests();
+
+    model.tensors[0].data[7] ^= 1;
+    model_put_gguf("b.gguf", model.tensors, TENSORS, 1000);
+    const struct weights third = digests();
+
+    ck_assert(reaches(&first, &second) && !reaches(&first, &third));
+}
+END_TEST
+
+/* The file is large enough for the tensors to be hashed on a second thread. */
+START_TEST(changed_after_manifest)
+{
+    struct tally_manifest manifest;
+    struct tally_diag diag = {""};
+    static const char header[] =
+        "{\"w\":{\"dtype\":\"U8\",\"shape\":[3000000],\"data_offsets\":[0,3000000]}}";
+    const struct weights before = of_header("\"dtype\":\"U8\",\"shape\":[3000000]", 3000000);
+    struct weights after;
+
+    weights_write(model_path("model.safetensors"), header, 3000000);
+    ck_assert_int_eq(tally_manifest_read_model(model_path(""), NULL, NULL, &manifest, NULL), 0);
+    folder_flip(model_path("model.safetensors"), 2999999, 1);
+    ck_assert_int_eq(weights_read(model_path(""), &manifest, NULL, NULL, &after, &diag),
+                     TALLY_E_MISMATCH);
+    ck_assert_ptr_nonnull(strstr(diag.text, "model.safetensors: it changed"));
+    tally_manifest_free(&manifest);
+    after = digests();
+    ck_assert(!reaches(&before, &after));
+}
+END_TEST
+
+START_TEST(added_files_hide_nothing)
+{
+    const struct model model = model_random(), junk = model_random();
+
+    model_put_safetensors("model.safetensors", model.tensors, TENSORS);
+    const struct weights plain = digests();
+
+    model_put_shards(&model, "", 2, RENAMED);
+    model_put_gguf("vocabulary.gguf", NULL, 0, 0);
+    model_put_text("more.bin", "other weights");
+    const struct weights renamed = digests();
+
+    model_put_safetensors("m-1-of-2", model.tensors, 3);
+    model_put_safetensors("m-2-of-2", model.tensors + 3, 3);
+    model_put_safetensors("m-0-of-2", junk.tensors, 1);
+    model_put_safetensors("m-3-of-2", junk.tensors + 1, 1);
+    const struct weights numbered = digests();
+
+    model_put_safetensors("adapter_model.safetensors", model.tensors, TENSORS);
+    model_put_safetensors("junk", junk.tensors, 1);
+    model_put_text("a.index.json",
+                   "{\"weight_map\": {\"a\": \"adapter_model.safetensors\", \"b\": \"junk\"}}");
+    const struct weights indexed = digests();
+
+    model_put_safetensors("checkpoint-1/optimizer.pt", model.tensors, TENSORS);
+    model_put_safetensors("model.safetensors", junk.tensors, TENSORS);
+    const struct weights disguised = digests();
+
+    ck_assert(reaches(&plain, &renamed) && reaches(&plain, &numbered));
+    ck_assert(reaches(&plain, &indexed));
+    ck_assert(reaches(&plain, &disguised) && !reaches(&disguised, &plain));
+}
+END_TEST
+
+/* ---- other files --------------------------------------------------------------------- */
+
+static const struct {
+    const char *name, *content;
+} model_files[] = {
+    {"model.joblib", "compressed"},
+    {"a.skops", "archive"},
+    {"a.npz", "archive"},
+    {"a.keras", "archive"},
+    {"a.ubj", "trees"},
+    {"a.safetensors", "damaged"},
+    {"upscaler.pth", "pickle"},
+    {"pickle", "\x80\x04pickle"},
+    {"onnx", "\x08\x09\x12\x07pytorch"},
+    {"tflite", "1234TFL3"},
+    {"hdf5", "\x89HDF\r\n\x1a\n"},
+    {"lightgbm.txt", "tree\nversion=v4\n"},
+    {"xgboost.json", "{\"learner\":{\"attributes\":{}}}"},
+};
+
+START_TEST(model_file)
+{
+    model_put_text(model_files[_i].name, model_files[_i].content);
+    model_put_text("config.json", "{}");
+    model_put_text("label_encoder.pkl", "\x80\x04labels");
+    const struct weights weights = digests();
+
+    ck_assert(weights.primary_count == 1 && weights.count == 2);
+    ck_assert(is_hash_of(&weights.digests[0], model_files[_i].content));
+}
+END_TEST
+
+START_TEST(shared_files_do_not_match)
+{
+    struct weights both[2];
+
+    for (int i = 0; i < 2; i++) {
+        model_put_text("pytorch_model-00001-of-00002.bin", "frozen");
+        model_put_text("pytorch_model-00002-of-00002.bin", i == 0 ? "one" : "other");
+        model_put_text("scaler.pkl", "scaler");
+        model_put_text("onnx/model.onnx", "graph");
+        model_put_text("onnx/model.onnx_data", i == 0 ? "one" : "other");
+        both[i] = digests();
+    }
+    ck_assert(!reaches(&both[0], &both[1]));
+}
+END_TEST
+
+static void put_binary(const char *name, const char *start)
+{
+    char data[2048] = {0};
+
+    (void)snprintf(data, sizeof data, "%s", start);
+    model_put(name, data, sizeof data);
+}
+
+START_TEST(unrecognised_binary)
+{
+    put_binary("model.onnx", "weights");
+    const struct weights named = digests();
+
+    put_binary("blob", "weights");
+    put_binary("logo.png", "\x89PNG");
+    put_binary("tokenizer.model", "\n\x0e\n\x05<unk>");
+    model_put_text("model.pkl", "other weights");
+    const struct weights beside = digests();
+
+    put_binary("blob", "weights");
+    model_put_text("training_args.bin", "arguments");
+    const struct weights alone = digests();
+
+    ck_assert(reaches(&named, &beside) && !reaches(&beside, &named));
+    ck_assert_uint_eq(beside.count, 2);
+    ck_assert(reaches(&alone, &named));
+    ck_assert_uint_eq(alone.primary_count, 1);
+}
+END_TEST
+
+START_TEST(promotion)
+{
+    model_put_text("checkpoint-9/model.pt", "weights");
+    model_put_text("training_args.bin", "arguments");
+    const struct weights checkpoint = digests();
+
+    model_put_text("scaler.pkl", "weights");
+    model_put_text("MLmodel", "flavors");
+    const struct weights auxiliary = digests();
+
+    model_put_text("rules.txt", "weights");
+    model_put_text("README.md", "A model.");
+    const struct weights text = digests();
+
+    model_put_text("renamed.txt", "weights");
+    model_put_text("added.txt", "more");
+    const struct weights added = digests();
+
+    ck_assert(checkpoint.primary_count == 1 && is_hash_of(&checkpoint.digests[0], "weights"));
+    ck_assert(auxiliary.count == 1 && is_hash_of(&auxiliary.digests[0], "weights"));
+    ck_assert(text.count == 1 && is_hash_of(&text.digests[0], "weights"));
+    ck_assert(added.primary_count == 1 && reaches(&text, &added));
+}
+END_TEST
+
+START_TEST(limit)
+{
+    model_put_text("adapter_model.bin", "w");
+    for (int i = 0; i < 100; i++) {
+        char name[32];
+
+        (void)snprintf(name, sizeof name, "folder%d/large.bin", i);
+        model_put_text(name, name);
+    }
+    const struct weights weights = digests();
+
+    ck_assert_uint_eq(weights.count, WEIGHTS_DIGESTS_MAX);
+    ck_assert_uint_eq(weights.omitted, 101 - WEIGHTS_DIGESTS_MAX);
+    ck_assert(is_hash_of(&weights.digests[0], "w"));
+}
+END_TEST
+
+static struct tally_hash data_digest(void)
+{
+    struct tally_manifest manifest;
+    struct weights weights;
+
+    ck_assert_int_eq(tally_manifest_read_model(model_path(""), NULL, NULL, &manifest, NULL), 0);
+    ck_assert_int_eq(weights_of_data(&manifest, &weights), 0);
+    ck_assert(weights.primary_count == 1 && weights.count == 1);
+    tally_manifest_free(&manifest);
+    return weights.digests[0];
+}
+
+START_TEST(data_sets)
+{
+    model_put_text("README.md", "card");
+    struct tally_hash digest = data_digest();
+
+    ck_assert(is_hash_of(&digest, "card"));
+    model_put_text("train.csv", "rows");
+    model_put_text("copy/of.csv", "rows");
+    model_put_text("LICENSE-MIT", "terms");
+    digest = data_digest();
+    ck_assert(is_hash_of(&digest, "rows"));
+    model_put_text("license_plates.txt", "more rows");
+    digest = data_digest();
+    ck_assert(!is_hash_of(&digest, "rows"));
+    model_next_folder();
+    model_put_text("a", "more rows");
+    model_put_text("b", "rows");
+    const struct tally_hash renamed = data_digest();
+
+    ck_assert(hash_equal(&digest, &renamed));
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+    Suite *suite = suite_create("weight digests");
+    TCase *tc = tcase_create("all");
+
+    tcase_add_checked_fixture(tc, model_folders_open, model_folders_close);
+    tcase_add_loop_test(tc, repackaging, 0, SEEDS);
+    tcase_add_loop_test(tc, other_weights, 0, SEEDS);
+    tcase_add_test(tc, documented_value);
+    tcase_add_test(tc, unknown_gguf_type);
+    tcase_add_test(tc, changed_after_manifest);
+    tcase_add_test(tc, added_files_hide_nothing);
+    tcase_add_loop_test(tc, model_file, 0, sizeof model_files / sizeof model_files[0]);
+    tcase_add_test(tc, shared_files_do_not_match);
+    tcase_add_test(tc, unrecognised_binary);
+    tcase_add_test(tc, promotion);
+    tcase_add_test(tc, limit);
+    tcase_add_test(tc, data_sets);
+    suite_add_tcase(suite, tc);
+    return suite;
+}
+
+int main(void)
+{
+    return check_main(make_suite());
+}
