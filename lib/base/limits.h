@@ -23,6 +23,7 @@ enum {
     LIMIT_FAILED_RULES = 1024,         /* rule ids in one decision */
     LIMIT_SUBJECT_SIZE = 256,          /* subject path, without a NUL */
     LIMIT_TEXT_SIZE = 1024,            /* any other string in an event */
+    LIMIT_METRIC_NAME_SIZE = 128,      /* name of a metric */
     LIMIT_REPEATED = 256,              /* repeated elements in an event, per field */
 
     LIMIT_BLOCK_EVENTS = 4096,                    /* events in one block, and in one batch */

@@ -178,6 +178,7 @@ struct event {
     uint32_t data_class; /* DataClass; 0: it says none */
     /* That the payload names: a path segment, "" for none; NULL when it has no such field. */
     const char *environment;
+    bool free_metric_name; /* the name of some metric is not a path segment */
     uint32_t signers_count, artifacts_count, refs_count, commitments_count;
     const struct event_signer *signers; /* required, ascending by key id */
     const struct event_artifact *artifacts;

@@ -14,7 +14,8 @@ static const struct event_field decimal[] = {
 const struct event_message event_part_decimal = EVENT_MESSAGE(decimal, decimal);
 
 static const struct event_field metric[] = {
-    FIELD_SEGMENT("name", "accuracy", "what was measured"),
+    FIELD_TEXT("name", "accuracy", "what was measured; a path segment below feature level 4",
+               .printable = true, .max = LIMIT_METRIC_NAME_SIZE),
     FIELD_PART("value", &event_part_decimal, "the measured value"),
 };
 const struct event_message event_part_metric = EVENT_MESSAGE(metric, metric);
@@ -97,6 +98,14 @@ static const ProtobufCFieldDescriptor *descriptor_of(const struct event_message 
 
     ASSERT(found != NULL);
     return found;
+}
+
+bool event_text_printable(const char *text)
+{
+    const char *at = text;
+
+    while (*at >= ' ' && *at <= '~') at++;
+    return *at == '\0' && at > text && text[0] != ' ' && at[-1] != ' ';
 }
 
 bool event_field_is_list(const struct event_message *message, const struct event_field *field)

@@ -34,8 +34,9 @@ enum field_form {
 struct event_field {
     const char *name;
     enum field_form form;
-    bool optional; /* may be absent: empty, zero */
-    bool sorted;   /* a list that ascends, each value once */
+    bool optional;  /* may be absent: empty, zero */
+    bool printable; /* a text of printable ASCII, without a space at either end */
+    bool sorted;    /* a list that ascends, each value once */
     /* Where in struct event decisions find it: places and size; 0: they do not ask. */
     uint8_t into_size;
     uint16_t into, into_count;
@@ -57,6 +58,8 @@ const struct event_message *event_payload(enum event_type type);
 /* What stands around it: the fields of Event below number 100. */
 extern const struct event_message event_envelope;
 
+/* Is it a text that a `printable` field accepts, apart from its length? */
+bool event_text_printable(const char *text);
 /* Does the field hold a list? */
 bool event_field_is_list(const struct event_message *message, const struct event_field *field);
 /* The n-th value of an ENUM field, in the order of their numbers, as JSON writes it:

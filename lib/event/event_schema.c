@@ -120,8 +120,8 @@ static json_t *value_schema(const struct event_field *row,
     case FORM_SEGMENT:
         return string_schema("^" SEGMENT "$", 0, 0);
     case FORM_TEXT:
-        return string_schema(NULL, row->optional ? 0 : 1,
-                             row->max > 0 ? row->max : LIMIT_TEXT_SIZE);
+        return string_schema(row->printable ? "^[!-~]([ -~]*[!-~])?$" : NULL,
+                             row->optional ? 0 : 1, row->max > 0 ? row->max : LIMIT_TEXT_SIZE);
     case FORM_SUBJECT:
         return subject_schema(row->kind,
                               row->optional && field->label != PROTOBUF_C_LABEL_REPEATED);

@@ -137,9 +137,6 @@ TALLY_NODISCARD enum tally_err workflow_value(struct workflow_run *run,
                                               const char *option, const char *text,
                                               struct json_t **ret_value);
 
-/* "0.93" or "1.2e21" as a Decimal; NULL: it is none. */
-struct json_t *workflow_decimal(const char *text);
-
 /* ---- for find ------------------------------------------------------------------------ */
 
 bool workflow_has(const struct workflow_run *run, const char *field);

@@ -10,6 +10,7 @@
 #include "crypto/hash.h"
 #include "note/export_checkpoint.h"
 #include "workflow/history.h"
+#include "workflow/metrics.h"
 #include "workflow/out_values.h"
 
 /* ---- for all ------------------------------------------------------------------------- */
@@ -330,7 +331,7 @@ enum tally_err find_effort(struct workflow_run *run)
 {
     const char *flop = talk_text(run->talk, "flop"),
                *duration = talk_text(run->talk, "duration");
-    json_t *compute = workflow_decimal(flop);
+    json_t *compute = metrics_decimal(flop);
     uint64_t duration_ms = 0;
 
     if (compute == NULL)

@@ -17,11 +17,12 @@
 #include "crypto/keyfile.h"
 #include "workflow/commitment.h"
 #include "workflow/folder.h"
+#include "workflow/metrics.h"
 #include "workflow/out_values.h"
 #include "workflow/workflow.h"
 #include "workflow/workflow_find.h"
 
-enum { READ_SIZE = 64 * 1024, DIGITS_MAX = 18, EXPONENT_MAX = 100 };
+enum { READ_SIZE = 64 * 1024 };
 
 /* ---- subjects ------------------------------------------------------------------------ */
 
@@ -160,65 +161,6 @@ static enum tally_err span_value(struct workflow_run *run, const char *option, c
         return talk_failf(run->talk, TALLY_E_INVALID, "--%s=%s: write a span of time: 30d, 12h",
                           option, text);
     *ret_value = out_json_number(span_ms);
-    return TALLY_OK;
-}
-
-/* "0.93" as {"value": 93, "exponent": -2}, "1.2e21" as {"value": 12, "exponent": 20}; NULL: it
- * is no such number. */
-static json_t *decimal_of(const char *text, size_t size)
-{
-    json_int_t value = 0, exponent = 0;
-    uint64_t power = 0;
-    size_t digits = 0, i = size > 0 && text[0] == '-' ? 1 : 0;
-    const bool minus = i == 1;
-    bool fraction = false;
-
-    for (; i < size && text[i] != 'e' && text[i] != 'E'; i++) {
-        if (text[i] == '.' && !fraction && digits > 0) {
-            fraction = true;
-            continue;
-        }
-        if (text[i] < '0' || text[i] > '9' || ++digits > DIGITS_MAX) return NULL;
-        value = value * 10 + (text[i] - '0');
-        exponent -= fraction ? 1 : 0;
-    }
-    if (digits == 0 || text[i - 1] == '.') return NULL;
-    if (i++ < size) { /* e21, e+21, e-03 */
-        const bool down = i < size && text[i] == '-';
-
-        if (i < size && (down || text[i] == '+')) i++;
-        while (i + 1 < size && text[i] == '0') i++;
-        if (!decimal_parse(text + i, size - i, EXPONENT_MAX, &power)) return NULL;
-        exponent += down ? -(json_int_t)power : (json_int_t)power;
-    }
-    return json_pack("{s:I, s:I}", "value", minus ? -value : value, "exponent", exponent);
-}
-
-json_t *workflow_decimal(const char *text)
-{
-    return decimal_of(text, strlen(text));
-}
-
-static enum tally_err metrics_value(struct workflow_run *run, const char *option,
-                                    const char *text, json_t **ret_value)
-{
-    json_t *list = json_array();
-
-    for (const char *at = text; *at != '\0';) {
-        const size_t size = strcspn(at, ","), name = strcspn(at, "=,");
-        json_t *value = name < size ? decimal_of(at + name + 1, size - name - 1) : NULL;
-
-        if (value == NULL) {
-            json_decref(list);
-            return talk_failf(run->talk, TALLY_E_INVALID,
-                              "--%s=%.200s: write NAME=VALUE[,...], such as accuracy=0.93",
-                              option, text);
-        }
-        (void)json_array_append_new(list,
-                                    json_pack("{s:s%, s:o}", "name", at, name, "value", value));
-        at += size + (at[size] == ',' ? 1 : 0);
-    }
-    *ret_value = list;
     return TALLY_OK;
 }
 
@@ -405,7 +347,7 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
         return TALLY_OK;
     case FORM_PART:
         return field->part == &event_part_metric
-                   ? metrics_value(run, option, text, ret_value)
+                   ? metrics_parse(run, option, text, ret_value)
                    : record_value(run, field, option, text, ret_value);
     case FORM_SEGMENT:
     case FORM_TEXT:

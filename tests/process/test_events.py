@@ -57,6 +57,9 @@ def check_schema(name):
             refused.append(changed(example, path, one["enum"][0].split("_")[0]))
         if one.get("pattern", "").startswith("^[0-9a-f]"):
             refused.append(changed(example, path, "ABC"))
+        if path[-3:] == ("metrics", 0, "name"):
+            refused += [changed(example, path, text) for text in (" a", "a ", "a\tb", "\u00e4", "a" * 129)]
+            check(not faults(schema, changed(example, path, "Exact Match,pass@1")), "%s: its schema refuses a metric's name" % name)
     for event in refused:
         check(faults(schema, event), "%s: its schema takes %s" % (name, event))
     return len(refused)

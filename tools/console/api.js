@@ -11,8 +11,11 @@ async function ask(what, parameters = {}) {
   return text;
 }
 
+// The digits of a metric can exceed 2^53, which JSON.parse would round. They are kept as a string.
+const parse = (text) => JSON.parse(text.replace(/([{,]\s*"value":\s*)(-?\d{16,})/g, '$1"$2"'));
+
 export const askText = ask;
-export const askJson = async (what, parameters) => JSON.parse(await ask(what, parameters));
+export const askJson = async (what, parameters) => parse(await ask(what, parameters));
 
 // What is needed of a record to list it.
 export function rowOf(record) {
@@ -60,7 +63,7 @@ export async function* backwards({ text = '', ...filter } = {}) {
       const lines = (await ask('log', { ...filter, from, to })).split('\n').filter(Boolean);
       full = lines.length === 500;
       if (full) from = JSON.parse(lines.at(-1)).index + 1;
-      rows.push(...lines.filter((line) => line.toLowerCase().includes(text)).map((line) => rowOf(JSON.parse(line))));
+      rows.push(...lines.filter((line) => line.toLowerCase().includes(text)).map((line) => rowOf(parse(line))));
     }
     yield { rows: rows.reverse(), from: start };
     to = start;

@@ -42,7 +42,8 @@ export const hash = (text) => h.code({ class: 'hash', title: text }, text.slice(
 
 // {"value": 93, "exponent": -2} as "0.93"; plain digits where that is shorter.
 export function decimal({ value = 0, exponent = 0 }) {
-  if (exponent >= 0 || exponent < -18) return exponent === 0 ? String(value) : `${value}e${exponent}`;
+  const tiny = exponent < -18 && String(value).replace('-', '').length + exponent < -3;
+  if (exponent >= 0 || tiny) return exponent === 0 ? String(value) : `${value}e${exponent}`;
   const digits = String(value)
     .replace('-', '')
     .padStart(1 - exponent, '0');
@@ -79,7 +80,7 @@ export function show(value, name = '') {
     const code = h.code({ class: 'whole' }, value);
     return EVENTS.test(name) && inConsole() ? h.a({ href: `#/event/${value}` }, code) : code;
   }
-  return /^[A-Z]+(_[A-Z0-9]+)+$/.test(value) ? word(value) : String(value);
+  return name !== 'name' && /^[A-Z]+(_[A-Z0-9]+)+$/.test(value) ? word(value) : String(value);
 }
 
 // A record's fields, one a line.

@@ -83,6 +83,8 @@ static enum tally_err check_string(const struct event_field *row, const char *va
         return wrong(place, "must be the first segments of a subject, as in model/m");
     default:
         ASSERT(row->form == FORM_TEXT);
+        if (row->printable && !event_text_printable(value))
+            return wrong(place, "must be printable ASCII, without a space at either end");
         if (strlen(value) <= max) return TALLY_OK;
         (void)snprintf(text, sizeof text, "is longer than %" PRIu64 " bytes", max);
         return wrong(place, text);

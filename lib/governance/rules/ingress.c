@@ -66,6 +66,7 @@ static uint32_t event_begins(const struct event *event)
          event->type == EVENT_DEPLOYMENT_OBSERVED) &&
         event->deployment.mode != 0)
         return LEVEL_ELIGIBILITY;
+    if (event->free_metric_name) return LEVEL_ELIGIBILITY;
     return info == NULL ? 0 : info->level;
 }
 

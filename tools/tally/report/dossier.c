@@ -46,8 +46,10 @@ static void decimal_text(const json_t *decimal, char to[TEXT_SIZE])
     const json_int_t value = json_integer_value(json_object_get(decimal, "value"));
     const json_int_t exponent = json_integer_value(json_object_get(decimal, "exponent"));
     char digits[64];
+    const int count =
+        snprintf(digits, sizeof digits, "%lld", (long long)value) - (value < 0 ? 1 : 0);
 
-    if (exponent >= 0 || exponent < -18) {
+    if (exponent >= 0 || (exponent < -18 && count + exponent < -3)) {
         (void)snprintf(to, TEXT_SIZE, exponent == 0 ? "%lld" : "%llde%lld", (long long)value,
                        (long long)exponent);
         return;
