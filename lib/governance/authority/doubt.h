@@ -11,8 +11,8 @@
 
 #include "event/level.h"
 #include "governance/state/governance.h"
-#include "governance/state/legacy/mark.h"
 #include "governance/state/people.h"
+#include "governance/state/results.h"
 
 /* What was signed by stolen keys. */
 struct doubts {

@@ -47,7 +47,7 @@ void decide(const struct decide_facts *facts, const struct event *event,
     references_decide(facts, event, &failures);
     subjects_decide(facts, event, &failures);
     roots_decide(&facts->root, event, &failures);
-    marks_decide(&facts->mark, event, &failures);
+    artifacts_decide(&facts->mark, event, &failures);
     objections_decide(&facts->objection, &failures);
     stages_decide(&facts->stage, event, &failures);
     deployments_decide(&facts->deploy, event, &failures);

@@ -15,6 +15,7 @@
 #define GOVERN_DECIDE_H
 
 #include "governance/policy/policy_decide.h"
+#include "governance/rules/artifacts/artifacts.h"
 #include "governance/rules/erasures.h"
 #include "governance/rules/legacy/marks.h"
 #include "governance/rules/legacy/objections.h"

@@ -104,7 +104,7 @@ static enum tally_err gather_rooms(struct govern *govern, const struct batch *ba
     if (err == TALLY_OK) err = deployments_gather(govern, event, facts);
     if (err == TALLY_OK) err = grounds_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = people_gather_left(govern, event, facts);
-    if (err == TALLY_OK) err = marks_gather(govern, batch, event, facts);
+    if (err == TALLY_OK) err = artifacts_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = objections_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = emergencies_gather(govern, event, facts);
     if (err == TALLY_OK) err = erasures_gather(govern, event, facts);

@@ -87,7 +87,7 @@ static const struct tally_hash *root_said(const struct event *event)
     case EVENT_STAGE_TRANSITIONED:
         return &event->transition.manifest_root;
     default:
-        return marks_said(event);
+        return artifacts_asserted(event);
     }
 }
 

@@ -215,7 +215,7 @@ static void check_version(const struct decide_facts *facts, const struct event *
             RULE_BASE_REF);
     if (event->version_registered.run[0] == '\0') return;
     fail_if(failures, !completed, RULE_RUN_OPEN);
-    fail_if(failures, completed && !hash_equal(marks_used(event), &run->manifest_root),
+    fail_if(failures, completed && !hash_equal(artifacts_used(event), &run->manifest_root),
             RULE_RUN_OUTPUT);
 }
 

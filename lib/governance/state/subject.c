@@ -130,6 +130,19 @@ enum tally_err topic_find(const struct entries *entries, const char *path, size_
     return topic_get(entries, &key, ret_found, ret_topic);
 }
 
+enum tally_err house_of(const struct entries *entries, const char *subject, uint64_t *ret_house)
+{
+    const char *name = strchr(subject, '/'), *end = name == NULL ? NULL : strchr(name + 1, '/');
+    struct topic topic;
+    bool found;
+    const enum tally_err err =
+        topic_find(entries, subject, end == NULL ? strlen(subject) : (size_t)(end - subject),
+                   &found, &topic);
+
+    *ret_house = topic.registered ? topic.list : 0;
+    return err;
+}
+
 /* ---- what else is known of a subject ---- */
 
 static bool decode_about(struct bytes value, void *ret)

@@ -55,6 +55,11 @@ TALLY_NODISCARD enum tally_err topic_find(const struct entries *entries, const c
                                           size_t size, bool *ret_found,
                                           struct topic *ret_topic);
 
+/* Who answers for a subject with bytes: the base or the data set itself, or the model of a
+ * version. It is the number of that subject's list; 0: it is not registered. */
+TALLY_NODISCARD enum tally_err house_of(const struct entries *entries, const char *subject,
+                                        uint64_t *ret_house);
+
 /* What decisions ask of a subject beside that: a model has a tier and an owner, a version a
  * kind and authors, a run authors, an endpoint an environment, an incident a severity. */
 enum { ABOUT_AUTHORS_MAX = 2 * PARTIES_MAX }; /* of a run, and of a version made by it */

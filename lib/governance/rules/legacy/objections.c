@@ -76,7 +76,7 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
     if (err != TALLY_OK) return err;
     objection->answered = true;
     objection->holds = holds;
-    return marks_persons(govern, batch, event, facts, &objection->persons);
+    return artifacts_count_signers(govern, batch, event, facts, &objection->persons);
 }
 
 void objections_decide(const struct decide_objection *objection, struct failures *failures)

@@ -132,7 +132,7 @@ static enum tally_err gather_standing(struct govern *govern, const struct event 
                                       struct facts *facts)
 {
     const bool back = event->type == EVENT_DEPLOYMENT_ROLLED_BACK;
-    const struct standing_question question = {.root = *marks_used(event),
+    const struct standing_question question = {.root = *artifacts_used(event),
                                                .environment = facts->environment,
                                                .version = back ? NULL : facts->version,
                                                .time_ms = govern->time_ms,

@@ -5,7 +5,6 @@
 
 enum {
     MARK_VERSION = 4,
-    RESULT_VERSION = 3,
     ASIDE_SIZE = 32 + 3 * 8 + 2,
     SAID_SIZE = 2 * 32 + 1,
     ANCESTOR_SIZE = 32 + 2 + 8
@@ -179,19 +178,6 @@ enum tally_err asides_put(const struct entries *entries, const struct tally_hash
 
 /* ---- lineage ---- */
 
-enum tally_err house_of(const struct entries *entries, const char *subject, uint64_t *ret_house)
-{
-    const char *name = strchr(subject, '/'), *end = name == NULL ? NULL : strchr(name + 1, '/');
-    struct topic topic;
-    bool found;
-    const enum tally_err err =
-        topic_find(entries, subject, end == NULL ? strlen(subject) : (size_t)(end - subject),
-                   &found, &topic);
-
-    *ret_house = topic.registered ? topic.list : 0;
-    return err;
-}
-
 /* A path has no zeros, with which the number of a house begins. */
 static void key_of_lineage(char letter, const void *name, size_t size, uint64_t house,
                            struct entry_key *ret_key)
@@ -336,88 +322,4 @@ enum tally_err lineage_put_run(const struct entries *entries, const char *run, u
 
     key_of_lineage('n', run, strlen(run), house, &key);
     return put_lineage(entries, &key, lineage);
-}
-
-/* ---- results ---- */
-
-static bool decode_count(struct bytes value, void *ret)
-{
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    uint32_t *count = ret;
-
-    *count = bytes_get_u16(&reader);
-    return bytes_reader_done(&reader) && *count <= RESULTS_MAX;
-}
-
-enum tally_err results_count(const struct entries *entries, const struct tally_hash *root,
-                             uint32_t *ret_count)
-{
-    struct entry_key key;
-
-    *ret_count = 0;
-    entry_key_make('v', root->bytes, sizeof root->bytes, &key);
-    return entry_read(entries, &key, "count of results", decode_count, ret_count, NULL);
-}
-
-static bool decode_result(struct bytes value, void *ret)
-{
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    const uint8_t version = bytes_get_u8(&reader);
-    struct result *result = ret;
-
-    bytes_get_copy(&reader, result->event.bytes, sizeof result->event.bytes);
-    bytes_get_copy(&reader, result->root.bytes, sizeof result->root.bytes);
-    result->kind = bytes_get_u8(&reader);
-    result->verdict = bytes_get_u8(&reader);
-    result->time_ms = bytes_get_u64(&reader);
-    result->index = bytes_get_u64(&reader);
-    result->house = bytes_get_u64(&reader);
-    parties_decode(&reader, &result->by);
-    result->suite = entry_text_get(&reader);
-    return bytes_reader_done(&reader) && version == RESULT_VERSION && result->verdict >= 1 &&
-           result->verdict <= 3;
-}
-
-enum tally_err result_get(const struct entries *entries, const struct tally_hash *root,
-                          uint32_t number, struct result *ret_result)
-{
-    struct entry_key key;
-    bool found;
-    enum tally_err err;
-
-    entry_key_numbered('v', root->bytes, sizeof root->bytes, number, 2, &key);
-    err =
-        entry_read(entries, &key, "result about some bytes", decode_result, ret_result, &found);
-    return err != TALLY_OK || found ? err : entry_damaged(entries, "result about some bytes");
-}
-
-enum tally_err result_put(const struct entries *entries, const struct tally_hash *root,
-                          uint32_t number, const struct result *result)
-{
-    uint8_t value[2 * 32 + 3 + 3 * 8 + PARTIES_SIZE_MAX + 2 + LIMIT_NAME_SIZE], count[2];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct bytes_writer counter = bytes_writer(count, sizeof count);
-    struct entry_key key;
-    uint32_t known = 0;
-    enum tally_err err = results_count(entries, root, &known);
-
-    if (err != TALLY_OK) return err;
-    ASSERT(number <= known && number < RESULTS_MAX);
-    bytes_put_u8(&writer, RESULT_VERSION);
-    bytes_put(&writer, result->event.bytes, sizeof result->event.bytes);
-    bytes_put(&writer, result->root.bytes, sizeof result->root.bytes);
-    bytes_put_u8(&writer, result->kind);
-    bytes_put_u8(&writer, result->verdict);
-    bytes_put_u64(&writer, result->time_ms);
-    bytes_put_u64(&writer, result->index);
-    bytes_put_u64(&writer, result->house);
-    parties_encode(&writer, &result->by);
-    entry_text_put(&writer, result->suite);
-    ASSERT(!writer.bad);
-    entry_key_numbered('v', root->bytes, sizeof root->bytes, number, 2, &key);
-    err = entry_put(entries, &key, bytes_of(value, writer.at));
-    if (number < known) return err;
-    bytes_put_u16(&counter, (uint16_t)(number + 1));
-    entry_key_make('v', root->bytes, sizeof root->bytes, &key);
-    return err == TALLY_OK ? entry_put(entries, &key, bytes_of(count, sizeof count)) : err;
 }

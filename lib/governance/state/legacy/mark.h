@@ -9,13 +9,11 @@
  *   'l' manifest root       struct lineage: all that the bytes are built on, under any name;
  *                           the same of weights (weights.h)
  *   'l' root, house u64     struct lineage: as far as this house says so
- *   'n' path                struct lineage of a run; with a house behind it: the same
- *   'v' manifest root       u16: how many results there are about these bytes
- *   'v' root, number u16    struct result; whether it is retracted: subject.h */
+ *   'n' path                struct lineage of a run; with a house behind it: the same */
 #ifndef ENTRY_MARK_H
 #define ENTRY_MARK_H
 
-#include "governance/state/subject.h"
+#include "governance/state/results.h"
 
 /* BaseStatus of event.proto; versions have none but the last. */
 enum mark_status { MARK_NONE, MARK_ADVISORY, MARK_DEPRECATED, MARK_REVOKED };
@@ -67,11 +65,6 @@ TALLY_NODISCARD enum tally_err asides_put(const struct entries *entries,
                                           const struct tally_hash *weights,
                                           const struct aside *asides, uint32_t count);
 
-/* Who answers for a subject with bytes: the base or the data set itself, or the model of a
- * version. It is the number of that subject's list; 0: it is not registered. */
-TALLY_NODISCARD enum tally_err house_of(const struct entries *entries, const char *subject,
-                                        uint64_t *ret_house);
-
 /* Something that bytes are built on: a base or version, or a data set. */
 struct ancestor {
     struct tally_hash root;
@@ -112,27 +105,5 @@ TALLY_NODISCARD enum tally_err lineage_put(const struct entries *entries,
                                            const struct lineage *lineage);
 TALLY_NODISCARD enum tally_err lineage_put_run(const struct entries *entries, const char *run,
                                                uint64_t house, const struct lineage *lineage);
-
-/* A result about bytes, whatever names they have. */
-struct result {
-    struct tally_hash event, root; /* root: the very bytes that were judged */
-    uint8_t kind, verdict;         /* enum policy_evidence_kind, enum policy_verdict */
-    uint64_t time_ms, index;
-    uint64_t house; /* whose version it is about: house_of() */
-    struct parties by;
-    struct bytes suite; /* empty: none */
-};
-enum { RESULTS_MAX = 256 };
-TALLY_NODISCARD enum tally_err results_count(const struct entries *entries,
-                                             const struct tally_hash *root,
-                                             uint32_t *ret_count);
-/* Number `number` of these bytes. TALLY_E_CORRUPT also when there is none. */
-TALLY_NODISCARD enum tally_err result_get(const struct entries *entries,
-                                          const struct tally_hash *root, uint32_t number,
-                                          struct result *ret_result);
-/* Keep it as number `number`: behind the last one, or in the place of another. */
-TALLY_NODISCARD enum tally_err result_put(const struct entries *entries,
-                                          const struct tally_hash *root, uint32_t number,
-                                          const struct result *result);
 
 #endif

@@ -1,0 +1,196 @@
+#include "governance/rules/artifacts/artifacts.h"
+
+#include "governance/authority/person.h"
+#include "governance/policy/policy_gate.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+#include "governance/rules/legacy/marks.h"
+
+enum { STATUS_REVOKED = 3 }; /* BaseStatus */
+
+/* ---- facts ---- */
+
+/* Does the person sign this as his own will, and may he act? */
+static enum tally_err counts(const struct entries *entries, const struct batch_signer *signer,
+                             const char *principal, struct facts *facts, bool *ret_counts)
+{
+    struct principal *person = &facts->view.person;
+    bool found = false, known = false;
+    enum tally_err err = principal_get(entries, principal, &found, person);
+
+    if (err == TALLY_OK && found)
+        err = doubt_principal(entries, &facts->doubts, person, &known);
+    *ret_counts = known && !person->suspended && person->kind == POLICY_ACTOR_HUMAN &&
+                  (signer->meaning == MEANING_AUTHOR || signer->meaning == MEANING_APPROVE);
+    return err;
+}
+
+/* Has the person a role over everything that may revoke versions? */
+static bool may_revoke_all(const struct govern *govern, const struct principal *person)
+{
+    const struct policy *policy = govern->policy.version == 0 ? NULL : &govern->policy.policy;
+    const uint64_t asked =
+        policy == NULL ? 0 : policy_gate_roles(policy, policy_event_of(EVENT_VERSION_REVOKED));
+
+    for (uint32_t i = 0; i < person->roles_count; i++) {
+        const struct held_role *role = &person->roles[i];
+        const bool may = policy == NULL ? role_may(role->role, EVENT_VERSION_REVOKED)
+                                        : asked == 0 || (role_bit(policy, role) & asked) != 0;
+
+        if (may && role->scope.size == 0 &&
+            (role->expires_ms == 0 || govern->time_ms < role->expires_ms))
+            return true;
+    }
+    return false;
+}
+
+/* Distinct persons among the signers. While no policy says who may, each needs a role that may:
+ * else one with a role makes up a second person. */
+enum tally_err artifacts_count_signers(const struct govern *govern, const struct batch *batch,
+                                       const struct event *event, struct facts *facts,
+                                       uint32_t *ret_count)
+{
+    const bool answers = event->type == EVENT_CORRECTION_RECORDED;
+    const struct entries *entries = &govern->entries;
+    const struct principal *person = &facts->view.person;
+    struct ledger_key keys[LIMIT_GENESIS_SIGNERS];
+    uint32_t count = 0; /* of keys, one of each person that counts */
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++) {
+        bool found, expired, one = false;
+
+        err = key_get(entries, batch->signers[i].key_id.bytes, &found, &keys[count]);
+        if (err == TALLY_OK && found)
+            err = counts(entries, &batch->signers[i], keys[count].principal, facts, &one);
+        if (one && answers) one = may_revoke_all(govern, person);
+        if (one && !answers && govern->policy.version == 0)
+            one = roles_may(person->roles, person->roles_count, event, facts->facts.time_ms,
+                            &expired);
+        for (uint32_t k = 0; k < count; k++)
+            one = one && strcmp(keys[k].principal, keys[count].principal) != 0;
+        if (one) count++;
+    }
+    *ret_count = count;
+    return err;
+}
+
+static enum tally_err gather_named(const struct entries *entries, const struct event *event,
+                                   struct facts *facts)
+{
+    const char *named = event->bytes_changed.named;
+    struct topic topic;
+    bool found;
+    enum tally_err err;
+
+    if (named == NULL || named[0] == '\0') return TALLY_OK;
+    err = topic_find(entries, named, strlen(named), &found, &topic);
+    facts->facts.mark.named_absent = !topic.registered;
+    return err;
+}
+
+enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch,
+                                const struct event *event, struct facts *facts)
+{
+    enum tally_err err = marks_gather(govern, event, facts);
+
+    if (err != TALLY_OK || artifacts_asserted(event) == NULL) return err;
+    err = gather_named(&govern->entries, event, facts);
+    return err == TALLY_OK && artifacts_revokes(event)
+               ? artifacts_count_signers(govern, batch, event, facts,
+                                         &facts->facts.mark.persons)
+               : err;
+}
+
+/* ---- the rules ---- */
+
+const struct tally_hash *artifacts_used(const struct event *event)
+{
+    const char *role = event_type_info(event->type)->artifact;
+    const struct event_artifact *artifact = role == NULL ? NULL : event_artifact(event, role);
+
+    switch (event->type) {
+    case EVENT_APPROVAL_REQUESTED:
+    case EVENT_APPROVAL_GRANTED:
+    case EVENT_STAGE_TRANSITIONED:
+        return &event->transition.manifest_root;
+    case EVENT_ALIAS_SET:
+        return &event->alias.new_root;
+    case EVENT_DEPLOYMENT_STARTED:
+    case EVENT_DEPLOYMENT_ACTIVATED:
+        return &event->deployment.manifest_root;
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        return &event->deployment.to_root;
+    default:
+        return artifact == NULL ? NULL : &artifact->manifest_root;
+    }
+}
+
+const struct tally_hash *artifacts_asserted(const struct event *event)
+{
+    switch (event->type) {
+    case EVENT_BASE_MODEL_STATUS:
+    case EVENT_DATASET_QUARANTINED:
+    case EVENT_DATASET_RELEASED:
+    case EVENT_DATASET_CONSENT_WITHDRAWN:
+    case EVENT_VERSION_DEPRECATED:
+    case EVENT_VERSION_QUARANTINED:
+    case EVENT_VERSION_RELEASED:
+    case EVENT_VERSION_REVOKED:
+    case EVENT_VERSION_RETIRED:
+        return &event->bytes_changed.manifest_root;
+    default:
+        return NULL;
+    }
+}
+
+bool artifacts_revokes(const struct event *event)
+{
+    return event->type == EVENT_VERSION_REVOKED ||
+           (event->type == EVENT_BASE_MODEL_STATUS &&
+            event->bytes_changed.status == STATUS_REVOKED);
+}
+
+/* What it says about bytes must fit what was said of them. */
+static void check_said(const struct decide_mark *mark, const struct event *event,
+                       struct failures *failures)
+{
+    switch (event->type) {
+    case EVENT_DATASET_QUARANTINED:
+    case EVENT_VERSION_QUARANTINED:
+        fail_if(failures, mark->again, RULE_BYTES_QUARANTINED);
+        return;
+    case EVENT_DATASET_RELEASED:
+    case EVENT_VERSION_RELEASED:
+        fail_if(failures, !mark->ends_it, RULE_QUARANTINE_OTHER);
+        return;
+    case EVENT_BASE_MODEL_STATUS:
+    case EVENT_VERSION_REVOKED:
+        fail_if(failures, mark->revoked, RULE_BYTES_REVOKED);
+        return;
+    default:
+        return;
+    }
+}
+
+void artifacts_decide(const struct decide_mark *mark, const struct event *event,
+                      struct failures *failures)
+{
+    const bool starts =
+        event->type == EVENT_VERSION_REGISTERED || event->type == EVENT_RUN_STARTED;
+
+    if (artifacts_used(event) != NULL) {
+        fail_if(failures, mark->revoked, RULE_BYTES_REVOKED);
+        fail_if(failures, mark->quarantined, RULE_BYTES_QUARANTINED);
+    }
+    fail_if(failures, mark->tainted, RULE_BYTES_TAINTED);
+    fail_if(failures, mark->withdrawn, RULE_INPUT_WITHDRAWN);
+    fail_if(failures, mark->failed, RULE_BYTES_FAILED);
+    fail_if(failures, starts && mark->discouraged, RULE_BASE_DEPRECATED);
+    fail_if(failures, mark->full, RULE_LINEAGE_LIMIT);
+    fail_if(failures, mark->merged_other, RULE_MERGED_OTHER);
+    fail_if(failures, mark->named_absent, RULE_NAMED_ABSENT);
+    fail_if(failures, artifacts_revokes(event) && mark->persons < PERSONS_TO_REVOKE,
+            RULE_TWO_PERSONS);
+    check_said(mark, event, failures);
+}

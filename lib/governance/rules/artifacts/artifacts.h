@@ -1,0 +1,59 @@
+/* artifacts - the rules about the artifact that an event registers, approves or makes a
+ * finding about.
+ *
+ * The rules are the same at every feature level. The facts behind them come from
+ * legacy/marks.h at levels 1 to 3. Errors are those of the entries. */
+#ifndef GOVERNANCE_RULES_ARTIFACTS_H
+#define GOVERNANCE_RULES_ARTIFACTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
+#include <tally/verify.h>
+
+struct batch;
+struct event;
+struct facts;
+struct failures;
+struct govern;
+
+enum { PERSONS_TO_REVOKE = 2 };
+
+/* About the bytes that the event registers, approves, deploys or speaks of. */
+struct decide_mark {
+    bool revoked, quarantined;
+    bool again;        /* *.quarantined: its subject is in a quarantine already */
+    bool tainted;      /* something that they are built on is revoked */
+    bool discouraged;  /* what a run or version starts from is deprecated */
+    bool full;         /* they are built on more than is followed */
+    bool ends_it;      /* *.released: it names the quarantine that its subject is in */
+    bool merged_other; /* a source of the merge is no registered version with these bytes */
+    bool named_absent; /* the incident or successor that it names is not registered */
+    uint32_t persons;  /* what revokes: so many distinct persons signed */
+    /* From feature level 3 on, where something new begins: */
+    bool withdrawn; /* something that they are built on is withdrawn or in quarantine */
+    bool failed;    /* a test of the weights did, and no newer one passed */
+};
+
+/* The manifest root that the event puts to use, or NULL. */
+const struct tally_hash *artifacts_used(const struct event *event);
+/* The manifest root whose status the event asserts, or NULL. */
+const struct tally_hash *artifacts_asserted(const struct event *event);
+/* Does the event revoke a version or a base? */
+bool artifacts_revokes(const struct event *event);
+
+/* Count the distinct people who sign a revocation or an override and may do so. An override
+ * needs a role over everything that may revoke versions. */
+TALLY_NODISCARD enum tally_err artifacts_count_signers(const struct govern *govern,
+                                                       const struct batch *batch,
+                                                       const struct event *event,
+                                                       struct facts *facts,
+                                                       uint32_t *ret_count);
+
+TALLY_NODISCARD enum tally_err artifacts_gather(struct govern *govern,
+                                                const struct batch *batch,
+                                                const struct event *event, struct facts *facts);
+void artifacts_decide(const struct decide_mark *mark, const struct event *event,
+                      struct failures *failures);
+
+#endif
