@@ -113,6 +113,25 @@ struct bytes arena_copy(struct arena *arena, struct bytes bytes)
     return (struct bytes){copy, bytes.size};
 }
 
+/* The capacity of a list is at least the next power of two above its count. */
+void *arena_list(struct arena *arena, uint32_t count, size_t size)
+{
+    size_t capacity = 1;
+
+    while (capacity < count) capacity *= 2;
+    return arena_zalloc(arena, capacity, size);
+}
+
+void *arena_grow(struct arena *arena, void *items, uint32_t count, size_t size)
+{
+    void *grown;
+
+    if ((count & (count - 1)) != 0) return items;
+    grown = arena_list(arena, count + 1, size);
+    if (grown != NULL && count > 0) memcpy(grown, items, count * size);
+    return grown;
+}
+
 size_t arena_used(const struct arena *arena)
 {
     return arena->used;

@@ -27,6 +27,11 @@ void *arena_zalloc(struct arena *arena, size_t count, size_t size);
 /* A copy in the arena, with a NUL behind it that is not counted; data is NULL without memory.
  */
 struct bytes arena_copy(struct arena *arena, struct bytes bytes);
+/* A zeroed list of `count` items that arena_grow() can extend; NULL without memory. */
+void *arena_list(struct arena *arena, uint32_t count, size_t size);
+/* Make space for one more item in a list of `count` items. The list is empty or comes from
+ * these two functions. Returns the list, which may have moved; NULL without memory. */
+void *arena_grow(struct arena *arena, void *items, uint32_t count, size_t size);
 /* Bytes given since it was opened or reset. */
 size_t arena_used(const struct arena *arena);
 

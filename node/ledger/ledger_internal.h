@@ -40,6 +40,7 @@ struct ledger {
     struct map *map;                /* readers may prove by it */
     struct map_keeper *keeper;      /* has it on the disk */
     bool mapped;                    /* it has the entries: from feature level 3 on */
+    uint32_t map_level;             /* feature level whose entries the map has */
     struct ledger_mapping *mapping; /* they are being read; the four are its own until then */
     atomic_bool reading;            /* that goes on */
 };

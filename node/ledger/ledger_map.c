@@ -15,13 +15,17 @@
 struct leaves {
     struct map_leaf *items;
     size_t count, room;
+    uint32_t above, up_to; /* it takes the entries that begin with these feature levels */
 };
 
 static void add(void *context, struct bytes key, struct bytes value)
 {
     struct leaves *leaves = context;
-    const struct bytes part = shown(key) ? shown_part(key, value) : (struct bytes){0};
+    const uint32_t since = shown_since(key);
+    struct bytes part;
 
+    if (since <= leaves->above || since > leaves->up_to) return;
+    part = shown_part(key, value);
     if (part.data == NULL) return;
     if (leaves->count == leaves->room) {
         leaves->room = leaves->room == 0 ? 256 : 2 * leaves->room;
@@ -82,6 +86,7 @@ static enum tally_err read_stored(const struct ledger *ledger, const atomic_bool
         readers[i].store = ledger->store;
         readers[i].letter = shown_letters[i];
         readers[i].stop = stop;
+        readers[i].leaves = *ret_leaves;
         readers[i].beside =
             ledger->applied.size > LARGE &&
             pthread_create(&readers[i].thread, NULL, read_letter, &readers[i]) == 0;
@@ -108,8 +113,9 @@ static enum tally_err read_stored(const struct ledger *ledger, const atomic_bool
     return err;
 }
 
-/* Is there a map at the level of the ledger? */
-static enum tally_err has_map(struct ledger *ledger, bool *ret_has, struct tally_diag *diag)
+/* The feature level of the state, if it has a map at that level; otherwise a lower one. */
+static enum tally_err find_level(struct ledger *ledger, uint32_t *ret_level,
+                                 struct tally_diag *diag)
 {
     struct governance governance = {.level = 0};
     uint32_t level = 0;
@@ -118,14 +124,14 @@ static enum tally_err has_map(struct ledger *ledger, bool *ret_has, struct tally
     /* That is written before the state which it is about: a crash may have come between. */
     if (err == TALLY_OK && level >= LEVEL_STANDING)
         err = governance_get(&ledger_govern(ledger, diag)->entries, &governance);
-    *ret_has = governance.level >= LEVEL_STANDING;
+    *ret_level = governance.level;
     return err;
 }
 
 static enum tally_err read_map(struct ledger *ledger, const atomic_bool *stop,
                                struct tally_diag *diag)
 {
-    struct leaves stored = {.count = 0};
+    struct leaves stored = {.up_to = ledger->map_level};
     const enum tally_err err = read_stored(ledger, stop, &stored, diag);
 
     ledger->mapped = map_put(ledger->map, stored.items, stored.count) && err == TALLY_OK;
@@ -205,8 +211,8 @@ static void *read_beside(void *context)
 
 enum tally_err ledger_map_restore(struct ledger *ledger, struct tally_diag *diag)
 {
-    bool has = false;
-    enum tally_err err = has_map(ledger, &has, diag);
+    enum tally_err err = find_level(ledger, &ledger->map_level, diag);
+    const bool has = ledger->map_level >= LEVEL_STANDING;
 
     if (err == TALLY_OK && has) err = load_map(ledger, diag);
     if (err != TALLY_OK || !has || ledger->mapped) return err;
@@ -257,17 +263,46 @@ void ledger_map_stop(struct ledger *ledger)
 
 /* ---- from then on ---- */
 
+/* Entries of a higher level are stored all along, and enter the map with the upgrade. There may
+ * be millions, so the file of the map is written again instead of noting each of them. */
+static enum tally_err raise_map(struct ledger *ledger, uint32_t level, struct tally_diag *diag)
+{
+    struct leaves stored = {.above = ledger->map_level, .up_to = level}, pending = stored;
+    enum tally_err err = read_stored(ledger, NULL, &stored, diag);
+
+    state_pending(ledger->state, add, &pending);
+    if (err == TALLY_OK && !(map_put(ledger->map, stored.items, stored.count) &&
+                             map_put(ledger->map, pending.items, pending.count))) {
+        keeper_give_up(ledger->keeper, diag);
+        err = TALLY_E_BUSY;
+    }
+    keeper_outdate(ledger->keeper);
+    free(stored.items);
+    free(pending.items);
+    return err;
+}
+
+/* The map begins, or grows, with the first record of a level. */
+static enum tally_err follow_level(struct ledger *ledger, struct tally_diag *diag)
+{
+    uint32_t level = 0;
+    enum tally_err err = find_level(ledger, &level, diag);
+
+    if (err != TALLY_OK || level < LEVEL_STANDING) return err;
+    if (ledger->mapped && level > ledger->map_level) err = raise_map(ledger, level, diag);
+    ledger->map_level = level;
+    return ledger->mapped ? err : read_map(ledger, NULL, diag);
+}
+
 enum tally_err ledger_map_follow(struct ledger *ledger, struct tally_diag *diag)
 {
     struct leaves written = {.count = 0};
     enum tally_err err = ledger_wait(ledger, diag);
-    bool has = ledger->mapped;
 
-    if (err == TALLY_OK && !has) {
-        err = has_map(ledger, &has, diag); /* with the first record of the level */
-        if (err == TALLY_OK && has) err = read_map(ledger, NULL, diag);
-    }
-    if (err != TALLY_OK || !has) return err;
+    if (err == TALLY_OK && (!ledger->mapped || ledger->level > ledger->map_level))
+        err = follow_level(ledger, diag);
+    if (err != TALLY_OK || !ledger->mapped) return err;
+    written.up_to = ledger->map_level;
     state_written(ledger->state, add, &written);
     err = keeper_note(ledger->keeper, ledger->state, written.items, written.count);
     if (err == TALLY_OK && !map_put(ledger->map, written.items, written.count)) {

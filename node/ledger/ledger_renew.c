@@ -3,9 +3,9 @@
 
 #include "ledger/ledger_internal.h"
 
-/* 1 in the first release, which does not say so; more with what feature level 3 asks of
- * weights, approvals and roles. */
-enum { KEPT = 7, KEPT_SIZE = 4 + 8 };
+/* 1 in the first release, which does not say so; 7 in the second; 8 with the state of
+ * feature level 4. */
+enum { KEPT = 8, KEPT_SIZE = 4 + 8 };
 
 enum tally_err renew_say_kept(struct ledger *ledger)
 {

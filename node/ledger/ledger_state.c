@@ -371,6 +371,13 @@ void state_written(struct ledger_state *state, state_visit *visit, void *context
     topics_told(state->topics, visit, context);
 }
 
+void state_pending(struct ledger_state *state, state_visit *visit, void *context)
+{
+    for (size_t i = 0; i < state->puts_count; i++)
+        if (state->puts[i].family == STORE_STATE)
+            visit(context, state->puts[i].key, state->puts[i].value);
+}
+
 /* By family and key: a store finds a place faster from the place of a neighbour. A key is put
  * once, so that nothing else depends on the order. */
 static int compare_puts(const void *a, const void *b)

@@ -58,6 +58,8 @@ void state_topic_changed(struct ledger_state *state, struct state_topic *topic, 
 typedef void state_visit(void *context, struct bytes key, struct bytes value);
 /* What was written since the last call, or the last flush; a key may come several times. */
 void state_written(struct ledger_state *state, state_visit *visit, void *context);
+/* Every put since the last flush, each key once; topics are left out. */
+void state_pending(struct ledger_state *state, state_visit *visit, void *context);
 /* Write them all. Errors: as store_put; the state must then be closed. */
 TALLY_NODISCARD enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag);
 

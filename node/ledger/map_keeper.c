@@ -237,6 +237,12 @@ void keeper_renew(struct map_keeper *keeper, struct map *map)
     keeper->due = keeper->filed ? KEEPER_DUE : 2 * keeper->due; /* each try may take long */
 }
 
+void keeper_outdate(struct map_keeper *keeper)
+{
+    keeper->filed = false;
+    keeper->weight = keeper->due;
+}
+
 static void *save_beside(void *context)
 {
     struct map_keeper *keeper = context;

@@ -35,6 +35,8 @@ TALLY_NODISCARD enum tally_err keeper_restore(struct map_keeper *keeper,
                                               struct map **ret_map, struct tally_diag *diag);
 /* Begin anew with the map of the last flush: write all of it, now. */
 void keeper_renew(struct map_keeper *keeper, struct map *map);
+/* The map changed without a note: write the file again after the next flush. */
+void keeper_outdate(struct map_keeper *keeper);
 /* The file is damaged: remove it. The diag says so. */
 void keeper_give_up(struct map_keeper *keeper, struct tally_diag *diag);
 

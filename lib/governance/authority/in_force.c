@@ -31,6 +31,7 @@ static void survey(struct in_force *in_force)
     in_force->fields[0] = in_force->fields[1] = 0;
     in_force->evidence[0] = in_force->evidence[1] = 0;
     in_force->inputs[0] = in_force->inputs[1] = 0;
+    in_force->states[0] = in_force->states[1] = 0;
     for (uint32_t i = 0; i < in_force->policy.rules_count; i++) {
         const struct policy_rule *rule = &in_force->policy.rules[i];
 
@@ -44,6 +45,7 @@ static void survey(struct in_force *in_force)
                 in_force->quorum_roles |= clause->actor_roles;
             if (clause->type == POLICY_CLAUSE_FIELD) add_events(rule, in_force->fields);
             if (clause->type == POLICY_CLAUSE_EVIDENCE) add_events(rule, in_force->evidence);
+            if (clause->type == POLICY_CLAUSE_STATE) add_events(rule, in_force->states);
             if (asks_inputs(clause)) add_events(rule, in_force->inputs);
         }
     }
@@ -133,4 +135,16 @@ enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,
     *ret_version = newest_at(&governance, time_ms);
     doubts.from = governance.doubt_from;
     return err == TALLY_OK ? in_force_stand_in(entries, &doubts, ret_version) : err;
+}
+
+enum tally_err in_force_grace(const struct entries *entries, uint64_t time_ms,
+                              uint64_t *ret_grace_ms)
+{
+    struct policy_note note = {.keep_withdrawn_ms = 0};
+    uint64_t version = 0;
+    enum tally_err err = in_force_version(entries, time_ms, &version);
+
+    if (err == TALLY_OK && version > 0) err = policy_note_get(entries, version, &note);
+    *ret_grace_ms = note.keep_withdrawn_ms == 0 ? default_grace_ms : note.keep_withdrawn_ms;
+    return err;
 }

@@ -40,6 +40,21 @@ uint64_t role_bit(const struct policy *policy, const struct held_role *role)
     return policy_role_bit(policy, name);
 }
 
+uint64_t roles_over(const struct policy *policy, const struct principal *principal,
+                    const char *subject, uint64_t time_ms)
+{
+    uint64_t roles = 0;
+
+    for (uint32_t i = 0; i < principal->roles_count; i++) {
+        const struct held_role *role = &principal->roles[i];
+
+        if ((role->expires_ms == 0 || time_ms < role->expires_ms) &&
+            role_covers(role->scope, subject))
+            roles |= role_bit(policy, role);
+    }
+    return roles;
+}
+
 bool roles_may(const struct held_role *roles, uint32_t count, const struct event *event,
                uint64_t time_ms, bool *ret_expired)
 {

@@ -16,6 +16,9 @@ const struct held_role *role_find(const struct held_role *roles, uint32_t count,
                                   const char *name, const char *scope);
 /* policy_role_bit() of the role; 0: the policy does not name it. */
 uint64_t role_bit(const struct policy *policy, const struct held_role *role);
+/* The bits of the roles that the principal has over a subject at this time. */
+uint64_t roles_over(const struct policy *policy, const struct principal *principal,
+                    const char *subject, uint64_t time_ms);
 /* Does one of `count` roles allow to append the event at this time, while no policy is in
  * force? *ret_expired: one would, but has expired. */
 bool roles_may(const struct held_role *roles, uint32_t count, const struct event *event,

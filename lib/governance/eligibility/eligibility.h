@@ -62,6 +62,12 @@ TALLY_NODISCARD enum tally_err eligibility_review(const struct entries *entries,
                                                   const struct tally_warning **ret_warnings,
                                                   size_t *ret_count);
 
+/* The finding that blocks a new approval of a registered version, as a sentence; *ret_text is
+ * NULL if there is none. *ret_final: it is a revocation, so waiting does not help. */
+TALLY_NODISCARD enum tally_err eligibility_obstacle(const struct entries *entries,
+                                                    const char *version, uint64_t time_ms,
+                                                    const char **ret_text, bool *ret_final);
+
 /* Does the artifact with this root contain the weights with this digest? */
 TALLY_NODISCARD enum tally_err eligibility_contains(const struct entries *entries,
                                                     const struct tally_hash *root,

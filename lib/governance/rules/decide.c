@@ -48,7 +48,7 @@ void decide(const struct decide_facts *facts, const struct event *event,
     subjects_decide(facts, event, &failures);
     roots_decide(&facts->root, event, &failures);
     artifacts_decide(&facts->mark, event, &failures);
-    objections_decide(&facts->objection, &failures);
+    endings_decide(&facts->objection, &failures);
     stages_decide(&facts->stage, event, &failures);
     deployments_decide(&facts->deploy, event, &failures);
     emergencies_decide(&facts->emergency, event, &failures);

@@ -16,9 +16,8 @@
 
 #include "governance/policy/policy_decide.h"
 #include "governance/rules/artifacts/artifacts.h"
+#include "governance/rules/artifacts/endings.h"
 #include "governance/rules/erasures.h"
-#include "governance/rules/legacy/marks.h"
-#include "governance/rules/legacy/objections.h"
 #include "governance/rules/people/members.h"
 #include "governance/rules/people/people.h"
 #include "governance/rules/people/policies.h"

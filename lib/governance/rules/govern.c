@@ -1,8 +1,9 @@
 #include "governance/rules/govern.h"
 
 #include "governance/rules/artifacts/evidence.h"
+#include "governance/rules/artifacts/findings.h"
 #include "governance/rules/grounds.h"
-#include "governance/rules/legacy/weights.h"
+#include "governance/rules/release/endpoints.h"
 #include "governance/rules/release/votes.h"
 
 enum tally_err govern_open(struct govern *ret_govern)
@@ -105,7 +106,6 @@ static enum tally_err gather_rooms(struct govern *govern, const struct batch *ba
     if (err == TALLY_OK) err = grounds_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = people_gather_left(govern, event, facts);
     if (err == TALLY_OK) err = artifacts_gather(govern, batch, event, facts);
-    if (err == TALLY_OK) err = objections_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = emergencies_gather(govern, event, facts);
     if (err == TALLY_OK) err = erasures_gather(govern, event, facts);
     if (err == TALLY_OK && event->type == EVENT_LEDGER_MEMBER_CHANGED)
@@ -115,7 +115,8 @@ static enum tally_err gather_rooms(struct govern *govern, const struct batch *ba
     if (err == TALLY_OK && event->type == EVENT_ROOT_ROTATED)
         err = roots_gather(entries, batch, event, &facts->facts.root);
     if (err == TALLY_OK) err = votes_gather(govern, batch, event, facts);
-    return err == TALLY_OK ? policies_gather(govern, batch, event, facts) : err;
+    if (err == TALLY_OK) err = policies_gather(govern, batch, event, facts);
+    return err == TALLY_OK ? findings_gather(govern, batch, event, facts) : err;
 }
 
 enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
@@ -131,6 +132,8 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     facts->inputs.deprecated = false;
     facts->stage = (struct stage){.approved = false};
     facts->version = NULL;
+    facts->usage = (struct usage){.known = false};
+    facts->authority = (struct authority){.count = 0};
     if (err != TALLY_OK) return err;
     facts->doubts = doubts_of(&facts->governance);
     facts->facts.root.level = facts->governance.level;
@@ -178,14 +181,12 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
             retracted_put(entries, &event_ref(event, REL_CORRECTS)->event_hash, govern->index);
     if (err == TALLY_OK && facts->basis != NULL)
         err = basis_put(entries, govern->index, facts->basis);
-    if (err == TALLY_OK) err = marks_change(govern, event, facts);
-    if (err == TALLY_OK) err = objections_change(govern, event, facts);
     if (err == TALLY_OK) err = stages_change(govern, event, facts);
-    if (err == TALLY_OK) err = deployments_change(govern, event, facts);
+    if (err == TALLY_OK) err = endpoints_change(govern, event, facts);
     if (err == TALLY_OK) err = emergencies_change(govern, event, facts);
     if (err == TALLY_OK) err = erasures_change(govern, event, facts);
     if (err == TALLY_OK) err = subjects_change(govern, event, facts);
-    if (err == TALLY_OK) err = weights_change(govern, event);
+    if (err == TALLY_OK) err = artifacts_change(govern, event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(govern, event, facts);
     if (err == TALLY_OK) err = people_change(govern, event, facts);
     return err == TALLY_OK ? change_ledger(govern, event, facts) : err;

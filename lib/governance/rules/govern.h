@@ -17,6 +17,8 @@
 #include "governance/rules/decide.h"
 #include "governance/state/basis.h"
 #include "governance/state/duty.h"
+#include "governance/state/registration.h"
+#include "governance/state/serving.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
 #include "record/batch.h"
@@ -43,6 +45,15 @@ struct facts_view {
 };
 _Static_assert((int)RESULTS_MAX == (int)POLICY_RESULTS_MAX, "a policy can look at all of them");
 
+/* What the policy learns of the version or run that an event uses, at feature level 4. */
+struct usage {
+    bool known;
+    enum policy_input base, data; /* the worst of them; 0: there is none */
+    uint32_t states;              /* 1 << enum policy_state */
+    uint8_t tier;                 /* of an approval: by assessments and other models; or 0 */
+    struct names makers;          /* of an approval: of the weights */
+};
+
 /* What was looked up for one event. `facts` is all that decide() looks at; what stands beside
  * it says what an allowed event changes, and what a policy is asked with. Large: one for a
  * block, not on the stack of each call. */
@@ -62,11 +73,19 @@ struct facts {
     struct tally_hash actor_key; /* with which the actor signed in the sense of the type */
     uint32_t result_place;       /* among those about the bytes that are judged */
 
+    struct registration registration; /* that it makes */
+    struct usage usage;
+    struct authority authority; /* of a finding, or of a pass that may clear one; else empty */
+    struct ending override;     /* what an override does */
+    bool overrides_failure;
+
+    /* Feature levels 1 to 3: */
     enum event_type objection; /* that it sets aside */
     struct inputs inputs;      /* of the bytes that it puts to use */
     struct inputs own; /* what begins: the same, as far as the house of its subject says so */
-    struct request request;                           /* that it names, when there is one */
-    bool withdraws_request;                           /* and no approval */
+
+    struct request request; /* that it names, when there is one */
+    enum { WITHDRAWS_VOTE, WITHDRAWS_REQUEST, WITHDRAWS_APPROVAL } withdraws;
     struct approval approvals[REQUEST_APPROVALS_MAX]; /* that it relies on */
     uint32_t approvals_count;
     uint32_t approval_place;  /* approval.granted: that the request has for it */
@@ -74,6 +93,7 @@ struct facts {
     const char *version;      /* alias.*, deployment.*: which one it is about; NULL: none */
     struct bytes environment; /* deployment.*: that of the endpoint */
     struct endpoint endpoint;
+    struct served deployed; /* deployment.*: the item of the endpoint that it names */
 
     struct emergency emergency;     /* that it names, when there is one */
     struct watch watch;             /* breakglass.opened: of the environment */

@@ -79,7 +79,7 @@ static enum tally_err add_signer(struct rest *rest, const struct tally_hash *key
 }
 
 /* Others look at these events again when they decide. */
-static bool is_looked_at(const struct event *event)
+static bool is_looked_at(const struct event *event, uint32_t level)
 {
     switch (event->type) {
     case EVENT_POLICY_PUBLISHED:
@@ -93,6 +93,9 @@ static bool is_looked_at(const struct event *event)
     case EVENT_STAGE_TRANSITIONED:
     case EVENT_CORRECTION_RECORDED:
         return true;
+    case EVENT_VERSION_RELEASED:
+    case EVENT_DATASET_RELEASED:
+        return level >= LEVEL_ELIGIBILITY;
     default:
         return evidence_adds(event) || event_type_info(event->type)->effect == EFFECT_RETRACTS;
     }
@@ -114,7 +117,8 @@ enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
     enum tally_err err = TALLY_OK;
 
     facts->basis = NULL; /* nothing stands above the root keys */
-    if (facts->facts.root.speaks || !is_looked_at(event)) return TALLY_OK;
+    if (facts->facts.root.speaks || !is_looked_at(event, facts->governance.level))
+        return TALLY_OK;
     facts->basis = arena_alloc(govern->entries.arena, sizeof *facts->basis);
     rest = arena_alloc(govern->entries.arena, sizeof *rest);
     if (facts->basis == NULL || rest == NULL) return TALLY_E_NO_MEMORY;

@@ -119,6 +119,9 @@ enum rule {
     RULE_APPROVAL_STOLEN = 119,
     RULE_SET_ASIDE_BY_TWO = 120,
     RULE_OBJECTION_ABSENT = 121,
+    RULE_APPROVAL_EXPIRED = 122,
+    RULE_FAILURE_NOT_YOURS = 123,
+    RULE_ENDPOINT_LIMIT = 124,
 };
 enum {
     RULES_MAX = 128, /* more than there are; numbers are below it */

@@ -5,6 +5,8 @@
 #include "event/event_values.h"
 #include "event/level.h"
 #include "governance/authority/person.h"
+#include "governance/rules/artifacts/usage.h"
+#include "governance/rules/legacy/view.h"
 
 const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_err *err)
 {
@@ -20,22 +22,17 @@ const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_e
 
 /* ---- persons ---- */
 
-/* The roles that hold now for the subject. */
-static uint64_t roles_of(const struct view_maker *maker, const struct principal *principal,
-                         bool *ret_admin)
+/* Is it an admin of everything at this time? */
+static bool is_admin(const struct principal *principal, uint64_t time_ms)
 {
-    uint64_t roles = 0;
-
-    *ret_admin = false;
     for (uint32_t i = 0; i < principal->roles_count; i++) {
         const struct held_role *role = &principal->roles[i];
 
-        if (role->expires_ms != 0 && maker->to->view.now_ms >= role->expires_ms) continue;
-        if (role->role == ROLE_ADMIN && role->scope.size == 0) *ret_admin = true;
-        if (!role_covers(role->scope, maker->event->subject)) continue;
-        roles |= role_bit(maker->policy, role);
+        if (role->role == ROLE_ADMIN && role->scope.size == 0 &&
+            (role->expires_ms == 0 || time_ms < role->expires_ms))
+            return true;
     }
-    return roles;
+    return false;
 }
 
 enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *ret_place)
@@ -62,13 +59,14 @@ enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *re
         return TALLY_OK;
     }
     person = &to->persons[place];
-    *person =
-        (struct policy_person){.id = view_text(maker, bytes_of(id, strlen(id)), &err),
-                               .unit = view_text(maker, to->person.unit, &err),
-                               .site = view_text(maker, to->person.site, &err),
-                               .roles = roles_of(maker, &to->person, &to->is_admin[place]),
-                               .kind = (enum policy_actor)to->person.kind,
-                               .active = known && !to->person.suspended};
+    *person = (struct policy_person){
+        .id = view_text(maker, bytes_of(id, strlen(id)), &err),
+        .unit = view_text(maker, to->person.unit, &err),
+        .site = view_text(maker, to->person.site, &err),
+        .roles = roles_over(maker->policy, &to->person, maker->event->subject, to->view.now_ms),
+        .kind = (enum policy_actor)to->person.kind,
+        .active = known && !to->person.suspended};
+    to->is_admin[place] = is_admin(&to->person, to->view.now_ms);
     to->responsible[place] = view_text(maker, to->person.responsible, &err);
     if (person->kind < POLICY_ACTOR_HUMAN || person->kind > POLICY_ACTOR_ROBOT)
         person->kind = POLICY_ACTOR_ROBOT;
@@ -153,28 +151,20 @@ static enum tally_err add_voters(struct view_maker *maker)
     return err;
 }
 
-/* An approval is for weights that may have been registered before: for a stricter tier, and by
- * others who made them. */
+/* An approval is for weights that others may have made, and that may have a higher tier. */
 static enum tally_err put_weights(struct view_maker *maker)
 {
-    const struct decide_subject *subject = &maker->facts->facts.subject;
+    const struct usage *usage = &maker->facts->usage;
     struct policy_view *view = &maker->to->view;
-    struct tally_hash name;
-    struct weights weights;
-    uint8_t tier;
-    bool found;
-    enum tally_err err;
+    enum tally_err err = TALLY_OK;
 
-    if (!stages_about(maker->event->type) || !subject->registered ||
-        maker->facts->governance.level < LEVEL_STANDING)
-        return TALLY_OK;
-    err = weights_in(maker->entries, &subject->manifest_root, &name);
-    if (err == TALLY_OK) err = weights_get(maker->entries, &name, &found, &weights);
-    if (err != TALLY_OK) return err;
-    err = weights_tier(maker->entries, &weights, &tier);
-    if (err != TALLY_OK) return err;
-    if (view->tier != 0 && tier > (uint32_t)view->tier) view->tier = (enum policy_tier)tier;
-    return view_parties(maker, weights.makers, weights.makers_count, &view->authors);
+    if (!stages_about(maker->event->type)) return TALLY_OK;
+    if (maker->facts->governance.level < LEVEL_ELIGIBILITY) return legacy_view_weights(maker);
+    if (view->tier != 0 && usage->tier > (uint32_t)view->tier)
+        view->tier = (enum policy_tier)usage->tier;
+    for (uint32_t i = 0; i < usage->makers.count && err == TALLY_OK; i++)
+        err = view_party(maker, usage->makers.items[i], &view->authors);
+    return err;
 }
 
 static enum tally_err gather_persons(struct view_maker *maker, const struct batch *batch)
@@ -297,53 +287,55 @@ static enum tally_err find_version(struct view_maker *maker, enum event_subject_
     return about_get(maker->entries, maker->version, strlen(maker->version), &maker->judged);
 }
 
-/* What the bases and data sets of the version, or of what begins, have become. */
-static enum tally_err put_inputs(struct view_maker *maker)
+/* What findings say about the version or run, and about its inputs. */
+static enum tally_err put_findings(struct view_maker *maker)
 {
-    struct facts *facts = maker->facts;
+    const struct in_force *policy = &maker->govern->policy;
+    const struct usage *usage = &maker->facts->usage;
     struct policy_view *view = &maker->to->view;
-    uint64_t house;
-    enum tally_err err = house_of(maker->entries, maker->event->subject, &house);
+    enum tally_err err = TALLY_OK;
 
-    if (err == TALLY_OK && facts->inputs.lineage.count == 0 && maker->version != NULL &&
-        facts->facts.subject.registered)
-        err = inputs_of(maker->entries, &facts->facts.subject.manifest_root,
-                        marks_reach(facts, maker->event), house, &facts->inputs);
-    view->base = facts->inputs.base;
-    view->data = facts->inputs.data;
+    if (maker->facts->governance.level < LEVEL_ELIGIBILITY) {
+        if (asks(policy->inputs, view->event)) err = legacy_view_inputs(maker);
+        return err == TALLY_OK ? legacy_view_states(maker) : err;
+    }
+    if (asks(policy->inputs, view->event) || asks(policy->states, view->event))
+        err = usage_gather_subject(maker->govern, maker->event, maker->facts);
+    view->base = usage->base;
+    view->data = usage->data;
+    view->states |= usage->states;
     return err;
 }
 
-/* What has become of the version, and of its bytes under any name. */
+/* The stage of the version that is the subject. */
 static enum tally_err put_states(struct view_maker *maker)
 {
-    const struct facts *facts = maker->facts;
     struct policy_view *view = &maker->to->view;
-    const struct decide_subject *subject = &facts->facts.subject;
-    struct home about;
     struct stage stage = {.approved = false};
-    uint64_t house;
-    enum tally_err err;
+    enum tally_err err = TALLY_OK;
 
-    if (maker->version == NULL ||
-        event_subject_kind(maker->event->subject, NULL) != SUBJECT_VERSION)
-        return TALLY_OK;
-    err = house_of(maker->entries, maker->version, &house);
-    if (err == TALLY_OK)
-        err = words_about(maker->entries, &subject->manifest_root,
-                          marks_reach(facts, maker->event), house, &about);
-    if (err == TALLY_OK && view->environment[0] != '\0')
+    if (view->environment[0] != '\0')
         err = stage_get(maker->entries, maker->version, text_bytes(view->environment), &stage);
-    if (err != TALLY_OK) return err;
-    if (about.mark.quarantines > 0) view->states |= 1U << POLICY_STATE_QUARANTINED;
-    if (about.mark.status == MARK_REVOKED) view->states |= 1U << POLICY_STATE_REVOKED;
-    if (inputs_tainted(&facts->inputs)) view->states |= 1U << POLICY_STATE_TAINTED;
     if (maker->judged.deprecated) view->states |= 1U << POLICY_STATE_DEPRECATED;
-    if (subject->ended && about.mark.status != MARK_REVOKED)
+    if (maker->facts->facts.subject.ended && (view->states >> POLICY_STATE_REVOKED & 1) == 0)
         view->states |= 1U << POLICY_STATE_RETIRED;
     if (stage.approved) view->states |= 1U << POLICY_STATE_APPROVED;
     if (stage.live > 0) view->states |= 1U << POLICY_STATE_ACTIVE;
-    return TALLY_OK;
+    return err;
+}
+
+/* From feature level 4 on a rule matches an environment by its kind, too. */
+static enum tally_err put_environment_kind(struct view_maker *maker)
+{
+    struct policy_view *view = &maker->to->view;
+    struct setting environment;
+    enum tally_err err;
+
+    if (view->environment[0] == '\0' || maker->facts->governance.level < LEVEL_ELIGIBILITY)
+        return TALLY_OK;
+    err = setting_of_environment(maker->entries, text_bytes(view->environment), &environment);
+    view->environment_kind = environment_kind_word(environment.grade);
+    return err;
 }
 
 static enum tally_err gather_subject(struct view_maker *maker)
@@ -364,9 +356,9 @@ static enum tally_err gather_subject(struct view_maker *maker)
     if ((facts & FACT_TIER) != 0) put_tier(maker, kind);
     if ((facts & FACT_KIND) != 0) put_kind(maker, kind);
     if ((facts & FACT_ENVIRONMENT) != 0) err = put_environment(maker);
-    if (err == TALLY_OK && asks(maker->govern->policy.inputs, view->event))
-        err = put_inputs(maker);
-    if (err == TALLY_OK) err = put_states(maker);
+    if (err == TALLY_OK) err = put_environment_kind(maker);
+    if (err == TALLY_OK) err = put_findings(maker);
+    if (err == TALLY_OK && kind == SUBJECT_VERSION) err = put_states(maker);
     if (event->data_class > POLICY_CLASS_PERSONAL)
         view->unknown |= FACT_DATA_CLASS;
     else

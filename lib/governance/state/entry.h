@@ -12,16 +12,22 @@
  * Ownership     What a struct borrows lives in entries->arena.
  * Bytes         Numbers are big-endian. One letter begins each key of ENTRY_STATE:
  *
- *   a b l n v      mark.h          what was said of bytes, what they are built on, results
- *   c d j q V x X  stage.h         requests, approvals, stages, aliases, deployments
- *   e i m r s t w  subject.h       subjects, types, events
- *   f              weights.h       weights, whatever the bytes around them are
- *   g              governance.h    what counts for all events, and policies
- *   h o u          duty.h          emergencies, holds, retention, commitments
- *   k p z Z        people.h        keys, principals, who has a role
- *   y              basis.h         what records rest on
+ *   B I N O        registration.h     what subjects were registered with
+ *   F P W          content.h          findings about weights and data, and passes
+ *   C T            terms.h            the terms of approvals
+ *   U d j          serving.h          endpoints, aliases, and since when artifacts serve
+ *   c q V x X      stage.h            requests, votes, stages
+ *   e i m r s t w  subject.h          subjects, types, events
+ *   g              governance.h       what counts for all events, and policies
+ *   h o u          duty.h             emergencies, holds, retention, commitments
+ *   k p z Z        people.h           keys, principals, who has a role
+ *   v              results.h          results about artifacts
+ *   y              basis.h            what records rest on
+ *   a b l n        legacy/mark.h      findings and lineage at feature levels 1 to 3
+ *   f              legacy/weights.h   weights at feature level 3
  *
- * shown.h says which of them can be shown to who has no ledger. */
+ * The entries of level 4 are kept at every level, so that an upgrade only changes the rules.
+ * shown.h says which entries a status proof can contain. */
 #ifndef ENTRY_ENTRY_H
 #define ENTRY_ENTRY_H
 

@@ -1,8 +1,16 @@
 #include "governance/state/governance.h"
 
 #include "base/assert.h"
+#include "event/level.h"
 
-enum { GOVERNANCE_VERSION = 3, NOTE_SIZE = 8 + 32 + 8 };
+enum { NOTE_SIZE = 8 + 32 + 8 };
+
+/* Every status proof contains this entry. A verifier that does not know the ledger's level must
+ * fail to decode it, or it would answer by the entries of an older level. */
+static uint8_t version_at(uint32_t level)
+{
+    return (uint8_t)(level < LEVEL_STANDING ? LEVEL_STANDING : level);
+}
 
 static bool decode_governance(struct bytes value, void *ret)
 {
@@ -23,7 +31,7 @@ static bool decode_governance(struct bytes value, void *ret)
     governance->members = bytes_get_u64(&reader);
     bytes_get_copy(&reader, governance->digest.bytes, 32);
     bytes_get_copy(&reader, governance->previous.bytes, 32);
-    return bytes_reader_done(&reader) && version == GOVERNANCE_VERSION;
+    return bytes_reader_done(&reader) && version == version_at(governance->level);
 }
 
 enum tally_err governance_get(const struct entries *entries, struct governance *ret_governance)
@@ -45,7 +53,7 @@ enum tally_err governance_put(const struct entries *entries,
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct entry_key key;
 
-    bytes_put_u8(&writer, GOVERNANCE_VERSION);
+    bytes_put_u8(&writer, version_at(governance->level));
     bytes_put_u32(&writer, governance->level);
     for (int i = 0; i < 5; i++) bytes_put_u32(&writer, governance->incidents[i]);
     bytes_put_u32(&writer, governance->lines);

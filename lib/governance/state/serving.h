@@ -25,7 +25,7 @@ enum { ENDPOINT_SERVED_MAX = 1024 }; /* live artifacts; and as many observations
 /* Any number of live and observed artifacts, and at most one rollout; the oldest first. */
 struct endpoint {
     uint32_t count;
-    struct served *items; /* has capacity for one more */
+    struct served *items; /* arena_grow() can extend it */
 };
 TALLY_NODISCARD enum tally_err endpoint_get(const struct entries *entries, const char *path,
                                             struct endpoint *ret_endpoint);

@@ -1,12 +1,13 @@
 #include "governance/state/shown.h"
 
 #include "crypto/hash.h"
+#include "event/level.h"
 #include "governance/state/subject.h"
 
 enum { HASH = 1 + TALLY_HASH_BYTES, GROUP_BYTES = 3 };
 
 /* Anybody may have made the key: what is read of it must be there. */
-bool shown(struct bytes key)
+static bool shown_at_level_3(struct bytes key)
 {
     const size_t behind = key.size < HASH ? 0 : key.size - HASH; /* a hash */
 
@@ -31,6 +32,26 @@ bool shown(struct bytes key)
         return key.size == 1 + 4 || key.size == 1 + 8 || key.size == 2 + 8;
     default:
         return false;
+    }
+}
+
+uint32_t shown_since(struct bytes key)
+{
+    if (shown_at_level_3(key)) return LEVEL_STANDING;
+    if (key.size < 2) return 0;
+    switch (key.data[0]) {
+    case 'N':
+    case 'O':
+    case 'T':
+        return LEVEL_ELIGIBILITY;
+    case 'P':
+    case 'U':
+    case 'W':
+        return key.size >= HASH ? LEVEL_ELIGIBILITY : 0;
+    case 'g': /* the text of a policy */
+        return key.size == 1 + 8 ? LEVEL_ELIGIBILITY : 0;
+    default:
+        return 0;
     }
 }
 
@@ -73,13 +94,21 @@ static struct bytes group_of(struct bytes key)
     case 'f':
     case 'l':
     case 'v':
+    case 'P':
+    case 'U':
+    case 'W':
         return bytes_of(name.data, TALLY_HASH_BYTES);
+    case 'N':
+    case 'O':
+        if (bytes_begin_with(name, text_bytes("model/"))) return house(name);
+        return text_bytes(key.data[0] == 'N' ? ledger : "inputs");
     case 'x':
         if (name.data[0] == 0) return bytes_of(name.data + 1, TALLY_HASH_BYTES);
         return house(name);
     case 's':
     case 'V':
     case 'X':
+    case 'T':
         return house(name);
     case 'y':
         if (name.size == 8) return key; /* the basis of a record */

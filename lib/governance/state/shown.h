@@ -1,18 +1,20 @@
-/* shown - the entries that a ledger can show to who has none: those that standing_find() asks
- * for (governance/eligibility/legacy/standing.h), each a leaf of the ledger's map (map/map.h).
+/* shown - the state entries that a status proof can contain. Each is a leaf of the state tree
+ * (map/map.h).
  *
- * From feature level 3 on the map's root is in the ledger's records. So a key or a value that
- * is encoded in another way needs a new level; docs/formats.md describes them. What is shown of
- * a subject is what its topic begins with: its list grows with every event below it.
+ * From feature level 3 on, the root of that tree is in the ledger's records. A key or a value
+ * with another encoding therefore needs a new level; docs/present.md describes them. Of a
+ * subject only the beginning of its topic is shown, because its list grows with every event
+ * below it. At level 4 the entries of state/legacy stay in the tree and no longer change.
  *
- * Place         SHA-256(key), its first 3 bytes replaced by those of SHA-256(group): entries
- *               that are read together lie together, and a proof of them is short.
+ * The position of a leaf is SHA-256(key), with its first 3 bytes replaced by those of
+ * SHA-256(group). Entries that are read together are then neighbours, and their proof is short.
  *
- *   group                      of
- *   the 32 bytes               a, f, l, v and the x of bytes: what is known of them
- *   model/<m>, or the like     s, V, x and X of a subject: the first two words of its path
- *   "ledger"                   g, r, and of y thefts and notes of policies: few, or all alike
- *   the key                    every other */
+ *   group           entries
+ *   the 32 bytes    a, f, l, v, P, U, W, and the x of an artifact
+ *   model/<m> etc.  s, V, x, X, T, and the N and O of a model: the first two path segments
+ *   "ledger"        g, r, the N of an environment, and the y of thefts and policies
+ *   "inputs"        the O of bases and data sets
+ *   the key         every other */
 #ifndef ENTRY_SHOWN_H
 #define ENTRY_SHOWN_H
 
@@ -20,9 +22,14 @@
 #include "map/map_proof.h"
 
 /* With which their keys begin. */
-static const char shown_letters[] = "VXafglrsvxy";
-/* Does the map have entries with this key? */
-bool shown(struct bytes key);
+static const char shown_letters[] = "NOPTUVWXafglrsvxy";
+/* The feature level from which the state tree has the entry with this key; 0: it never has. */
+uint32_t shown_since(struct bytes key);
+/* Does the state tree have the entry with this key at some level? */
+static inline bool shown(struct bytes key)
+{
+    return shown_since(key) != 0;
+}
 /* What the map has of the value of such a key; data is NULL when that is nothing. */
 struct bytes shown_part(struct bytes key, struct bytes value);
 /* The same as a whole value, for those who decode one; data is NULL without memory. */

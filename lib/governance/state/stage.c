@@ -2,14 +2,7 @@
 
 #include "base/assert.h"
 
-enum {
-    REQUEST_VERSION = 1,
-    APPROVAL_VERSION = 1,
-    STAGE_VERSION = 2,
-    ENDPOINT_VERSION = 1,
-    CONSENT_VERSION = 1
-};
-enum { DEPLOYED_SIZE_MAX = 2 + LIMIT_SUBJECT_SIZE + 2 + LIMIT_NAME_SIZE + 32 };
+enum { REQUEST_VERSION = 1, APPROVAL_VERSION = 1, STAGE_VERSION = 2, CONSENT_VERSION = 1 };
 _Static_assert(sizeof(struct tally_hash) == 32, "a list of hashes is read in place");
 _Static_assert(_Alignof(struct tally_hash) == 1, "at any place");
 
@@ -319,98 +312,4 @@ enum tally_err approved_before(const struct entries *entries, struct bytes versi
 
     key_there('X', version, environment, &key);
     return entry_get(entries, &key, ret_version);
-}
-
-/* ---- deployments and aliases ---- */
-
-static void encode_deployed(struct bytes_writer *writer, const struct deployed *deployed)
-{
-    entry_text_put(writer, deployed->version);
-    entry_text_put(writer, deployed->name);
-    bytes_put(writer, deployed->manifest_root.bytes, 32);
-}
-
-static void get_deployed(struct bytes_reader *reader, struct deployed *ret_deployed)
-{
-    ret_deployed->version = entry_text_get(reader);
-    ret_deployed->name = entry_text_get(reader);
-    bytes_get_copy(reader, ret_deployed->manifest_root.bytes, 32);
-}
-
-static bool decode_endpoint(struct bytes value, void *ret)
-{
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    const uint8_t version = bytes_get_u8(&reader);
-    struct endpoint *endpoint = ret;
-
-    get_deployed(&reader, &endpoint->live);
-    get_deployed(&reader, &endpoint->next);
-    return bytes_reader_done(&reader) && version == ENDPOINT_VERSION;
-}
-
-enum tally_err endpoint_get(const struct entries *entries, const char *path,
-                            struct endpoint *ret_endpoint)
-{
-    struct entry_key key;
-
-    *ret_endpoint = (struct endpoint){.live = {.version = {0}}};
-    entry_key_make('d', path, strlen(path), &key);
-    return entry_read(entries, &key, "endpoint", decode_endpoint, ret_endpoint, NULL);
-}
-
-enum tally_err endpoint_put(const struct entries *entries, const char *path,
-                            const struct endpoint *endpoint)
-{
-    uint8_t value[1 + 2 * DEPLOYED_SIZE_MAX];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
-
-    bytes_put_u8(&writer, ENDPOINT_VERSION);
-    encode_deployed(&writer, &endpoint->live);
-    encode_deployed(&writer, &endpoint->next);
-    ASSERT(!writer.bad);
-    entry_key_make('d', path, strlen(path), &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
-}
-
-static void key_of_alias(const char *model, const char *environment, const char *alias,
-                         struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {text_bytes(model), text_bytes(environment),
-                                  text_bytes(alias)};
-
-    entry_key_parts('j', parts, 3, ret_key);
-}
-
-static bool decode_deployed(struct bytes value, void *ret)
-{
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-
-    get_deployed(&reader, ret);
-    return bytes_reader_done(&reader);
-}
-
-enum tally_err alias_get(const struct entries *entries, const char *model,
-                         const char *environment, const char *alias,
-                         struct deployed *ret_deployed)
-{
-    struct entry_key key;
-
-    *ret_deployed = (struct deployed){.version = {0}};
-    key_of_alias(model, environment, alias, &key);
-    return entry_read(entries, &key, "alias", decode_deployed, ret_deployed, NULL);
-}
-
-enum tally_err alias_put(const struct entries *entries, const char *model,
-                         const char *environment, const char *alias,
-                         const struct deployed *deployed)
-{
-    uint8_t value[DEPLOYED_SIZE_MAX];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
-
-    encode_deployed(&writer, deployed);
-    ASSERT(!writer.bad);
-    key_of_alias(model, environment, alias, &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
 }

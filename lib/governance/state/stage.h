@@ -1,4 +1,4 @@
-/* stage - requests, approvals, stages, aliases and deployments, as they are kept (entry.h).
+/* stage - requests, approvals and stages, as they are kept (entry.h).
  *
  *   key                                  value
  *   'q' request (event hash)             struct request
@@ -8,9 +8,7 @@
  *   'x' 0, manifest root, environment    the version with these bytes that was approved there
  *                                        last
  *   'X' version, 0, environment          the one that was approved with these bytes before it
- *   'V' version, 0, environment          struct consent: by whom, and on what grounds
- *   'd' endpoint                         struct endpoint
- *   'j' model, 0, environment, 0, alias  struct deployed: where it points */
+ *   'V' version, 0, environment          struct consent: by whom, and on what grounds */
 #ifndef ENTRY_STAGE_H
 #define ENTRY_STAGE_H
 
@@ -58,14 +56,17 @@ TALLY_NODISCARD enum tally_err approval_put(const struct entries *entries,
                                             const struct tally_hash *request, uint32_t number,
                                             const struct approval *approval);
 
-/* A version in an environment; zeros when nothing happened there. */
+/* A version in an environment; zeros when nothing happened there. After a withdrawal `index`
+ * still names the record of the last approval. */
 struct stage {
     bool approved;
     uint32_t live;                /* endpoints that serve it */
     struct tally_hash transition; /* the event that approved it; of its record: */
     uint64_t index, time_ms;
-    uint64_t policy;           /* version that decided it; 0: none was in force */
-    struct tally_hash request; /* that was carried out; before, the newest; zeros: none */
+    uint64_t policy; /* version that decided it; 0: none was in force */
+    /* The newest request; zeros: none. Once one is carried out, this is that request up to
+     * feature level 3, and zeros at level 4. */
+    struct tally_hash request;
 };
 TALLY_NODISCARD enum tally_err stage_get(const struct entries *entries, const char *version,
                                          struct bytes environment, struct stage *ret_stage);
@@ -104,25 +105,5 @@ TALLY_NODISCARD enum tally_err approved_put(const struct entries *entries,
 TALLY_NODISCARD enum tally_err approved_before(const struct entries *entries,
                                                struct bytes version, struct bytes environment,
                                                struct bytes *ret_version);
-
-/* A version and its bytes somewhere. */
-struct deployed {
-    struct bytes version; /* empty: nothing */
-    struct bytes name;    /* of the deployment; empty for an alias */
-    struct tally_hash manifest_root;
-};
-struct endpoint {
-    struct deployed live, next; /* next: being brought there */
-};
-TALLY_NODISCARD enum tally_err endpoint_get(const struct entries *entries, const char *path,
-                                            struct endpoint *ret_endpoint);
-TALLY_NODISCARD enum tally_err endpoint_put(const struct entries *entries, const char *path,
-                                            const struct endpoint *endpoint);
-TALLY_NODISCARD enum tally_err alias_get(const struct entries *entries, const char *model,
-                                         const char *environment, const char *alias,
-                                         struct deployed *ret_deployed);
-TALLY_NODISCARD enum tally_err alias_put(const struct entries *entries, const char *model,
-                                         const char *environment, const char *alias,
-                                         const struct deployed *deployed);
 
 #endif

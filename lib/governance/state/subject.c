@@ -130,14 +130,28 @@ enum tally_err topic_find(const struct entries *entries, const char *path, size_
     return topic_get(entries, &key, ret_found, ret_topic);
 }
 
+static size_t top_size(const char *path)
+{
+    const char *name = strchr(path, '/');
+
+    return name == NULL ? strlen(path) : (size_t)(name + 1 - path) + strcspn(name + 1, "/");
+}
+
+const char *subject_top(struct arena *arena, const char *path)
+{
+    return (const char *)arena_copy(arena, bytes_of(path, top_size(path))).data;
+}
+
+bool subject_same_top(const char *a, const char *b)
+{
+    return bytes_equal(bytes_of(a, top_size(a)), bytes_of(b, top_size(b)));
+}
+
 enum tally_err house_of(const struct entries *entries, const char *subject, uint64_t *ret_house)
 {
-    const char *name = strchr(subject, '/'), *end = name == NULL ? NULL : strchr(name + 1, '/');
     struct topic topic;
     bool found;
-    const enum tally_err err =
-        topic_find(entries, subject, end == NULL ? strlen(subject) : (size_t)(end - subject),
-                   &found, &topic);
+    const enum tally_err err = topic_find(entries, subject, top_size(subject), &found, &topic);
 
     *ret_house = topic.registered ? topic.list : 0;
     return err;

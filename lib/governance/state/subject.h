@@ -60,6 +60,12 @@ TALLY_NODISCARD enum tally_err topic_find(const struct entries *entries, const c
 TALLY_NODISCARD enum tally_err house_of(const struct entries *entries, const char *subject,
                                         uint64_t *ret_house);
 
+/* The first two segments of a path, in the arena: model/m of model/m/version/1. NULL without
+ * memory. */
+const char *subject_top(struct arena *arena, const char *path);
+/* Do two paths have the same first two segments? */
+bool subject_same_top(const char *a, const char *b);
+
 /* What decisions ask of a subject beside that: a model has a tier and an owner, a version a
  * kind and authors, a run authors, an endpoint an environment, an incident a severity. */
 enum { ABOUT_AUTHORS_MAX = 2 * PARTIES_MAX }; /* of a run, and of a version made by it */

@@ -50,7 +50,8 @@ extern "C" {
     X(E_LEVEL, 26, false, "the feature level does not fit")                                    \
     X(E_WITHDRAWN, 27, false, "learned from data that are withdrawn or in quarantine")         \
     X(E_FAILED, 28, false, "the newest test of some suite failed")                             \
-    X(E_IN_DOUBT, 29, false, "approved with a vote of a stolen key")
+    X(E_IN_DOUBT, 29, false, "approved with a vote of a stolen key")                           \
+    X(E_WARNING, 30, false, "approved with a warning, which a strict check refuses")
 
 enum tally_err {
 #define X(name, value, retry, text) TALLY_##name = (value),

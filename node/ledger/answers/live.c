@@ -66,11 +66,11 @@ static enum tally_err warn(struct gate *gate, const struct tally_hash *root,
     return err;
 }
 
-static enum tally_err judge(struct gate *gate, const struct deployed *live,
+static enum tally_err judge(struct gate *gate, const struct served *live,
                             struct bytes environment, struct tally_live_endpoint *to)
 {
     const struct entries *entries = &gate->govern.entries;
-    const struct bytes version = arena_copy(entries->arena, live->version);
+    const struct bytes version = arena_copy(entries->arena, text_bytes(live->version));
     const struct standing_question question = {.root = live->manifest_root,
                                                .environment = environment,
                                                .model = (const char *)version.data,
@@ -94,13 +94,22 @@ static enum tally_err judge(struct gate *gate, const struct deployed *live,
     return warn(gate, &live->manifest_root, to);
 }
 
-static enum tally_err put_names(const struct entries *entries, const struct endpoint *endpoint,
-                                struct tally_live_endpoint *to)
+/* The newest item in this state, or an empty one. */
+static const struct served *newest(const struct endpoint *endpoint, enum served_how how)
 {
-    to->deployment = (const char *)arena_copy(entries->arena, endpoint->live.name).data;
-    to->next_deployment = (const char *)arena_copy(entries->arena, endpoint->next.name).data;
-    memcpy(to->next_root, endpoint->next.manifest_root.bytes, sizeof to->next_root);
-    return to->deployment == NULL || to->next_deployment == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    static const struct served none = {.version = "", .name = ""};
+    const struct served *found = endpoint_find(endpoint, how, NULL);
+
+    return found == NULL ? &none : found;
+}
+
+static void put_names(const struct endpoint *endpoint, struct tally_live_endpoint *to)
+{
+    const struct served *next = newest(endpoint, SERVED_ROLLOUT);
+
+    to->deployment = newest(endpoint, SERVED_LIVE)->name;
+    to->next_deployment = next->name;
+    memcpy(to->next_root, next->manifest_root.bytes, sizeof to->next_root);
 }
 
 /* The page that has this endpoint alone. TALLY_E_NOT_FOUND: it is not registered. */
@@ -129,12 +138,12 @@ static enum tally_err is_wanted(const struct entries *entries,
     enum tally_err err = TALLY_OK;
 
     *ret_wanted =
-        (endpoint->live.version.size > 0 || is_named(query->endpoint)) &&
+        (endpoint_count(endpoint, SERVED_LIVE) > 0 || is_named(query->endpoint)) &&
         (environment[0] == '\0' || bytes_equal(text_bytes(environment), about->environment));
     if (query->weights == NULL || !*ret_wanted) return TALLY_OK;
     memcpy(alias.bytes, query->weights, sizeof alias.bytes);
     weights_named(&alias, &weights);
-    err = weights_in(entries, &endpoint->live.manifest_root, &live);
+    err = weights_in(entries, &newest(endpoint, SERVED_LIVE)->manifest_root, &live);
     *ret_wanted = err == TALLY_OK && hash_equal(&live, &weights);
     return err;
 }
@@ -169,8 +178,9 @@ enum tally_err ledger_live(struct store *store, struct arena *arena,
         if (err == TALLY_OK) err = is_wanted(&entries, query, &endpoint, &about, &wanted);
         if (err != TALLY_OK || !wanted) continue;
         endpoints[count].endpoint = page->names[i];
-        err = judge(&gate, &endpoint.live, about.environment, &endpoints[count++]);
-        if (err == TALLY_OK) err = put_names(&entries, &endpoint, &endpoints[count - 1]);
+        err = judge(&gate, newest(&endpoint, SERVED_LIVE), about.environment,
+                    &endpoints[count++]);
+        if (err == TALLY_OK) put_names(&endpoint, &endpoints[count - 1]);
     }
     gate_close(&gate);
     *ret_result = (struct tally_live_result){

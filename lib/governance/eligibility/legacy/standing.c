@@ -43,19 +43,6 @@ static enum tally_err judge_bytes(struct asking *asking)
     return err;
 }
 
-/* How long may what is live stay so on data that are withdrawn? */
-static enum tally_err find_grace(const struct asking *asking, uint64_t *ret_ms)
-{
-    const struct entries *entries = asking->entries;
-    struct policy_note note = {.keep_withdrawn_ms = 0};
-    uint64_t version = 0;
-    enum tally_err err = in_force_version(entries, asking->question->time_ms, &version);
-
-    if (err == TALLY_OK && version > 0) err = policy_note_get(entries, version, &note);
-    *ret_ms = note.keep_withdrawn_ms == 0 ? standing_grace_ms : note.keep_withdrawn_ms;
-    return err;
-}
-
 /* When must these data be gone? 0: they may stay. */
 static enum tally_err find_end(const struct asking *asking, const struct home *about,
                                uint64_t *ret_ms)
@@ -68,7 +55,7 @@ static enum tally_err find_end(const struct asking *asking, const struct home *a
     if (asking->question->back) return TALLY_OK;
     *ret_ms = 1; /* at once */
     if (asking->reach != REACH_HOME) return TALLY_OK;
-    err = find_grace(asking, &grace_ms);
+    err = in_force_grace(asking->entries, asking->question->time_ms, &grace_ms);
     *ret_ms = about->withdrawn_ms + grace_ms;
     return err;
 }

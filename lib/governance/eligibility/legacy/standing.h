@@ -47,7 +47,6 @@ struct standing_question {
         back; /* to what was approved before, from level 3 on: tests, withdrawn data and the end
                 * of the version are no reason against it */
 };
-static const uint64_t standing_grace_ms = UINT64_C(30) * 24 * 60 * 60 * 1000;
 
 struct standing {
     enum standing_answer answer;

@@ -2,9 +2,15 @@
 
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
+#include "governance/rules/artifacts/findings.h"
+#include "governance/rules/artifacts/incidents.h"
+#include "governance/rules/artifacts/registrations.h"
+#include "governance/rules/artifacts/usage.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/legacy/marks.h"
+#include "governance/rules/legacy/objections.h"
+#include "governance/rules/legacy/weights.h"
 
 enum { STATUS_REVOKED = 3 }; /* BaseStatus */
 
@@ -92,8 +98,17 @@ static enum tally_err gather_named(const struct entries *entries, const struct e
 enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch,
                                 const struct event *event, struct facts *facts)
 {
-    enum tally_err err = marks_gather(govern, event, facts);
+    enum tally_err err = TALLY_OK;
 
+    if (registrations_about(event->type)) err = registrations_gather(govern, event, facts);
+    if (err != TALLY_OK) return err;
+    if (facts->governance.level >= LEVEL_ELIGIBILITY) {
+        err = usage_gather(govern, event, facts);
+        if (err == TALLY_OK) err = endings_gather(govern, batch, event, facts);
+    } else {
+        err = marks_gather(govern, event, facts);
+        if (err == TALLY_OK) err = objections_gather(govern, batch, event, facts);
+    }
     if (err != TALLY_OK || artifacts_asserted(event) == NULL) return err;
     err = gather_named(&govern->entries, event, facts);
     return err == TALLY_OK && artifacts_revokes(event)
@@ -193,4 +208,27 @@ void artifacts_decide(const struct decide_mark *mark, const struct event *event,
     fail_if(failures, artifacts_revokes(event) && mark->persons < PERSONS_TO_REVOKE,
             RULE_TWO_PERSONS);
     check_said(mark, event, failures);
+}
+
+/* ---- what it changes ---- */
+
+static enum tally_err change_legacy(struct govern *govern, const struct event *event,
+                                    struct facts *facts)
+{
+    enum tally_err err = marks_change(govern, event, facts);
+
+    if (err == TALLY_OK) err = objections_change(govern, event, facts);
+    return err == TALLY_OK ? weights_change(govern, event) : err;
+}
+
+enum tally_err artifacts_change(struct govern *govern, const struct event *event,
+                                struct facts *facts)
+{
+    enum tally_err err = facts->governance.level >= LEVEL_ELIGIBILITY
+                             ? endings_change(govern, event, facts)
+                             : change_legacy(govern, event, facts);
+
+    if (err == TALLY_OK) err = registrations_change(govern, event, facts);
+    if (err == TALLY_OK) err = findings_change(govern, event, facts);
+    return err == TALLY_OK ? incidents_change(govern, event) : err;
 }

@@ -1,8 +1,8 @@
 /* artifacts - the rules about the artifact that an event registers, approves or makes a
  * finding about.
  *
- * The rules are the same at every feature level. The facts behind them come from
- * legacy/marks.h at levels 1 to 3. Errors are those of the entries. */
+ * The rules are the same at every feature level. The facts behind them come from usage.h and
+ * endings.h at level 4, and from legacy/ at levels 1 to 3. Errors are those of the entries. */
 #ifndef GOVERNANCE_RULES_ARTIFACTS_H
 #define GOVERNANCE_RULES_ARTIFACTS_H
 
@@ -55,5 +55,8 @@ TALLY_NODISCARD enum tally_err artifacts_gather(struct govern *govern,
                                                 const struct event *event, struct facts *facts);
 void artifacts_decide(const struct decide_mark *mark, const struct event *event,
                       struct failures *failures);
+/* Call it after subjects_change(), which stores the authors. */
+TALLY_NODISCARD enum tally_err artifacts_change(struct govern *govern,
+                                                const struct event *event, struct facts *facts);
 
 #endif

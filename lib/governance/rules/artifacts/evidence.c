@@ -7,8 +7,7 @@
 
 enum { CATEGORY_LAST = 6, KIND_MODEL_CARD = 6, KIND_ANNEX_IV = 8, KIND_DPIA = 9 };
 
-/* enum policy_evidence_kind; 0: no policy can ask for it. */
-static uint8_t kind_of(const struct event *event)
+uint8_t evidence_kind(const struct event *event)
 {
     const uint32_t kind = event->judged.kind;
 
@@ -29,7 +28,7 @@ static uint8_t kind_of(const struct event *event)
 
 /* Result and AttestationVerdict of event.proto: what is neither passed nor failed decides
  * nothing. A risk assessment has been made, or not. */
-static uint8_t verdict_of(const struct event *event, uint32_t level)
+uint8_t evidence_verdict(const struct event *event, uint32_t level)
 {
     enum { RESULT_PASSED = 1, RESULT_FAILED = 2, VERIFIED = 1, NOT_VERIFIED = 3 };
     const bool attests = event->type == EVENT_ATTESTATION_ATTACHED;
@@ -45,7 +44,7 @@ static uint8_t verdict_of(const struct event *event, uint32_t level)
 
 bool evidence_adds(const struct event *event)
 {
-    return kind_of(event) != 0 && !hash_is_zero(&event->judged.manifest_root);
+    return evidence_kind(event) != 0 && !hash_is_zero(&event->judged.manifest_root);
 }
 
 /* ---- places ---- */
@@ -144,8 +143,8 @@ static enum tally_err make_result(const struct govern *govern, const struct even
 {
     *ret_result = (struct result){.event = event->hash,
                                   .root = event->judged.manifest_root,
-                                  .kind = kind_of(event),
-                                  .verdict = verdict_of(event, facts->governance.level),
+                                  .kind = evidence_kind(event),
+                                  .verdict = evidence_verdict(event, facts->governance.level),
                                   .time_ms = govern->time_ms,
                                   .index = govern->index,
                                   .by = facts->parties,
@@ -168,15 +167,15 @@ enum tally_err evidence_gather(const struct govern *govern, const struct event *
     if (err == TALLY_OK)
         err = find_place(entries, root, &result, standing, &facts->result_place,
                          &facts->facts.results_full);
-    if (err != TALLY_OK || !standing) return err;
+    if (err != TALLY_OK || facts->governance.level != LEVEL_STANDING) return err;
     err = weights_in(entries, root, &weights);
     if (err == TALLY_OK) err = find_place(entries, &weights, &result, true, &number, &full);
     if (full) facts->facts.results_full = true;
     return err;
 }
 
-/* What is said of the weights counts under every name of theirs. Below level 3 nothing is
- * denied for want of a place there. */
+/* Up to level 3 a result is also stored with the weights; below level 3 nothing is denied for
+ * lack of space there. At level 4 findings.h stores what follows the weights. */
 enum tally_err evidence_change(struct govern *govern, const struct event *event,
                                const struct facts *facts)
 {
@@ -188,8 +187,9 @@ enum tally_err evidence_change(struct govern *govern, const struct event *event,
     bool full;
     enum tally_err err = make_result(govern, event, facts, &result);
 
-    if (err == TALLY_OK) err = weights_in(entries, root, &weights);
     if (err == TALLY_OK) err = result_put(entries, root, facts->result_place, &result);
+    if (err != TALLY_OK || facts->governance.level >= LEVEL_ELIGIBILITY) return err;
+    err = weights_in(entries, root, &weights);
     if (err != TALLY_OK || hash_equal(&weights, root)) return err;
     err = find_place(entries, &weights, &result, true, &number, &full);
     return err != TALLY_OK || full ? err : result_put(entries, &weights, number, &result);

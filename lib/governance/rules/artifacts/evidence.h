@@ -11,6 +11,10 @@ struct event;
 struct facts;
 struct govern;
 
+/* enum policy_evidence_kind; 0 if no policy can ask for the event. */
+uint8_t evidence_kind(const struct event *event);
+/* enum policy_verdict of an event that has a kind, at this feature level. */
+uint8_t evidence_verdict(const struct event *event, uint32_t level);
 /* Does the event add such a result? The other two are for those that do. */
 bool evidence_adds(const struct event *event);
 TALLY_NODISCARD enum tally_err evidence_gather(const struct govern *govern,

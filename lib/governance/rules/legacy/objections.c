@@ -2,10 +2,8 @@
 
 #include "crypto/hash.h"
 #include "event/level.h"
-#include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
-
-enum { PERSONS_TO_ANSWER = 2 };
+#include "governance/rules/legacy/marks.h"
 
 static enum tally_err has_failed(const struct entries *entries, const struct tally_hash *root,
                                  const struct tally_hash *event, bool *ret_failed)
@@ -60,7 +58,7 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
     enum tally_err err;
 
     if (event->type != EVENT_CORRECTION_RECORDED || facts->governance.level < LEVEL_STANDING ||
-        strcmp(event->correction_recorded.field, "set_aside") != 0)
+        strcmp(event->correction_recorded.field, EVENT_OVERRIDE) != 0)
         return TALLY_OK;
     const struct tally_hash *said = &event_ref(event, REL_CORRECTS)->event_hash;
 
@@ -76,14 +74,8 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
     if (err != TALLY_OK) return err;
     objection->answered = true;
     objection->holds = holds;
+    facts->override = (struct ending){.extent = ENDING_FOR_SERVED, .version = ""};
     return artifacts_count_signers(govern, batch, event, facts, &objection->persons);
-}
-
-void objections_decide(const struct decide_objection *objection, struct failures *failures)
-{
-    if (!objection->answered) return;
-    fail_if(failures, !objection->holds, RULE_OBJECTION_ABSENT);
-    fail_if(failures, objection->persons < PERSONS_TO_ANSWER, RULE_SET_ASIDE_BY_TWO);
 }
 
 /* Results that were retracted count no longer; of the rest the marks are taken back. */

@@ -13,20 +13,12 @@
 struct batch;
 struct event;
 struct facts;
-struct failures;
 struct govern;
-
-struct decide_objection {
-    bool answered;    /* the event sets something aside */
-    bool holds;       /* that speaks against bytes, and was not taken back */
-    uint32_t persons; /* of that kind who signed */
-};
 
 TALLY_NODISCARD enum tally_err objections_gather(struct govern *govern,
                                                  const struct batch *batch,
                                                  const struct event *event,
                                                  struct facts *facts);
-void objections_decide(const struct decide_objection *objection, struct failures *failures);
 TALLY_NODISCARD enum tally_err objections_change(struct govern *govern,
                                                  const struct event *event,
                                                  struct facts *facts);

@@ -2,15 +2,10 @@
 
 #include "crypto/hash.h"
 #include "event/level.h"
+#include "governance/rules/artifacts/usage.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
-
-static const char *text_in(struct arena *arena, struct bytes text)
-{
-    const struct bytes copy = arena_copy(arena, text);
-
-    return (const char *)copy.data;
-}
+#include "governance/rules/legacy/deployed.h"
 
 /* Is it a version, with these bytes, that may be used there by this event? `transition` is
  * zeros when any approval will do; without an environment none is asked for. */
@@ -23,7 +18,7 @@ static enum tally_err gather_version(const struct entries *entries, struct bytes
     bool found;
     enum tally_err err;
 
-    facts->version = text_in(entries->arena, version);
+    facts->version = (const char *)arena_copy(entries->arena, version).data;
     if (facts->version == NULL) return TALLY_E_NO_MEMORY;
     err = topic_find(entries, facts->version, version.size, &found, &topic);
     if (err != TALLY_OK) return err;
@@ -46,7 +41,7 @@ static enum tally_err gather_alias(const struct entries *entries, const struct e
 {
     const struct event_alias *said = &event->alias;
     static const struct tally_hash any;
-    struct deployed pointed;
+    struct served pointed;
     const enum tally_err err =
         alias_get(entries, event->subject, event->environment, said->alias, &pointed);
 
@@ -65,11 +60,40 @@ static enum tally_err gather_alias(const struct entries *entries, const struct e
 
 /* ---- deployments ---- */
 
-static bool is_deployment(const struct deployed *deployed, const struct event_deployment *said)
+/* The rollout or the live deployment that the event names, or NULL. From feature level 4 on an
+ * artifact that was only observed can be retired, too. */
+static const struct served *find_named(const struct event *event, const struct facts *facts)
 {
-    return deployed->version.size > 0 &&
-           bytes_equal(deployed->name, text_bytes(said->deployment)) &&
-           hash_equal(&deployed->manifest_root, &said->manifest_root);
+    const struct event_deployment *said = &event->deployment;
+    const struct endpoint *endpoint = &facts->endpoint;
+    const bool ends_rollout =
+        event->type == EVENT_DEPLOYMENT_ACTIVATED || event->type == EVENT_DEPLOYMENT_FAILED;
+
+    for (uint32_t i = endpoint->count; i > 0; i--) {
+        const struct served *item = &endpoint->items[i - 1];
+
+        if (item->how == (ends_rollout ? SERVED_ROLLOUT : SERVED_LIVE) &&
+            strcmp(item->name, said->deployment) == 0 &&
+            hash_equal(&item->manifest_root, &said->manifest_root))
+            return item;
+    }
+    if (event->type != EVENT_DEPLOYMENT_RETIRED || facts->governance.level < LEVEL_ELIGIBILITY)
+        return NULL;
+    return endpoint_find(endpoint, SERVED_OBSERVED, &said->manifest_root);
+}
+
+/* Would one more item in this state pass the limit? */
+static bool is_full(const struct endpoint *endpoint, enum served_how how, const char *version,
+                    const struct event_deployment *said)
+{
+    for (uint32_t i = 0; i < endpoint->count; i++) {
+        const struct served *item = &endpoint->items[i];
+
+        if (item->how == how && strcmp(item->version, version) == 0 &&
+            hash_equal(&item->manifest_root, &said->manifest_root))
+            return false;
+    }
+    return said->mode != 0 && endpoint_count(endpoint, how) >= ENDPOINT_SERVED_MAX;
 }
 
 /* What a roll-back returns to: the version with these bytes that was approved there last. */
@@ -88,37 +112,46 @@ static enum tally_err gather_earlier(const struct entries *entries, const struct
     return TALLY_OK; /* not approved */
 }
 
+static enum tally_err gather_endpoint(const struct entries *entries, const struct event *event,
+                                      struct facts *facts)
+{
+    struct about about;
+    const enum tally_err err =
+        about_get(entries, event->subject, strlen(event->subject), &about);
+
+    facts->environment = about.environment;
+    return err == TALLY_OK ? endpoint_get(entries, event->subject, &facts->endpoint) : err;
+}
+
 static enum tally_err gather_deployment(const struct entries *entries,
                                         const struct event *event, struct facts *facts)
 {
     const struct event_deployment *said = &event->deployment;
-    struct endpoint *endpoint = &facts->endpoint;
     struct decide_deploy *deploy = &facts->facts.deploy;
     static const struct tally_hash any;
-    struct about about;
-    const struct deployed *at;
-    enum tally_err err = endpoint_get(entries, event->subject, endpoint);
+    const struct served *named;
+    enum tally_err err;
 
-    if (err == TALLY_OK)
-        err = about_get(entries, event->subject, strlen(event->subject), &about);
-    if (err != TALLY_OK) return err;
-    facts->environment = about.environment;
-    deploy->place_free =
-        event->type != EVENT_DEPLOYMENT_STARTED || endpoint->next.version.size == 0;
+    deploy->place_free = event->type != EVENT_DEPLOYMENT_STARTED ||
+                         endpoint_find(&facts->endpoint, SERVED_ROLLOUT, NULL) == NULL;
     if (event->type == EVENT_DEPLOYMENT_STARTED) {
         deploy->place_same = true;
         return gather_version(entries, text_bytes(said->version), &said->manifest_root,
-                              about.environment, &said->transition, facts);
+                              facts->environment, &said->transition, facts);
     }
-    at = event->type == EVENT_DEPLOYMENT_ACTIVATED || event->type == EVENT_DEPLOYMENT_FAILED
-             ? &endpoint->next
-             : &endpoint->live;
-    deploy->place_same = is_deployment(at, said);
-    if (!deploy->place_same) return TALLY_OK;
+    named = find_named(event, facts);
+    deploy->place_same = named != NULL;
+    if (named == NULL) return TALLY_OK;
+    facts->deployed = *named;
+    deploy->full = is_full(&facts->endpoint, SERVED_LIVE, named->version, said);
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
-        return gather_earlier(entries, event, about.environment, facts);
-    err = gather_version(entries, at->version, &said->manifest_root, about.environment, &any,
-                         facts);
+        return gather_earlier(entries, event, facts->environment, facts);
+    if (named->how == SERVED_OBSERVED) {
+        deploy->version_known = deploy->bytes_same = deploy->approved = true;
+        return TALLY_OK;
+    }
+    err = gather_version(entries, text_bytes(named->version), &said->manifest_root,
+                         facts->environment, &any, facts);
     if (event->type != EVENT_DEPLOYMENT_ACTIVATED) {
         deploy->version_ended = false; /* what ended can and must be taken away */
         deploy->approved = true;
@@ -126,67 +159,113 @@ static enum tally_err gather_deployment(const struct entries *entries,
     return err;
 }
 
-/* May these bytes run there, now? A roll-back asks little, so that one person can do it at
- * night: approved there once, and not blocked since. So does a name that points to them. */
-static enum tally_err gather_standing(struct govern *govern, const struct event *event,
-                                      struct facts *facts)
-{
-    const bool back = event->type == EVENT_DEPLOYMENT_ROLLED_BACK;
-    const struct standing_question question = {.root = *artifacts_used(event),
-                                               .environment = facts->environment,
-                                               .version = back ? NULL : facts->version,
-                                               .time_ms = govern->time_ms,
-                                               .back = back || event->type == EVENT_ALIAS_SET};
-    struct decide_deploy *deploy = &facts->facts.deploy;
-    struct standing *standing = arena_alloc(govern->entries.arena, sizeof *standing);
-    enum tally_err err = TALLY_E_NO_MEMORY;
+/* ---- the verdict ---- */
 
-    if (standing != NULL) err = standing_find(&govern->entries, &question, standing);
-    if (err != TALLY_OK) return err;
-    deploy->standing = standing->answer;
-    if (!back) return TALLY_OK;
-    facts->version = standing->version;
-    deploy->version_ended = false;
-    deploy->approved = standing->version != NULL;
-    return TALLY_OK;
+/* An eligible version comes first, and among those one of the model that is being replaced. */
+static int rank_for_rollback(const struct verdict *verdict, const struct facts *facts)
+{
+    return (verdict_against_rollback(verdict) == 0 ? 2 : 0) +
+           (subject_same_top(verdict->version, facts->deployed.version) ? 1 : 0);
+}
+
+/* ret_best->version is NULL if the artifact was never approved there. */
+static enum tally_err find_rollback(struct inquiry *inquiry, const struct tally_hash *root,
+                                    const struct facts *facts, struct verdict *ret_best)
+{
+    struct names versions;
+    enum tally_err err =
+        verdict_versions(inquiry->entries, root, facts->environment, &versions);
+
+    ret_best->version = NULL;
+    for (uint32_t i = 0; i < versions.count && err == TALLY_OK; i++) {
+        struct verdict next;
+
+        err = verdict_find(inquiry, versions.items[i], facts->environment, &next);
+        if (i == 0 || rank_for_rollback(&next, facts) > rank_for_rollback(ret_best, facts))
+            *ret_best = next;
+    }
+    return err;
+}
+
+static enum tally_err gather_verdict(struct govern *govern, const struct event *event,
+                                     struct facts *facts)
+{
+    struct inquiry inquiry = inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
+    struct decide_deploy *deploy = &facts->facts.deploy;
+    const bool back = event->type == EVENT_DEPLOYMENT_ROLLED_BACK;
+    struct verdict verdict;
+    enum tally_err err;
+
+    if (!back && !deploy->version_known) return TALLY_OK;
+    err = back ? find_rollback(&inquiry, &event->deployment.to_root, facts, &verdict)
+               : verdict_find(&inquiry, facts->version, facts->environment, &verdict);
+    if (err != TALLY_OK || verdict.version == NULL) return err;
+    if (facts->environment.size == 0) { /* an alias without one needs no approval */
+        deploy->reasons = concerns_reasons(&verdict.concerns, govern->time_ms, true) &
+                          (REASON(REVOKED) | REASON(QUARANTINED) | REASON(INPUT_REVOKED));
+        return usage_describe(govern, &verdict.concerns, USAGE_SEES_BINDING, facts);
+    }
+    deploy->reasons =
+        back ? verdict_against_rollback(&verdict) : verdict_against_deployment(&verdict);
+    if (back) {
+        facts->version = verdict.version;
+        deploy->version_ended = false;
+        deploy->approved = verdict.stage.approved;
+    }
+    return usage_describe(govern, &verdict.concerns, USAGE_SEES_NONE, facts);
 }
 
 enum tally_err deployments_gather(struct govern *govern, const struct event *event,
                                   struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    bool judged = deployments_judged(event->type);
+    const bool sets = event->type == EVENT_ALIAS_SET;
     enum tally_err err;
 
-    if (!deployments_about(event->type)) return TALLY_OK;
-    if (event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED) {
-        err = gather_alias(entries, event, facts);
-        judged = event->type == EVENT_ALIAS_SET && event->environment[0] != '\0';
-    } else {
-        err = gather_deployment(entries, event, facts);
-    }
-    if (err != TALLY_OK || facts->governance.level < LEVEL_STANDING || !judged ||
-        !facts->facts.deploy.place_same)
+    if (event->type == EVENT_DEPLOYMENT_OBSERVED) {
+        err = gather_endpoint(entries, event, facts);
+        facts->facts.deploy.full = err == TALLY_OK && is_full(&facts->endpoint, SERVED_OBSERVED,
+                                                              "", &event->deployment);
         return err;
-    return gather_standing(govern, event, facts);
+    }
+    if (!deployments_about(event->type)) return TALLY_OK;
+    if (sets || event->type == EVENT_ALIAS_REMOVED) {
+        err = gather_alias(entries, event, facts);
+    } else {
+        err = gather_endpoint(entries, event, facts);
+        if (err == TALLY_OK) err = gather_deployment(entries, event, facts);
+    }
+    if (err != TALLY_OK || !facts->facts.deploy.place_same ||
+        !(sets || deployments_judged(event->type)))
+        return err;
+    if (facts->governance.level >= LEVEL_ELIGIBILITY)
+        return gather_verdict(govern, event, facts);
+    if (facts->governance.level < LEVEL_STANDING || (sets && event->environment[0] == '\0'))
+        return TALLY_OK;
+    return deployed_gather(govern, event, facts);
 }
 
 /* ---- the rules ---- */
 
-static void check_standing(enum standing_answer answer, struct failures *failures)
+static void check_reasons(uint32_t reasons, struct failures *failures)
 {
-    static const enum rule rules[STANDING_ANSWERS] = {
-        [STANDING_REVOKED] = RULE_BYTES_REVOKED,
-        [STANDING_QUARANTINED] = RULE_BYTES_QUARANTINED,
-        [STANDING_TAINTED] = RULE_BYTES_TAINTED,
-        [STANDING_DATA] = RULE_INPUT_WITHDRAWN,
-        [STANDING_FAILED] = RULE_BYTES_FAILED,
-        [STANDING_RETRACTED] = RULE_GROUND_RETRACTED,
-        [STANDING_IN_DOUBT] = RULE_APPROVAL_STOLEN,
-        /* Of the rest the other facts say more. */
+    /* Other facts give the rules for a version that is unknown, retired or not approved. */
+    static const enum rule rules[REASON_NONE] = {
+        [REASON_REVOKED] = RULE_BYTES_REVOKED,
+        [REASON_QUARANTINED] = RULE_BYTES_QUARANTINED,
+        [REASON_INPUT_REVOKED] = RULE_BYTES_TAINTED,
+        [REASON_INPUT_QUARANTINED] = RULE_INPUT_WITHDRAWN,
+        [REASON_DATA_QUARANTINED] = RULE_INPUT_WITHDRAWN,
+        [REASON_DATA_WITHDRAWN] = RULE_INPUT_WITHDRAWN,
+        [REASON_EVALUATION_FAILED] = RULE_BYTES_FAILED,
+        [REASON_APPROVAL_EXPIRED] = RULE_APPROVAL_EXPIRED,
+        [REASON_KEY_COMPROMISED] = RULE_APPROVAL_STOLEN,
+        [REASON_EVIDENCE_RETRACTED] = RULE_GROUND_RETRACTED,
+        [REASON_MODEL_ARCHIVED] = RULE_PARENT_ENDED,
     };
 
-    if (rules[answer] != 0) fail_if(failures, true, rules[answer]);
+    for (int reason = 0; reason < REASON_NONE; reason++)
+        if (rules[reason] != 0) fail_if(failures, (reasons >> reason & 1) != 0, rules[reason]);
 }
 
 void deployments_decide(const struct decide_deploy *deploy, const struct event *event,
@@ -194,6 +273,7 @@ void deployments_decide(const struct decide_deploy *deploy, const struct event *
 {
     const bool alias = event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED;
 
+    fail_if(failures, deploy->full, RULE_ENDPOINT_LIMIT);
     if (!deployments_about(event->type)) return;
     fail_if(failures, !deploy->place_same, alias ? RULE_ALIAS_OTHER : RULE_DEPLOYMENT_OTHER);
     if (!deploy->place_same) return; /* then it is not known which version it is about */
@@ -203,84 +283,5 @@ void deployments_decide(const struct decide_deploy *deploy, const struct event *
     fail_if(failures, !deploy->bytes_same, RULE_MANIFEST_MISMATCH);
     fail_if(failures, deploy->version_ended, RULE_VERSION_ENDED);
     fail_if(failures, !deploy->approved, RULE_NOT_APPROVED);
-    check_standing(deploy->standing, failures);
-}
-
-/* ---- what it changes ---- */
-
-/* One endpoint more or less serves a version. */
-static enum tally_err count_live(struct govern *govern, struct bytes version,
-                                 struct bytes environment, bool more)
-{
-    const struct entries *entries = &govern->entries;
-    const char *path = text_in(govern->entries.arena, version);
-    struct stage stage;
-    enum tally_err err;
-
-    if (version.size == 0) return TALLY_OK;
-    if (path == NULL) return TALLY_E_NO_MEMORY;
-    err = stage_get(entries, path, environment, &stage);
-    if (err != TALLY_OK) return err;
-    stage.live += more ? 1 : UINT32_MAX;
-    return stage_put(&govern->entries, path, environment, &stage);
-}
-
-static enum tally_err change_live(struct govern *govern, struct facts *facts,
-                                  struct deployed live)
-{
-    struct endpoint *endpoint = &facts->endpoint;
-    enum tally_err err = count_live(govern, endpoint->live.version, facts->environment, false);
-
-    if (err == TALLY_OK) err = count_live(govern, live.version, facts->environment, true);
-    endpoint->live = live;
-    return err;
-}
-
-static enum tally_err point(const struct entries *entries, const struct event *event)
-{
-    const struct event_alias *said = &event->alias;
-    const struct deployed to = {.version = text_bytes(said->version),
-                                .manifest_root = said->new_root};
-
-    return alias_put(entries, event->subject, event->environment, said->alias, &to);
-}
-
-enum tally_err deployments_change(struct govern *govern, const struct event *event,
-                                  struct facts *facts)
-{
-    const struct event_deployment *said = &event->deployment;
-    const struct deployed nothing = {.version = {0}};
-    struct endpoint *endpoint = &facts->endpoint;
-    enum tally_err err = TALLY_OK;
-
-    switch (event->type) {
-    case EVENT_ALIAS_SET:
-    case EVENT_ALIAS_REMOVED:
-        return point(&govern->entries, event);
-    case EVENT_DEPLOYMENT_STARTED:
-        endpoint->next = (struct deployed){.version = text_bytes(said->version),
-                                           .name = text_bytes(said->deployment),
-                                           .manifest_root = said->manifest_root};
-        break;
-    case EVENT_DEPLOYMENT_ACTIVATED:
-        err = change_live(govern, facts, endpoint->next);
-        endpoint->next = nothing;
-        break;
-    case EVENT_DEPLOYMENT_FAILED:
-        endpoint->next = nothing;
-        break;
-    case EVENT_DEPLOYMENT_ROLLED_BACK:
-        err = change_live(govern, facts,
-                          (struct deployed){.version = text_bytes(facts->version),
-                                            .name = text_bytes(said->deployment),
-                                            .manifest_root = said->to_root});
-        break;
-    case EVENT_DEPLOYMENT_RETIRED:
-        err = change_live(govern, facts, nothing);
-        break;
-    default:
-        return TALLY_OK;
-    }
-    if (err != TALLY_OK) return err;
-    return endpoint_put(&govern->entries, event->subject, endpoint);
+    check_reasons(deploy->reasons, failures);
 }

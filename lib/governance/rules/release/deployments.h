@@ -1,5 +1,5 @@
-/* deployments - alias.*, and deployment.* but for deployment.observed: what names point to, and
- * what is live at endpoints. */
+/* deployments - the rules for alias.* and deployment.* events. endpoints.h applies the ones
+ * that are allowed. */
 #ifndef GOVERN_DEPLOYMENTS_H
 #define GOVERN_DEPLOYMENTS_H
 
@@ -7,7 +7,6 @@
 #include <tally/err.h>
 
 #include "event/event.h"
-#include "governance/eligibility/legacy/standing.h"
 
 struct facts;
 struct failures;
@@ -16,11 +15,12 @@ struct govern;
 /* An alias or a deployment, of a version at a place. */
 struct decide_deploy {
     bool version_known, version_ended;
-    bool bytes_same; /* they are those of the version */
-    bool approved;   /* the version is approved there, or it names no environment */
-    bool place_same; /* what it says to be there, or under way, is */
-    bool place_free; /* deployment.started: nothing else is under way */
-    enum standing_answer standing; /* deployments_judged(), from feature level 3 on */
+    bool bytes_same;  /* they are those of the version */
+    bool approved;    /* the version is approved there, or it names no environment */
+    bool place_same;  /* what it says to be there, or under way, is */
+    bool place_free;  /* deployment.started: nothing else is under way */
+    bool full;        /* the endpoint has no capacity for one more */
+    uint32_t reasons; /* against it, from feature level 3 on: eligibility/concerns.h */
 };
 
 static inline bool deployments_about(enum event_type type)
@@ -41,8 +41,5 @@ TALLY_NODISCARD enum tally_err deployments_gather(struct govern *govern,
                                                   struct facts *facts);
 void deployments_decide(const struct decide_deploy *deploy, const struct event *event,
                         struct failures *failures);
-TALLY_NODISCARD enum tally_err deployments_change(struct govern *govern,
-                                                  const struct event *event,
-                                                  struct facts *facts);
 
 #endif

@@ -2,9 +2,13 @@
 
 #include "crypto/hash.h"
 #include "event/level.h"
+#include "governance/authority/person.h"
+#include "governance/policy/policy_gate.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
+#include "governance/rules/release/approval_terms.h"
 #include "governance/rules/subjects.h"
+#include "governance/state/terms.h"
 
 /* ---- facts ---- */
 
@@ -67,13 +71,32 @@ static enum tally_err is_outdated(const struct govern *govern, const struct tall
     return err;
 }
 
+/* From feature level 4 on, an approval or its withdrawal ends every older request. Otherwise
+ * the votes on a second old request could renew the approval or bring it back. */
+static enum tally_err is_superseded(const struct entries *entries, const struct event *event,
+                                    const struct facts *facts, bool *ret_superseded)
+{
+    struct event_place place = {.index = 0};
+    struct terms terms = {.changed_index = 0};
+    bool found;
+    enum tally_err err;
+
+    *ret_superseded = false;
+    if (facts->governance.level < LEVEL_ELIGIBILITY) return TALLY_OK;
+    err = event_place_get(entries, &event->transition.request, &found, &place);
+    if (err == TALLY_OK)
+        err = terms_get(entries, event->subject, facts->request.environment, &terms);
+    *ret_superseded = place.index < terms.changed_index;
+    return err;
+}
+
 static enum tally_err gather_request(const struct govern *govern, const struct event *event,
                                      struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     const struct event_transition *said = &event->transition;
     struct decide_stage *stage = &facts->facts.stage;
-    bool found = false, outdated = false;
+    bool found = false, outdated = false, superseded = false;
     enum tally_err err;
 
     if (hash_is_zero(&said->request)) return TALLY_OK;
@@ -82,8 +105,9 @@ static enum tally_err gather_request(const struct govern *govern, const struct e
     if (err != TALLY_OK || !found) return err;
     if (!facts->subject_found || facts->request.list != facts->subject.list) return TALLY_OK;
     err = is_outdated(govern, &said->request, facts, &outdated);
+    if (err == TALLY_OK) err = is_superseded(entries, event, facts, &superseded);
     if (err != TALLY_OK) return err;
-    if (is_over(&facts->request, facts->facts.time_ms))
+    if (superseded || is_over(&facts->request, facts->facts.time_ms))
         stage->request = DECIDE_REQUEST_OVER;
     else if (outdated || !same_request(&facts->request, event))
         stage->request = DECIDE_REQUEST_OTHER;
@@ -103,7 +127,7 @@ static enum tally_err gather_withdrawn(const struct entries *entries, const stru
     bool found = false, retracted = false;
     enum tally_err err = request_get(entries, hash, &found, &facts->request);
 
-    facts->withdraws_request = found;
+    facts->withdraws = found ? WITHDRAWS_REQUEST : WITHDRAWS_VOTE;
     if (err == TALLY_OK && found) by = facts->request.by.items[0];
     if (err == TALLY_OK && !found) {
         struct approval *approval = &facts->approvals[0];
@@ -125,6 +149,43 @@ static enum tally_err gather_withdrawn(const struct entries *entries, const stru
                          : DECIDE_REQUEST_OPEN;
     stage->own = bytes_equal(by, text_bytes(event->actor));
     return TALLY_OK;
+}
+
+/* Does the actor have a role that the policy asks of approvers or promoters of this version? */
+static bool may_withdraw(const struct govern *govern, const struct event *event,
+                         const struct facts *facts)
+{
+    const struct policy *policy = &govern->policy.policy;
+    const uint64_t asked = policy_gate_roles(policy, policy_event_of(EVENT_APPROVAL_GRANTED)) |
+                           policy_gate_roles(policy, policy_event_of(EVENT_STAGE_TRANSITIONED));
+
+    return asked == 0 ||
+           (roles_over(policy, &facts->actor, event->subject, govern->time_ms) & asked) != 0;
+}
+
+/* From feature level 4 on, approval.withdrawn can also name the transition that approved the
+ * version. A transition exists only where a policy is in force. */
+static enum tally_err gather_withdrawal(const struct govern *govern, const struct event *event,
+                                        struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const struct tally_hash *named = &event->transition.request;
+    struct decide_stage *stage = &facts->facts.stage;
+    struct bytes environment = {0};
+    enum tally_err err = TALLY_OK;
+
+    if (facts->governance.level >= LEVEL_ELIGIBILITY && govern->policy.version > 0)
+        err = transition_environment_get(entries, named, &environment);
+    if (err != TALLY_OK) return err;
+    if (environment.data == NULL) return gather_withdrawn(entries, event, facts);
+    err = stage_get(entries, event->subject, environment, &facts->stage);
+    facts->withdraws = WITHDRAWS_APPROVAL;
+    facts->request = (struct request){.environment = environment};
+    stage->request = facts->stage.approved && hash_equal(&facts->stage.transition, named)
+                         ? DECIDE_REQUEST_OPEN
+                         : DECIDE_REQUEST_OVER;
+    stage->own = may_withdraw(govern, event, facts);
+    return err;
 }
 
 /* Every hash that a request lists must be a result about its bytes that holds. */
@@ -176,12 +237,13 @@ static enum tally_err gather_step(const struct entries *entries, const struct ev
                                   struct facts *facts)
 {
     const struct event_transition *said = &event->transition;
+    const bool renewable = facts->governance.level >= LEVEL_ELIGIBILITY;
     enum tally_err err =
         subject_environment(entries, event->environment, &facts->facts.stage.environment_known);
 
     if (err == TALLY_OK)
         err = stage_get(entries, event->subject, text_bytes(event->environment), &facts->stage);
-    facts->facts.stage.stage_same = !facts->stage.approved &&
+    facts->facts.stage.stage_same = (renewable || !facts->stage.approved) &&
                                     strcmp(said->from_stage, STAGE_REGISTERED) == 0 &&
                                     strcmp(said->to_stage, STAGE_APPROVED) == 0;
     return err;
@@ -198,7 +260,7 @@ enum tally_err stages_gather(struct govern *govern, const struct event *event,
     facts->facts.stage.policy_same =
         hash_equal(&event->transition.policy_digest,
                    govern->policy.version > 0 ? &govern->policy.digest : &none);
-    if (event->type == EVENT_APPROVAL_WITHDRAWN) return gather_withdrawn(entries, event, facts);
+    if (event->type == EVENT_APPROVAL_WITHDRAWN) return gather_withdrawal(govern, event, facts);
     if (event->type == EVENT_APPROVAL_REQUESTED) {
         err = gather_evidence(entries, event, facts);
         return err == TALLY_OK ? gather_step(entries, event, facts) : err;
@@ -321,19 +383,35 @@ static enum tally_err approve(struct govern *govern, const struct event *event,
 {
     const struct entries *entries = &govern->entries;
     const struct bytes environment = text_bytes(event->environment);
+    const bool legacy = facts->governance.level < LEVEL_ELIGIBILITY;
+    const bool first = facts->stage.index == 0;
     enum tally_err err = end_request(govern, event, facts, REQUEST_DONE);
 
-    if (err == TALLY_OK) err = keep_consent(entries, event, &facts->request);
-
+    if (err == TALLY_OK && legacy) err = keep_consent(entries, event, &facts->request);
+    if (err == TALLY_OK) err = approval_terms_put(govern, event, facts);
     facts->stage.approved = true;
     facts->stage.transition = event->hash;
     facts->stage.index = govern->index;
     facts->stage.time_ms = govern->time_ms;
     facts->stage.policy = govern->policy.version;
-    facts->stage.request = event->transition.request; /* a newer one may be open */
+    facts->stage.request = legacy ? event->transition.request : (struct tally_hash){{0}};
     if (err == TALLY_OK) err = stage_put(entries, event->subject, environment, &facts->stage);
-    if (err != TALLY_OK) return err;
+    if (err != TALLY_OK || !first) return err;
     return approved_put(entries, &event->transition.manifest_root, environment, event->subject);
+}
+
+static enum tally_err withdraw_approval(const struct govern *govern, const struct event *event,
+                                        struct facts *facts)
+{
+    const struct bytes environment = facts->request.environment;
+    const struct terms none = {.changed_index = govern->index};
+    const enum tally_err err = terms_put(&govern->entries, event->subject, environment, &none);
+
+    facts->stage.approved = false;
+    facts->stage.transition = facts->stage.request = (struct tally_hash){{0}};
+    return err == TALLY_OK
+               ? stage_put(&govern->entries, event->subject, environment, &facts->stage)
+               : err;
 }
 
 enum tally_err stages_change(struct govern *govern, const struct event *event,
@@ -348,7 +426,9 @@ enum tally_err stages_change(struct govern *govern, const struct event *event,
     case EVENT_APPROVAL_REJECTED:
         return end_request(govern, event, facts, REQUEST_REJECTED);
     case EVENT_APPROVAL_WITHDRAWN:
-        if (facts->withdraws_request)
+        if (facts->withdraws == WITHDRAWS_APPROVAL)
+            return withdraw_approval(govern, event, facts);
+        if (facts->withdraws == WITHDRAWS_REQUEST)
             return end_request(govern, event, facts, REQUEST_WITHDRAWN);
         return retracted_put(&govern->entries, &event->transition.request, govern->index);
     case EVENT_STAGE_TRANSITIONED:

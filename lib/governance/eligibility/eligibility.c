@@ -1,0 +1,381 @@
+#include "governance/eligibility/eligibility.h"
+
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "crypto/hash.h"
+#include "governance/eligibility/legacy/bridge.h"
+#include "governance/eligibility/warnings.h"
+
+static const struct {
+    const char *word;
+    enum tally_err code;
+} reasons[] = {
+    [REASON_UNKNOWN] = {"unknown", TALLY_E_ABSENT},
+    [REASON_REVOKED] = {"revoked", TALLY_E_REVOKED},
+    [REASON_QUARANTINED] = {"quarantined", TALLY_E_BLOCKED},
+    [REASON_INPUT_REVOKED] = {"input_revoked", TALLY_E_BLOCKED},
+    [REASON_INPUT_QUARANTINED] = {"input_quarantined", TALLY_E_BLOCKED},
+    [REASON_DATA_QUARANTINED] = {"data_quarantined", TALLY_E_WITHDRAWN},
+    [REASON_DATA_WITHDRAWN] = {"data_withdrawn", TALLY_E_WITHDRAWN},
+    [REASON_EVALUATION_FAILED] = {"evaluation_failed", TALLY_E_FAILED},
+    [REASON_RETIRED] = {"retired", TALLY_E_NOT_APPROVED},
+    [REASON_NOT_APPROVED] = {"not_approved", TALLY_E_NOT_APPROVED},
+    [REASON_APPROVAL_EXPIRED] = {"approval_expired", TALLY_E_NOT_APPROVED},
+    [REASON_KEY_COMPROMISED] = {"key_compromised", TALLY_E_IN_DOUBT},
+    [REASON_EVIDENCE_RETRACTED] = {"evidence_retracted", TALLY_E_FAILED},
+    [REASON_MODEL_ARCHIVED] = {"model_archived", TALLY_E_NOT_APPROVED},
+    [REASON_OTHER_BASE] = {"other_base", TALLY_E_NOT_APPROVED},
+    [REASON_WARNING] = {"warning", TALLY_E_WARNING},
+    [REASON_NONE] = {"", TALLY_OK},
+};
+
+/* The answer for the artifact as one version. */
+struct candidate {
+    struct verdict verdict; /* its version is NULL if no version has the artifact */
+    bool fits;              /* the version is one that the question asks about */
+    enum reason reason;
+    const char *why;
+    struct warnings warnings;
+};
+
+/* ---- one version ---- */
+
+/* The first input of a version is its base. NULL if it is not known. */
+static const struct provenance_item *base_of(const struct verdict *verdict)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+
+    return provenance->declared_count > 1 ? &provenance->items[1] : NULL;
+}
+
+/* The caller's own conditions can only turn a yes into a no. */
+static void apply_conditions(struct inquiry *inquiry,
+                             const struct eligibility_question *question,
+                             struct candidate *candidate)
+{
+    const struct provenance_item *base = base_of(&candidate->verdict);
+    char given[2 * TALLY_HASH_BYTES + 1];
+
+    if (candidate->reason != REASON_NONE) return;
+    if (question->base_root != NULL &&
+        (base == NULL || !hash_equal(question->base_root, &base->registration.root))) {
+        bytes_hex(question->base_root->bytes, TALLY_HASH_BYTES, given);
+        candidate->reason = REASON_OTHER_BASE;
+        candidate->why =
+            inquiry_text(inquiry, "%s is approved on %s, and the given base %s is not that one",
+                         candidate->verdict.version, base == NULL ? "" : base->subject, given);
+        candidate->warnings.count = 0;
+    } else if (question->strict && candidate->warnings.count > 0) {
+        candidate->reason = REASON_WARNING;
+        candidate->why =
+            inquiry_text(inquiry, "%s is approved, but a strict check accepts no warning",
+                         candidate->verdict.version);
+    }
+}
+
+/* `environment` is empty for a version that does not fit the question: its approvals must not
+ * count. */
+static enum tally_err judge(struct inquiry *inquiry,
+                            const struct eligibility_question *question, const char *version,
+                            struct bytes environment, struct candidate *ret_candidate)
+{
+    struct candidate *candidate = ret_candidate;
+    struct verdict *verdict = &candidate->verdict;
+    enum tally_err err;
+
+    *candidate = (struct candidate){.fits = environment.size > 0};
+    err = verdict_find(inquiry, version, environment, verdict);
+    if (err != TALLY_OK) return err;
+    candidate->reason = reason_first(verdict->reasons);
+    candidate->why = verdict_text(inquiry, verdict, candidate->reason);
+    if (!candidate->fits && candidate->reason == REASON_NOT_APPROVED)
+        candidate->why = inquiry_text(
+            inquiry, "not approved for this environment as %s; the artifact is %s",
+            question->version != NULL ? question->version : question->model, version);
+    if (candidate->reason != REASON_NONE) return TALLY_OK;
+    warnings_of_findings(inquiry, verdict, &candidate->warnings);
+    err = warnings_of_history(inquiry, verdict, &candidate->warnings);
+    if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
+    apply_conditions(inquiry, question, candidate);
+    return err;
+}
+
+/* ---- the choice among versions ---- */
+
+static bool fits(const struct eligibility_question *question, const char *version)
+{
+    if (question->version != NULL && strcmp(question->version, version) != 0) return false;
+    return question->model == NULL || subject_same_top(question->model, version);
+}
+
+/* A yes comes first, then a version that is not retired. */
+static int rank(const struct candidate *candidate)
+{
+    if (candidate->reason == REASON_NONE) return 2;
+    return (candidate->verdict.reasons & REASON(RETIRED)) == 0 ? 1 : 0;
+}
+
+/* No version that fits the question was ever approved there. */
+static enum tally_err judge_unapproved(struct inquiry *inquiry,
+                                       const struct eligibility_question *question,
+                                       const char *first, struct candidate *ret_candidate)
+{
+    struct registration named = {.index = 0};
+    const char *version = first;
+
+    if (question->version != NULL) {
+        const enum tally_err err =
+            registration_get(inquiry->entries, question->version, &named);
+
+        if (err != TALLY_OK) return err;
+        if (named.kind != 0 && hash_equal(&named.root, &question->root))
+            version = question->version;
+    }
+    return judge(inquiry, question, version,
+                 fits(question, version) ? question->environment : text_bytes(""),
+                 ret_candidate);
+}
+
+/* Every version is judged, also after a yes, so that the entries that are read do not depend on
+ * the caller's conditions. */
+static enum tally_err choose(struct inquiry *inquiry,
+                             const struct eligibility_question *question,
+                             struct candidate *ret_best)
+{
+    struct names approved = {.count = 0};
+    struct content artifact;
+    enum tally_err err = content_get(inquiry->entries, &question->root, &artifact);
+
+    *ret_best = (struct candidate){.reason = REASON_UNKNOWN,
+                                   .why = "this artifact was never registered as a version"};
+    if (err != TALLY_OK || artifact.versions.count == 0) return err;
+    err = verdict_versions(inquiry->entries, &question->root, question->environment, &approved);
+    for (uint32_t i = 0; i < approved.count && err == TALLY_OK; i++) {
+        struct candidate next;
+
+        if (!fits(question, approved.items[i])) continue;
+        err = judge(inquiry, question, approved.items[i], question->environment, &next);
+        if (ret_best->verdict.version == NULL || rank(&next) > rank(ret_best)) *ret_best = next;
+    }
+    if (err != TALLY_OK || ret_best->verdict.version != NULL) return err;
+    return judge_unapproved(inquiry, question, artifact.versions.items[0], ret_best);
+}
+
+/* ---- levels 1 to 3 ---- */
+
+/* The old rules give the verdict. What the state of level 4 knows is added to it. */
+static enum tally_err enrich_legacy(struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    struct candidate *candidate)
+{
+    struct eligibility_question plain = *question;
+    struct verdict *verdict = &candidate->verdict;
+    const uint64_t valid_until_ms = verdict->valid_until_ms;
+    struct candidate next;
+    enum tally_err err;
+
+    plain.base_root = NULL;
+    plain.strict = false;
+    err = choose(inquiry, &plain, &next);
+    if (err != TALLY_OK || verdict->version == NULL) return err;
+    err = verdict_find(inquiry, verdict->version, question->environment, verdict);
+    verdict->valid_until_ms = valid_until_ms;
+    if (err != TALLY_OK || candidate->reason != REASON_NONE) return err;
+    if (next.reason != REASON_NONE)
+        warnings_add(inquiry, &candidate->warnings, "next_level", 0,
+                     inquiry_text(inquiry, "at feature level %d the answer is no: %s",
+                                  LEVEL_ELIGIBILITY, next.why));
+    err = warnings_of_history(inquiry, verdict, &candidate->warnings);
+    if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
+    apply_conditions(inquiry, question, candidate);
+    return err;
+}
+
+static enum tally_err choose_legacy(struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    struct candidate *ret_candidate,
+                                    struct tally_check_result *ret_check)
+{
+    struct bridge_answer old;
+    enum tally_err err;
+
+    if (question->provable && (question->base_root != NULL || question->strict)) {
+        tally_diag_set(inquiry->entries->diag,
+                       "a status proof can answer for a base, or strictly, only from feature "
+                       "level %d on; upgrade the ledger, or ask a node without a proof",
+                       LEVEL_ELIGIBILITY);
+        return TALLY_E_LEVEL;
+    }
+    err = bridge_answer(inquiry->entries, question, &old);
+    if (err != TALLY_OK) return err;
+    *ret_check = old.check;
+    *ret_candidate = (struct candidate){
+        .verdict = {.version = old.check.version[0] == '\0' ? NULL : old.check.version,
+                    .valid_until_ms = old.valid_until_ms},
+        .fits = true,
+        .reason = old.reason,
+        .why = old.check.why};
+    inquiry_expect(inquiry, old.valid_until_ms);
+    if (old.check.warning[0] != '\0')
+        warnings_add(inquiry, &ret_candidate->warnings,
+                     old.valid_until_ms != 0 ? "data_withdrawal" : "outside_finding", 0,
+                     old.check.warning);
+    return question->provable ? TALLY_OK : enrich_legacy(inquiry, question, ret_candidate);
+}
+
+/* ---- the answer ---- */
+
+static enum tally_err put_approval(struct inquiry *inquiry, const struct verdict *verdict,
+                                   struct tally_check_result *check)
+{
+    const struct terms *terms = &verdict->terms;
+    const char **approvers =
+        arena_zalloc(inquiry->entries->arena, terms->voters_count, sizeof *approvers);
+    enum tally_err err = approvers == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    check->approvers = approvers;
+    if (!verdict->stage.approved) return err;
+    check->index = verdict->stage.index;
+    check->time_ms = verdict->stage.time_ms;
+    check->policy_version = verdict->stage.policy;
+    for (uint32_t i = 0; i < terms->voters_count && err == TALLY_OK; i++) {
+        const struct voter *voter = &terms->voters[i];
+        bool compromised = false;
+
+        err = doubt_record(inquiry->entries, &inquiry->doubts, voter->index, &compromised);
+        if (!compromised) approvers[check->approvers_count++] = voter->principal;
+        inquiry_note(inquiry, voter->index);
+    }
+    return err;
+}
+
+static enum tally_err put_inputs(struct arena *arena, const struct verdict *verdict,
+                                 struct tally_answer *answer)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+    struct tally_input *inputs =
+        arena_zalloc(arena, provenance->declared_count, sizeof *inputs);
+
+    if (inputs == NULL) return TALLY_E_NO_MEMORY;
+    answer->inputs = inputs;
+    for (uint32_t i = 1; i < provenance->declared_count; i++) {
+        struct tally_input *input = &inputs[answer->inputs_count++];
+
+        input->subject = provenance->items[i].subject;
+        memcpy(input->manifest_root, provenance->items[i].registration.root.bytes,
+               sizeof input->manifest_root);
+    }
+    if (answer->inputs_count > 0) answer->base = inputs[0];
+    return TALLY_OK;
+}
+
+/* Released clients read one text; it holds as many warnings as fit. */
+static const char *join(struct inquiry *inquiry, const struct warnings *warnings)
+{
+    char joined[512];
+    struct text text = text_begin(joined, sizeof joined);
+
+    for (uint32_t i = 0; i < warnings->count; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : "; ", warnings->items[i].text);
+    return inquiry_text(inquiry, "%s", joined);
+}
+
+/* A version with one of the question's weights; one that is approved there, if there is one. */
+static enum tally_err find_same_weights(const struct entries *entries,
+                                        const struct eligibility_question *question,
+                                        const char **ret_version)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < question->weights_count && err == TALLY_OK; i++) {
+        struct tally_hash key;
+        struct content content;
+
+        content_key(&question->weights[i], &key);
+        err = content_get(entries, &key, &content);
+        for (uint32_t k = content.versions.count; k > 0 && err == TALLY_OK; k--) {
+            const char *version = content.versions.items[k - 1];
+            struct stage stage;
+
+            err = stage_get(entries, version, question->environment, &stage);
+            if (stage.approved || (*ret_version)[0] == '\0') *ret_version = version;
+            if (stage.approved) return err;
+        }
+    }
+    return err;
+}
+
+static enum tally_err put_answer(struct inquiry *inquiry,
+                                 const struct eligibility_question *question,
+                                 const struct candidate *candidate, struct tally_answer *answer)
+{
+    const struct verdict *verdict = &candidate->verdict;
+    struct tally_check_result *check = &answer->check;
+
+    check->answer = reasons[candidate->reason].code;
+    check->why = candidate->why;
+    check->warning = join(inquiry, &candidate->warnings);
+    check->environment = inquiry_text(inquiry, "%.*s", (int)question->environment.size,
+                                      (const char *)question->environment.data);
+    check->version = inquiry_text(
+        inquiry, "%s", candidate->fits && verdict->version != NULL ? verdict->version : "");
+    memcpy(check->manifest_root, question->root.bytes, sizeof check->manifest_root);
+    answer->reason = reasons[candidate->reason].word;
+    answer->as_of_ms = inquiry->time_ms;
+    if (candidate->reason == REASON_NONE)
+        answer->valid_until_ms = time_earlier(
+            verdict->valid_until_ms, question->strict ? candidate->warnings.stale_ms : 0);
+    answer->model = inquiry_text(inquiry, "%s", question->model == NULL ? "" : question->model);
+    answer->warnings = candidate->warnings.items;
+    answer->warnings_count = candidate->warnings.count;
+    if (candidate->reason == REASON_UNKNOWN && !question->provable)
+        return find_same_weights(inquiry->entries, question, &answer->same_weights);
+    return candidate->fits ? put_inputs(inquiry->entries->arena, verdict, answer) : TALLY_OK;
+}
+
+static int compare_indexes(const void *a, const void *b)
+{
+    const uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+
+    return (left > right) - (left < right);
+}
+
+/* Each once and ascending; 0 was noted where there is no record. */
+static void put_records(struct inquiry *inquiry, struct eligibility *eligibility)
+{
+    uint64_t *records = inquiry->records, last = 0;
+
+    if (inquiry->records_count == 0) return;
+    qsort(records, inquiry->records_count, sizeof *records, compare_indexes);
+    for (uint32_t i = 0; i < inquiry->records_count; i++) {
+        if (records[i] == last) continue;
+        last = records[i];
+        records[eligibility->records_count++] = last;
+    }
+    eligibility->records = records;
+}
+
+enum tally_err eligibility_answer(const struct entries *entries,
+                                  const struct eligibility_question *question,
+                                  struct eligibility *ret_eligibility)
+{
+    struct eligibility found = {.answer = {.base.subject = "", .same_weights = ""}};
+    struct candidate best;
+    struct inquiry inquiry;
+    enum tally_err err = inquiry_open(entries, question->time_ms, &inquiry);
+
+    if (err != TALLY_OK) return err;
+    if (inquiry.governance.level < LEVEL_ELIGIBILITY && !question->next_level) {
+        err = choose_legacy(&inquiry, question, &best, &found.answer.check);
+    } else {
+        err = choose(&inquiry, question, &best);
+        if (err == TALLY_OK) err = put_approval(&inquiry, &best.verdict, &found.answer.check);
+    }
+    if (err == TALLY_OK) err = put_answer(&inquiry, question, &best, &found.answer);
+    if (err != TALLY_OK) return err;
+    put_records(&inquiry, &found);
+    found.changes_ms = inquiry.changes_ms;
+    *ret_eligibility = found;
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}

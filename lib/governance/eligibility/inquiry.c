@@ -1,0 +1,107 @@
+#include "governance/eligibility/inquiry.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <time.h>
+
+struct inquiry inquiry_of(const struct entries *entries, const struct governance *governance,
+                          uint64_t time_ms)
+{
+    /* Compromised keys count as they do at level 4, whatever the ledger's level is. */
+    return (struct inquiry){.entries = entries,
+                            .governance = *governance,
+                            .doubts = {.from = governance->doubt_from, .answers = true},
+                            .time_ms = time_ms};
+}
+
+enum tally_err inquiry_open(const struct entries *entries, uint64_t time_ms,
+                            struct inquiry *ret_inquiry)
+{
+    struct governance governance = {0};
+    const enum tally_err err = governance_get(entries, &governance);
+
+    *ret_inquiry = inquiry_of(entries, &governance, time_ms);
+    return err;
+}
+
+void inquiry_note(struct inquiry *inquiry, uint64_t index)
+{
+    uint64_t *records = arena_grow(inquiry->entries->arena, inquiry->records,
+                                   inquiry->records_count, sizeof *records);
+
+    if (records == NULL) {
+        inquiry->out_of_memory = true;
+        return;
+    }
+    records[inquiry->records_count++] = index;
+    inquiry->records = records;
+}
+
+void inquiry_expect(struct inquiry *inquiry, uint64_t time_ms)
+{
+    if (time_ms > inquiry->time_ms)
+        inquiry->changes_ms = time_earlier(inquiry->changes_ms, time_ms);
+}
+
+const char *inquiry_text(struct inquiry *inquiry, const char *format, ...)
+{
+    char text[512];
+    struct bytes copy;
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    copy = arena_copy(inquiry->entries->arena, text_bytes(text));
+    if (copy.data != NULL) return (const char *)copy.data;
+    inquiry->out_of_memory = true;
+    return "";
+}
+
+const char *inquiry_date(struct inquiry *inquiry, uint64_t time_ms)
+{
+    const time_t seconds = (time_t)(time_after(time_ms, 0) / 1000);
+    char text[32] = "";
+    struct tm parts;
+
+    if (gmtime_r(&seconds, &parts) != NULL)
+        (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts);
+    return inquiry_text(inquiry, "%s", text);
+}
+
+enum tally_err inquiry_ended(const struct inquiry *inquiry, const struct finding *finding,
+                             enum ending_extent extent, const char *version, bool *ret_ended)
+{
+    enum tally_err err = TALLY_OK;
+
+    *ret_ended = false;
+    for (uint32_t i = 0; i < finding->endings_count && err == TALLY_OK && !*ret_ended; i++) {
+        const struct ending *ending = &finding->endings[i];
+        bool compromised = false;
+
+        if (ending->extent != extent ||
+            (extent == ENDING_FOR_VERSION && strcmp(ending->version, version) != 0))
+            continue;
+        err = doubt_record(inquiry->entries, &inquiry->doubts, ending->index, &compromised);
+        *ret_ended = !compromised;
+    }
+    return err;
+}
+
+enum tally_err inquiry_pass_counts(struct inquiry *inquiry, const struct tally_hash *event,
+                                   uint64_t index, bool *ret_counts)
+{
+    bool retracted = false, compromised = false;
+    uint64_t retraction = 0;
+    enum tally_err err = retracted_get(inquiry->entries, event, &retracted, &retraction);
+
+    inquiry_note(inquiry, index);
+    if (err == TALLY_OK && retracted) {
+        inquiry_note(inquiry, retraction);
+        err = doubt_retracted(inquiry->entries, &inquiry->doubts, event, &retracted);
+    }
+    if (err == TALLY_OK && !retracted)
+        err = doubt_record(inquiry->entries, &inquiry->doubts, index, &compromised);
+    *ret_counts = !retracted && !compromised;
+    return err;
+}

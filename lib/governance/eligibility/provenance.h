@@ -1,0 +1,50 @@
+/* provenance - a version or a run, and every input that it is built from.
+ *
+ * Findings are read and never propagated: to learn whether a revoked base concerns a version,
+ * the ledger follows the version's inputs and reads the findings of each. Revoking a base with
+ * a million adapters is therefore one write. docs/eligibility.md defines declared and
+ * attributed inputs. Everything lives in entries->arena; errors are those of the entries. */
+#ifndef GOVERNANCE_ELIGIBILITY_PROVENANCE_H
+#define GOVERNANCE_ELIGIBILITY_PROVENANCE_H
+
+#include "governance/state/content.h"
+#include "governance/state/registration.h"
+
+enum {
+    PROVENANCE_DECLARED_MAX = 256, /* inputs of a new run or version */
+    /* Attributed inputs that are followed. Anybody can add those of the second kind, and must
+     * not be able to make the status proofs of others too large. */
+    PROVENANCE_BY_MAKER_MAX = 256,
+    PROVENANCE_BY_OTHERS_MAX = 16,
+};
+
+/* How an input is connected to the version, from the strongest connection to the weakest. */
+enum provenance_link {
+    LINK_DECLARED,
+    LINK_BY_MAKER, /* attributed by a maker before the version was registered */
+    LINK_BY_OTHERS,
+};
+
+struct provenance_item {
+    const char *subject;
+    enum provenance_link link;
+    enum { ITEM_VERSION, ITEM_BASE, ITEM_DATA } what; /* a run counts as a version */
+    struct registration registration;
+    struct content *contents; /* one for each of registration.keys */
+};
+
+/* The subject itself, then its declared inputs, then its attributed inputs; each once. */
+struct provenance {
+    uint32_t count, declared_count; /* both include the subject itself */
+    struct provenance_item *items;
+};
+
+/* The registration need not be stored yet. */
+TALLY_NODISCARD enum tally_err provenance_read(const struct entries *entries,
+                                               const char *subject,
+                                               const struct registration *registration,
+                                               struct provenance *ret_provenance);
+/* Does the authority cover the subject or one of its declared inputs? */
+bool provenance_covered(const struct provenance *provenance, const struct authority *authority);
+
+#endif

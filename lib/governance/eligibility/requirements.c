@@ -1,0 +1,127 @@
+#include "governance/eligibility/requirements.h"
+
+#include "crypto/hash.h"
+
+/* Fingerprints are stored in the state tree, so what goes into them must never change. Roles go
+ * in by name, because their bits differ from policy to policy. */
+static uint64_t fingerprint_of(const struct policy *policy, uint64_t roles, const char *suite,
+                               const uint8_t settings[5])
+{
+    struct hash_state state;
+    struct tally_hash hash = {{0}};
+    struct bytes_reader reader = bytes_reader(hash.bytes, sizeof hash.bytes);
+
+    hash_begin(&state);
+    hash_update(&state, settings, 5);
+    hash_update(&state, suite, strlen(suite) + 1);
+    for (uint32_t i = 0; i < policy->roles_count; i++)
+        if ((roles >> i & 1) != 0)
+            hash_update(&state, policy->roles[i], strlen(policy->roles[i]) + 1);
+    hash_finish(&state, &hash);
+    return bytes_get_u64(&reader);
+}
+
+static void take_approvals(const struct policy *policy, const struct policy_approvals *clause,
+                           struct requirement *to)
+{
+    const uint8_t settings[] = {to->type, (uint8_t)clause->distinct, (uint8_t)clause->exclude,
+                                clause->human_only, (uint8_t)clause->meanings};
+
+    to->fingerprint = fingerprint_of(policy, clause->roles, "", settings);
+    to->count = (uint8_t)clause->count;
+    to->span_ms = clause->max_age_ms;
+}
+
+static void take_evidence(const struct policy *policy,
+                          const struct policy_evidence_need *clause, struct requirement *to)
+{
+    const uint8_t settings[] = {to->type, (uint8_t)clause->kind, (uint8_t)clause->at_least,
+                                clause->exclude_author, 0};
+
+    to->fingerprint = fingerprint_of(policy, clause->by_roles, clause->suite, settings);
+    to->count = (uint8_t)clause->count;
+    to->span_ms = clause->max_age_ms;
+    to->evidence_kind = (uint8_t)clause->kind;
+    to->suite = clause->suite;
+}
+
+/* False for a clause that is only about the moment of the transition. */
+static bool take_clause(const struct policy *policy, const struct policy_clause *clause,
+                        struct requirement *to)
+{
+    *to = (struct requirement){.type = (uint8_t)clause->type, .suite = ""};
+    switch (clause->type) {
+    case POLICY_CLAUSE_APPROVALS:
+        take_approvals(policy, &clause->approvals, to);
+        return true;
+    case POLICY_CLAUSE_EVIDENCE:
+        take_evidence(policy, &clause->evidence, to);
+        return true;
+    case POLICY_CLAUSE_DELAY:
+        to->span_ms = clause->delay_ms;
+        return true;
+    case POLICY_CLAUSE_VALID_FOR:
+        to->span_ms = clause->valid_for_ms;
+        return true;
+    default:
+        return false;
+    }
+}
+
+enum tally_err requirements_of(const struct policy *policy, const struct policy_view *view,
+                               struct arena *arena, struct requirements *ret_requirements)
+{
+    struct requirements found = {.count = 0};
+
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        if (rule->effect != POLICY_EFFECT_REQUIRE || !policy_matches(policy, rule, view))
+            continue;
+        for (uint32_t k = 0; k < rule->clauses_count; k++) {
+            struct requirement requirement;
+
+            if (!take_clause(policy, &rule->clauses[k], &requirement)) continue;
+            found.items = arena_grow(arena, found.items, found.count, sizeof *found.items);
+            if (found.items == NULL) return TALLY_E_NO_MEMORY;
+            found.items[found.count++] = requirement;
+        }
+    }
+    *ret_requirements = found;
+    return TALLY_OK;
+}
+
+static bool is_as_strict(const struct requirement *met, const struct requirement *wanted)
+{
+    if (met->type != wanted->type || met->fingerprint != wanted->fingerprint) return false;
+    if (met->type == POLICY_CLAUSE_DELAY) return met->span_ms >= wanted->span_ms;
+    return met->count >= wanted->count &&
+           (wanted->span_ms == 0 || (met->span_ms != 0 && met->span_ms <= wanted->span_ms));
+}
+
+const struct requirement *requirements_unmet(const struct requirements *wanted,
+                                             const struct requirements *met)
+{
+    for (uint32_t i = 0; i < wanted->count; i++) {
+        bool found = false;
+
+        for (uint32_t k = 0; k < met->count && !found; k++)
+            found = is_as_strict(&met->items[k], &wanted->items[i]);
+        if (!found) return &wanted->items[i];
+    }
+    return NULL;
+}
+
+uint64_t requirements_lifetime_ms(const struct requirements *requirements)
+{
+    uint64_t shortest_ms = 0;
+
+    for (uint32_t i = 0; i < requirements->count; i++) {
+        const struct requirement *requirement = &requirements->items[i];
+
+        if (requirement->type == POLICY_CLAUSE_VALID_FOR &&
+            (shortest_ms == 0 || requirement->span_ms < shortest_ms))
+            shortest_ms = requirement->span_ms;
+    }
+    return shortest_ms;
+}

@@ -1,0 +1,21 @@
+/* requirements - what a policy requires of an approval, reduced to a list that can be stored
+ * with the approval and compared with a later policy. Pure; thread-safe. */
+#ifndef GOVERNANCE_ELIGIBILITY_REQUIREMENTS_H
+#define GOVERNANCE_ELIGIBILITY_REQUIREMENTS_H
+
+#include "governance/policy/policy_decide.h"
+#include "governance/state/terms.h"
+
+/* The approvals, evidence, delay and valid_for clauses of the require rules that match the
+ * view. Suites borrow from the policy. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err requirements_of(const struct policy *policy,
+                                               const struct policy_view *view,
+                                               struct arena *arena,
+                                               struct requirements *ret_requirements);
+/* The first requirement of `wanted` that none of `met` is at least as strict as; or NULL. */
+const struct requirement *requirements_unmet(const struct requirements *wanted,
+                                             const struct requirements *met);
+/* The shortest valid_for among them; 0 if there is none. */
+uint64_t requirements_lifetime_ms(const struct requirements *requirements);
+
+#endif

@@ -1,0 +1,296 @@
+#include "governance/eligibility/verdict.h"
+
+#include <inttypes.h>
+
+#include "governance/authority/in_force.h"
+
+enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
+
+/* ---- findings ---- */
+
+static void add_cause(struct verdict *verdict, const struct concern *concern)
+{
+    verdict->reasons |= UINT32_C(1) << concern->reason;
+    if (verdict->causes[concern->reason] == NULL) verdict->causes[concern->reason] = concern;
+}
+
+/* The end of the grace period under the policy that is in force at `time_ms`. */
+static enum tally_err grace_end(const struct inquiry *inquiry, const struct finding *withdrawal,
+                                uint64_t time_ms, uint64_t *ret_end_ms)
+{
+    uint64_t grace_ms = 0;
+    const enum tally_err err = in_force_grace(inquiry->entries, time_ms, &grace_ms);
+
+    if (withdrawal->grace_ms < grace_ms) grace_ms = withdrawal->grace_ms;
+    *ret_end_ms = time_after(withdrawal->effective_ms, grace_ms);
+    return err;
+}
+
+/* When does a binding withdrawal end the approval? 0: never. */
+static enum tally_err find_deadline(const struct inquiry *inquiry,
+                                    const struct verdict *verdict,
+                                    const struct concern *concern, uint64_t *ret_deadline_ms)
+{
+    const struct finding *withdrawal = concern->finding;
+    const struct service *service = &verdict->service;
+    const uint64_t next_policy_ms = inquiry->governance.effective_ms;
+    const bool had_served =
+        service->index != 0 &&
+        (service->index < withdrawal->index || service->time_ms < withdrawal->effective_ms);
+    uint64_t next_ms = 0;
+    enum tally_err err;
+
+    *ret_deadline_ms = had_served ? 0 : time_after(withdrawal->effective_ms, 0);
+    if (!had_served || concern->spares_served) return TALLY_OK;
+    err = grace_end(inquiry, withdrawal, inquiry->time_ms, ret_deadline_ms);
+    if (err != TALLY_OK || next_policy_ms <= inquiry->time_ms) return err;
+    /* A policy that is published and not yet in force may shorten the grace period. */
+    err = grace_end(inquiry, withdrawal, next_policy_ms, &next_ms);
+    if (next_ms < next_policy_ms) next_ms = next_policy_ms;
+    *ret_deadline_ms = time_earlier(*ret_deadline_ms, next_ms);
+    return err;
+}
+
+static enum tally_err judge_concern(struct inquiry *inquiry, struct verdict *verdict,
+                                    uint32_t position)
+{
+    const struct concern *concern = &verdict->concerns.items[position];
+    uint64_t *deadline_ms = &verdict->deadlines_ms[position];
+    enum tally_err err;
+
+    if (concern->reason == REASON_NONE) return TALLY_OK;
+    inquiry_expect(inquiry, concern->finding->effective_ms);
+    if (!verdict->stage.approved) {
+        if (concern_in_effect(concern, inquiry->time_ms)) add_cause(verdict, concern);
+        return TALLY_OK;
+    }
+    if (!concern->binding) return TALLY_OK;
+    if (concern->reason != REASON_DATA_WITHDRAWN) {
+        add_cause(verdict, concern);
+        return TALLY_OK;
+    }
+    err = find_deadline(inquiry, verdict, concern, deadline_ms);
+    if (*deadline_ms != 0 && *deadline_ms <= inquiry->time_ms) add_cause(verdict, concern);
+    verdict->valid_until_ms = time_earlier(verdict->valid_until_ms, *deadline_ms);
+    return err;
+}
+
+/* ---- the approval ---- */
+
+enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict *verdict,
+                                   uint8_t kind, const char *suite, uint64_t others_before,
+                                   struct result *ret_pass)
+{
+    const struct entries *entries = inquiry->entries;
+    const struct tally_hash *root = &verdict->registration.root;
+    uint32_t count = 0;
+    uint64_t model = 0;
+    enum tally_err err = house_of(entries, verdict->version, &model);
+
+    *ret_pass = (struct result){.index = 0};
+    if (err == TALLY_OK) err = results_count(entries, root, &count);
+    for (uint32_t i = count; i > 0 && err == TALLY_OK; i--) {
+        struct result result;
+        bool counts = false;
+
+        err = result_get(entries, root, i - 1, &result);
+        if (err != TALLY_OK || result.verdict != POLICY_VERDICT_PASSED || result.kind != kind ||
+            result.index < ret_pass->index ||
+            (suite != NULL && !bytes_equal(result.suite, text_bytes(suite))) ||
+            (result.house != model && result.index >= others_before))
+            continue;
+        err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
+        if (counts) *ret_pass = result;
+    }
+    return err;
+}
+
+/* A pass that the approvers relied on must still count, or have a successor. */
+static enum tally_err judge_ground(struct inquiry *inquiry, struct verdict *verdict,
+                                   const struct ground *ground)
+{
+    struct result newest;
+    bool counts = false;
+    enum tally_err err = inquiry_pass_counts(inquiry, &ground->event, ground->index, &counts);
+
+    if (err != TALLY_OK || counts) return err;
+    err = verdict_newest_pass(inquiry, verdict, ground->kind, ground->suite, 0, &newest);
+    if (err != TALLY_OK || newest.index > ground->index) return err;
+    verdict->reasons |= REASON(EVIDENCE_RETRACTED);
+    if (verdict->lost_ground == NULL) verdict->lost_ground = ground;
+    return TALLY_OK;
+}
+
+static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *verdict)
+{
+    const struct terms *terms = &verdict->terms;
+    bool compromised = false;
+    enum tally_err err;
+
+    if (!verdict->stage.approved) {
+        verdict->reasons |= REASON(NOT_APPROVED);
+        return TALLY_OK;
+    }
+    if (terms->expires_ms != 0 && terms->expires_ms <= inquiry->time_ms)
+        verdict->reasons |= REASON(APPROVAL_EXPIRED);
+    verdict->valid_until_ms = time_earlier(verdict->valid_until_ms, terms->expires_ms);
+    if (verdict->archived_index != 0 && verdict->service.index == 0)
+        verdict->reasons |= REASON(MODEL_ARCHIVED);
+    err = doubt_record(inquiry->entries, &inquiry->doubts, verdict->stage.index, &compromised);
+    if (compromised) verdict->reasons |= REASON(KEY_COMPROMISED);
+    for (uint32_t i = 0; i < terms->grounds_count && err == TALLY_OK; i++)
+        err = judge_ground(inquiry, verdict, &terms->grounds[i]);
+    return err;
+}
+
+/* ---- all of it ---- */
+
+/* The record that ended a version or a model; 0 if it has not ended. */
+static enum tally_err find_end(struct inquiry *inquiry, const char *subject,
+                               uint64_t *ret_index)
+{
+    struct topic topic;
+    bool found;
+    enum tally_err err;
+
+    if (subject == NULL) return TALLY_E_NO_MEMORY;
+    err = topic_find(inquiry->entries, subject, strlen(subject), &found, &topic);
+    *ret_index = err == TALLY_OK && topic.ended ? topic.head_index : 0;
+    inquiry_note(inquiry, *ret_index);
+    return err;
+}
+
+static enum tally_err read_state(struct inquiry *inquiry, struct verdict *verdict)
+{
+    const struct entries *entries = inquiry->entries;
+    const struct bytes environment = verdict->environment;
+    uint64_t retired_index = 0;
+    enum tally_err err = registration_get(entries, verdict->version, &verdict->registration);
+
+    if (err == TALLY_OK) err = find_end(inquiry, verdict->version, &retired_index);
+    if (retired_index != 0) verdict->reasons |= REASON(RETIRED);
+    if (err == TALLY_OK)
+        err = find_end(inquiry, subject_top(entries->arena, verdict->version),
+                       &verdict->archived_index);
+    if (err != TALLY_OK || environment.size == 0) return err;
+    err = stage_get(entries, verdict->version, environment, &verdict->stage);
+    if (err == TALLY_OK)
+        err = terms_get(entries, verdict->version, environment, &verdict->terms);
+    if (err == TALLY_OK)
+        err = service_get(entries, &verdict->registration.root, environment, &verdict->service);
+    inquiry_note(inquiry, verdict->stage.index);
+    inquiry_note(inquiry, verdict->terms.changed_index);
+    inquiry_note(inquiry, verdict->service.index);
+    return err;
+}
+
+enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
+                            struct bytes environment, struct verdict *ret_verdict)
+{
+    struct verdict *verdict = ret_verdict;
+    enum tally_err err;
+
+    *verdict = (struct verdict){.version = version, .environment = environment};
+    if (strlen(version) > VERSION_SIZE_MAX)
+        return entry_damaged(inquiry->entries, "name of a version");
+    err = read_state(inquiry, verdict);
+    if (err == TALLY_OK)
+        err = concerns_find(inquiry, version, &verdict->registration, &verdict->concerns);
+    if (err != TALLY_OK) return err;
+    verdict->deadlines_ms = arena_zalloc(inquiry->entries->arena, verdict->concerns.count,
+                                         sizeof *verdict->deadlines_ms);
+    if (verdict->deadlines_ms == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < verdict->concerns.count && err == TALLY_OK; i++)
+        err = judge_concern(inquiry, verdict, i);
+    if (err == TALLY_OK) err = judge_approval(inquiry, verdict);
+    inquiry_expect(inquiry, verdict->valid_until_ms);
+    return err;
+}
+
+enum tally_err verdict_versions(const struct entries *entries, const struct tally_hash *root,
+                                struct bytes environment, struct names *ret_versions)
+{
+    struct bytes name;
+    enum tally_err err = approved_get(entries, root, environment, &name);
+
+    *ret_versions = (struct names){.count = 0};
+    while (err == TALLY_OK && name.data != NULL) {
+        if (name.size > VERSION_SIZE_MAX || names_have(ret_versions, (const char *)name.data))
+            return entry_damaged(entries, "name of a version");
+        err = names_add(entries->arena, ret_versions, (const char *)name.data);
+        if (err == TALLY_OK) err = approved_before(entries, name, environment, &name);
+    }
+    return err;
+}
+
+uint32_t verdict_against_deployment(const struct verdict *verdict)
+{
+    return verdict->reasons | (verdict->archived_index != 0 ? REASON(MODEL_ARCHIVED) : 0);
+}
+
+uint32_t verdict_against_rollback(const struct verdict *verdict)
+{
+    uint32_t ignored = REASON(EVALUATION_FAILED) | REASON(EVIDENCE_RETRACTED) |
+                       REASON(RETIRED) | REASON(APPROVAL_EXPIRED);
+
+    if (verdict->service.index != 0)
+        ignored |= REASON(DATA_WITHDRAWN) | REASON(DATA_QUARANTINED);
+    return verdict->reasons & ~ignored;
+}
+
+/* ---- texts ---- */
+
+static const char *cause_text(struct inquiry *inquiry, const struct verdict *verdict,
+                              const struct concern *cause)
+{
+    const char *text = concern_text(inquiry, &verdict->concerns, cause);
+    const uint64_t deadline_ms = verdict->deadlines_ms[cause - verdict->concerns.items];
+
+    if (deadline_ms == 0) return text;
+    if (deadline_ms <= cause->finding->effective_ms)
+        return inquiry_text(inquiry,
+                            "%s; there is no grace period, because the artifact had not served "
+                            "in this environment",
+                            text);
+    return inquiry_text(inquiry, "%s; the grace period ended at %s", text,
+                        inquiry_date(inquiry, deadline_ms));
+}
+
+const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
+                         enum reason reason)
+{
+    const char *version = verdict->version;
+    const struct ground *ground = verdict->lost_ground;
+
+    if (reason == REASON_NONE) return inquiry_text(inquiry, "approved as %s", version);
+    if (verdict->causes[reason] != NULL)
+        return cause_text(inquiry, verdict, verdict->causes[reason]);
+    switch (reason) {
+    case REASON_RETIRED:
+        return inquiry_text(inquiry, "%s is retired", version);
+    case REASON_APPROVAL_EXPIRED:
+        return inquiry_text(inquiry, "the approval of %s expired at %s", version,
+                            inquiry_date(inquiry, verdict->terms.expires_ms));
+    case REASON_KEY_COMPROMISED:
+        return inquiry_text(inquiry, "the approval of %s rests on a compromised key", version);
+    case REASON_EVIDENCE_RETRACTED:
+        return inquiry_text(inquiry,
+                            "a %s test that the approvers of %s relied on (record %" PRIu64
+                            ") was retracted, or rests on a compromised key",
+                            policy_word_text(POLICY_WORD_EVIDENCE, ground->kind), version,
+                            ground->index);
+    case REASON_MODEL_ARCHIVED:
+        return inquiry_text(inquiry,
+                            "the model of %s is archived, and the artifact has never served in "
+                            "this environment",
+                            version);
+    default:
+        break;
+    }
+    if (verdict->terms.changed_index == 0)
+        return inquiry_text(inquiry, "not approved for this environment as %s", version);
+    return inquiry_text(inquiry,
+                        "not approved for this environment: the approval of %s was withdrawn "
+                        "(record %" PRIu64 ")",
+                        version, verdict->terms.changed_index);
+}

@@ -1,0 +1,58 @@
+/* verdict - every reason why one version may not run in one environment now.
+ *
+ * eligibility_answer() chooses among the verdicts of an artifact's versions, and the deployment
+ * rules read the same verdicts. Everything lives in the inquiry's arena; errors are those of
+ * the entries. */
+#ifndef GOVERNANCE_ELIGIBILITY_VERDICT_H
+#define GOVERNANCE_ELIGIBILITY_VERDICT_H
+
+#include "governance/eligibility/concerns.h"
+#include "governance/state/serving.h"
+#include "governance/state/stage.h"
+#include "governance/state/terms.h"
+
+struct verdict {
+    const char *version;
+    struct bytes environment;
+    struct registration registration;
+    struct concerns concerns;
+    struct stage stage;
+    struct terms terms;
+    struct service service;
+    uint64_t archived_index; /* record that archived its model; 0: none did */
+
+    uint32_t reasons;                          /* REASON(); 0: it may run */
+    const struct concern *causes[REASON_NONE]; /* the first concern that gives each reason */
+    const struct ground *lost_ground;          /* of REASON_EVIDENCE_RETRACTED */
+    uint64_t *deadlines_ms;  /* for each concern: when a withdrawal ends the approval; or 0 */
+    uint64_t valid_until_ms; /* 0: no end is known */
+};
+
+/* The version must be registered. An empty environment stands for a new approval: every
+ * finding counts, and REASON_NOT_APPROVED is among the reasons. */
+TALLY_NODISCARD enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
+                                            struct bytes environment,
+                                            struct verdict *ret_verdict);
+/* The versions with this artifact that were ever approved in the environment, starting with
+ * the one whose first approval is the newest. */
+TALLY_NODISCARD enum tally_err verdict_versions(const struct entries *entries,
+                                                const struct tally_hash *root,
+                                                struct bytes environment,
+                                                struct names *ret_versions);
+
+/* The reasons that stop a new deployment, and those that stop a rollback. */
+uint32_t verdict_against_deployment(const struct verdict *verdict);
+uint32_t verdict_against_rollback(const struct verdict *verdict);
+/* A sentence for people about one of its reasons, or about a yes for REASON_NONE. */
+const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
+                         enum reason reason);
+
+/* The newest pass of the verdict's artifact of this kind and suite (NULL: of any suite) that
+ * counts. A pass under another model counts only if its record is before `others_before`.
+ * ret_pass->index is 0 if there is none. */
+TALLY_NODISCARD enum tally_err verdict_newest_pass(struct inquiry *inquiry,
+                                                   const struct verdict *verdict, uint8_t kind,
+                                                   const char *suite, uint64_t others_before,
+                                                   struct result *ret_pass);
+
+#endif

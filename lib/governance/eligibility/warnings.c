@@ -1,0 +1,290 @@
+#include "governance/eligibility/warnings.h"
+
+#include <inttypes.h>
+
+#include "base/duration.h"
+#include "governance/authority/in_force.h"
+#include "governance/eligibility/requirements.h"
+
+void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
+                  uint64_t index, const char *text)
+{
+    struct tally_warning *items;
+
+    for (uint32_t i = 0; i < warnings->count; i++)
+        if (warnings->items[i].index == index && strcmp(warnings->items[i].type, type) == 0)
+            return;
+    items =
+        arena_grow(inquiry->entries->arena, warnings->items, warnings->count, sizeof *items);
+    if (items == NULL) {
+        inquiry->out_of_memory = true;
+        return;
+    }
+    items[warnings->count++] = (struct tally_warning){type, text, index};
+    warnings->items = items;
+    inquiry_note(inquiry, index);
+}
+
+/* ---- findings ---- */
+
+void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict,
+                          struct warnings *warnings)
+{
+    for (uint32_t i = 0; i < verdict->concerns.count; i++) {
+        const struct concern *concern = &verdict->concerns.items[i];
+        const uint64_t deadline_ms = verdict->deadlines_ms[i], index = concern->finding->index;
+        const char *text;
+
+        if (concern->reason == REASON_NONE || (concern->binding && deadline_ms == 0)) continue;
+        text = concern_text(inquiry, &verdict->concerns, concern);
+        if (concern->binding)
+            warnings_add(inquiry, warnings, "data_withdrawal", index,
+                         inquiry_text(inquiry, "it may run only until %s: %s",
+                                      inquiry_date(inquiry, deadline_ms), text));
+        else if (!concern_in_effect(concern, inquiry->time_ms))
+            warnings_add(inquiry, warnings, "data_withdrawal", index, text);
+        else
+            warnings_add(inquiry, warnings, "outside_finding", index,
+                         inquiry_text(inquiry,
+                                      "%s; that finding is not binding for this version, and "
+                                      "blocks only a new approval",
+                                      text));
+    }
+}
+
+/* ---- history ---- */
+
+#define WORD_OF(words, number)                                                                 \
+    ((number) < sizeof(words) / sizeof(words)[0] ? (words)[number] : "other")
+
+static void add_report(struct inquiry *inquiry, const struct finding *finding,
+                       struct warnings *warnings)
+{
+    /* RejectionCause, DeploymentFault and MonitoringKind of event.proto. */
+    static const char *const rejections[] = {"",         "quality", "fairness", "safety",
+                                             "security", "privacy", "evidence", "authority"};
+    static const char *const faults[] = {"",          "mismatch", "health", "capacity",
+                                         "cancelled", "quality",  "safety"};
+    static const char *const watched[] = {"",       "quality",  "drift",   "fairness",
+                                          "safety", "security", "privacy", "availability"};
+    const char *type, *text;
+
+    switch (finding->kind) {
+    case FINDING_REJECTION:
+        type = "rejected";
+        text = inquiry_text(inquiry, "%s rejected %s for %s, with the cause %s", finding->actor,
+                            finding->subject, finding->label,
+                            WORD_OF(rejections, finding->detail));
+        break;
+    case FINDING_ROLLBACK:
+        type = "rolled_back";
+        text = inquiry_text(inquiry, "%s was rolled back from these weights, with the cause %s",
+                            finding->subject, WORD_OF(faults, finding->detail));
+        break;
+    case FINDING_BREACH:
+        type = "monitoring_breach";
+        text = inquiry_text(inquiry, "monitoring of %s reported a %s breach", finding->subject,
+                            WORD_OF(watched, finding->detail));
+        break;
+    default:
+        type = "incident";
+        text = inquiry_text(inquiry, "%s about %s is open", finding->subject, finding->label);
+        break;
+    }
+    warnings_add(inquiry, warnings, type, finding->index,
+                 inquiry_text(inquiry, "%s (record %" PRIu64 ")", text, finding->index));
+}
+
+static void add_concern(struct inquiry *inquiry, const struct verdict *verdict,
+                        const struct concern *concern, struct warnings *warnings)
+{
+    const struct finding *finding = concern->finding;
+
+    if (concern->reason != REASON_NONE || finding->kind == FINDING_ASSESSMENT) return;
+    if (finding->kind == FINDING_ROLLBACK && finding->index < verdict->stage.index) return;
+    if (finding->kind == FINDING_ADVISORY || finding->kind == FINDING_DEPRECATION)
+        warnings_add(inquiry, warnings, "deprecated", finding->index,
+                     concern_text(inquiry, &verdict->concerns, concern));
+    else
+        add_report(inquiry, finding, warnings);
+}
+
+/* The settings of the version's model and environment. */
+static enum tally_err read_settings(const struct inquiry *inquiry,
+                                    const struct verdict *verdict, struct setting *ret_model,
+                                    struct setting *ret_environment)
+{
+    const struct entries *entries = inquiry->entries;
+    const char *model = subject_top(entries->arena, verdict->version);
+    const enum tally_err err =
+        model == NULL ? TALLY_E_NO_MEMORY : setting_get(entries, model, ret_model);
+
+    return err == TALLY_OK
+               ? setting_of_environment(entries, verdict->environment, ret_environment)
+               : err;
+}
+
+enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict *verdict,
+                                   struct warnings *warnings)
+{
+    struct setting model, environment;
+    const enum tally_err err = read_settings(inquiry, verdict, &model, &environment);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < verdict->concerns.count; i++)
+        add_concern(inquiry, verdict, &verdict->concerns.items[i], warnings);
+    for (uint32_t i = 0; i < model.incidents.count; i++)
+        add_report(inquiry, &model.incidents.items[i], warnings);
+    for (uint32_t i = 0; i < environment.incidents.count; i++)
+        add_report(inquiry, &environment.incidents.items[i], warnings);
+    if (verdict->archived_index != 0)
+        warnings_add(inquiry, warnings, "model_archived", verdict->archived_index,
+                     "its model is archived, and gets no new deployment");
+    if (registration_untraced(&verdict->registration))
+        warnings_add(inquiry, warnings, "untraced", verdict->registration.index,
+                     "it is a merge or a quantised copy that names no source version, so "
+                     "findings against its sources do not reach it");
+    return TALLY_OK;
+}
+
+/* ---- the terms of the approval ---- */
+
+static void add_tier(struct inquiry *inquiry, const struct verdict *verdict, uint8_t tier,
+                     struct warnings *warnings)
+{
+    uint64_t index = 0;
+
+    for (uint32_t i = 0; i < verdict->concerns.count; i++) {
+        const struct finding *finding = verdict->concerns.items[i].finding;
+
+        if (finding->kind != FINDING_ASSESSMENT || finding->detail <= tier) continue;
+        tier = finding->detail;
+        index = finding->index;
+    }
+    if (tier <= verdict->terms.tier) return;
+    warnings_add(inquiry, warnings, "stricter_tier", index,
+                 inquiry_text(inquiry, "it was approved for the tier %s, and %s %s",
+                              policy_word_text(POLICY_WORD_TIER, verdict->terms.tier),
+                              index == 0 ? "its model now has the tier"
+                                         : "a risk assessment gives it the tier",
+                              policy_word_text(POLICY_WORD_TIER, tier)));
+}
+
+/* What this version of the policy would require of the same approval. */
+static enum tally_err read_requirements(const struct inquiry *inquiry,
+                                        const struct verdict *verdict, uint64_t policy_version,
+                                        uint8_t environment_kind,
+                                        struct requirements *ret_requirements)
+{
+    static const struct policy_person somebody = {.kind = POLICY_ACTOR_HUMAN};
+    struct arena *arena = inquiry->entries->arena;
+    const uint8_t kind = verdict->registration.kind;
+    const struct policy_view view = {
+        .event = policy_event_of(EVENT_STAGE_TRANSITIONED),
+        .subject = verdict->version,
+        .environment = (const char *)arena_copy(arena, verdict->environment).data,
+        .environment_kind = environment_kind_word(environment_kind),
+        .tier = (enum policy_tier)verdict->terms.tier,
+        .kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind),
+        .unknown = kind > POLICY_KIND_QUANTISED ? FACT_KIND : 0,
+        .persons = &somebody,
+        .persons_count = 1};
+    struct tally_hash digest;
+    struct policy policy;
+    struct bytes encoded;
+    enum tally_err err = policy_get(inquiry->entries, policy_version, &digest, &encoded);
+
+    if (view.environment == NULL) return TALLY_E_NO_MEMORY;
+    if (err != TALLY_OK) return err;
+    err = policy_decode(encoded, arena, &policy, NULL);
+    if (err == TALLY_OK) return requirements_of(&policy, &view, arena, ret_requirements);
+    return err == TALLY_E_NO_MEMORY ? err : entry_damaged(inquiry->entries, "policy");
+}
+
+static const char *requirement_text(struct inquiry *inquiry,
+                                    const struct requirement *requirement)
+{
+    switch (requirement->type) {
+    case POLICY_CLAUSE_APPROVALS:
+        return "further approvals";
+    case POLICY_CLAUSE_EVIDENCE:
+        return inquiry_text(inquiry, "further %s evidence",
+                            policy_word_text(POLICY_WORD_EVIDENCE, requirement->evidence_kind));
+    case POLICY_CLAUSE_DELAY:
+        return "a longer waiting time";
+    default:
+        return "a shorter lifetime";
+    }
+}
+
+/* Compare with the policy in force. *requirements become those of that policy. */
+static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *verdict,
+                                 uint8_t environment_kind, struct requirements *requirements,
+                                 struct warnings *warnings)
+{
+    const struct requirement *unmet;
+    struct policy_note note;
+    uint64_t version = 0;
+    enum tally_err err = in_force_version(inquiry->entries, inquiry->time_ms, &version);
+
+    inquiry_expect(inquiry, inquiry->governance.effective_ms);
+    if (err != TALLY_OK || version == 0 || version == verdict->stage.policy) return err;
+    err = policy_note_get(inquiry->entries, version, &note);
+    if (err == TALLY_OK)
+        err = read_requirements(inquiry, verdict, version, environment_kind, requirements);
+    if (err != TALLY_OK) return err;
+    unmet = requirements_unmet(requirements, &verdict->terms.requirements);
+    if (unmet != NULL)
+        warnings_add(inquiry, warnings, "stricter_policy", note.index,
+                     inquiry_text(inquiry,
+                                  "the policy in force (version %" PRIu64
+                                  ") requires %s of such an approval",
+                                  version, requirement_text(inquiry, unmet)));
+    return TALLY_OK;
+}
+
+static enum tally_err add_stale(struct inquiry *inquiry, const struct verdict *verdict,
+                                const struct requirement *requirement,
+                                struct warnings *warnings)
+{
+    const char *suite = requirement->suite[0] == '\0' ? NULL : requirement->suite;
+    char limit[DURATION_TEXT_SIZE];
+    struct result pass;
+    uint64_t stale_ms;
+    enum tally_err err;
+
+    if (requirement->type != POLICY_CLAUSE_EVIDENCE || requirement->span_ms == 0)
+        return TALLY_OK;
+    err = verdict_newest_pass(inquiry, verdict, requirement->evidence_kind, suite,
+                              verdict->stage.index, &pass);
+    if (err != TALLY_OK || pass.index == 0) return err;
+    stale_ms = time_after(pass.time_ms + 1, requirement->span_ms); /* exactly max_age counts */
+    if (stale_ms > inquiry->time_ms) {
+        warnings->stale_ms = time_earlier(warnings->stale_ms, stale_ms);
+        inquiry_expect(inquiry, stale_ms);
+        return TALLY_OK;
+    }
+    warnings_add(inquiry, warnings, "stale_evaluation", pass.index,
+                 inquiry_text(inquiry,
+                              "its newest %s test passed at %s, and the policy asks for one "
+                              "that is at most %s old",
+                              policy_word_text(POLICY_WORD_EVIDENCE, pass.kind),
+                              inquiry_date(inquiry, pass.time_ms),
+                              duration_format(requirement->span_ms, limit)));
+    return TALLY_OK;
+}
+
+enum tally_err warnings_of_terms(struct inquiry *inquiry, const struct verdict *verdict,
+                                 struct warnings *warnings)
+{
+    struct requirements requirements = verdict->terms.requirements;
+    struct setting model, environment;
+    enum tally_err err = read_settings(inquiry, verdict, &model, &environment);
+
+    if (err != TALLY_OK) return err;
+    add_tier(inquiry, verdict, model.grade, warnings);
+    err = add_policy(inquiry, verdict, environment.grade, &requirements, warnings);
+    for (uint32_t i = 0; i < requirements.count && err == TALLY_OK; i++)
+        err = add_stale(inquiry, verdict, &requirements.items[i], warnings);
+    return err;
+}

@@ -1,0 +1,33 @@
+/* warnings - what speaks against a version without ending its approval. Everything lives in the
+ * inquiry's arena; errors are those of the entries. docs/eligibility.md lists the types. */
+#ifndef GOVERNANCE_ELIGIBILITY_WARNINGS_H
+#define GOVERNANCE_ELIGIBILITY_WARNINGS_H
+
+#include <tally/eligibility.h>
+
+#include "governance/eligibility/verdict.h"
+
+struct warnings {
+    uint32_t count;
+    struct tally_warning *items;
+    uint64_t stale_ms; /* the next time at which an evaluation becomes stale; 0: never */
+};
+
+/* Add a warning, unless there is one of this type for the same record. The texts are borrowed.
+ */
+void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
+                  uint64_t index, const char *text);
+/* Add the findings that do not end the approval: outside_finding and data_withdrawal. */
+void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict,
+                          struct warnings *warnings);
+/* Add what was reported about the version: incidents, breaches, rollbacks, rejections and so
+ * on. The version need not be approved. */
+TALLY_NODISCARD enum tally_err warnings_of_history(struct inquiry *inquiry,
+                                                   const struct verdict *verdict,
+                                                   struct warnings *warnings);
+/* Add how its approval falls short of today's tier, policy and age limits. */
+TALLY_NODISCARD enum tally_err warnings_of_terms(struct inquiry *inquiry,
+                                                 const struct verdict *verdict,
+                                                 struct warnings *warnings);
+
+#endif

@@ -1,0 +1,35 @@
+/* endings - the rules for events that end a finding: releases, retractions and overrides.
+ *
+ * Undoing a finding is as hard as recording it. At feature level 3 the facts about an override
+ * come from legacy/objections.h. Errors are those of the entries. */
+#ifndef GOVERNANCE_RULES_ENDINGS_H
+#define GOVERNANCE_RULES_ENDINGS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
+
+struct batch;
+struct event;
+struct facts;
+struct failures;
+struct govern;
+
+struct decide_objection {
+    bool answered;    /* the event is an override */
+    bool holds;       /* it names a finding that it would change */
+    uint32_t persons; /* who sign it and may revoke versions of every model */
+    bool not_own;     /* the event retracts a failure that somebody else recorded */
+};
+
+/* Feature level 4: facts->facts.objection and facts->override; and for an event that asserts a
+ * status, what its subject's findings are. */
+TALLY_NODISCARD enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
+                                              const struct event *event, struct facts *facts);
+void endings_decide(const struct decide_objection *objection, struct failures *failures);
+/* Feature level 4: an override hides a failed result from the policy, too. */
+TALLY_NODISCARD enum tally_err endings_change(const struct govern *govern,
+                                              const struct event *event,
+                                              const struct facts *facts);
+
+#endif

@@ -1,0 +1,29 @@
+/* findings - how events add findings and warnings to weights, and how they end them.
+ *
+ * This state is kept at every feature level. Results live in the entries' arena; errors are
+ * those of the entries. */
+#ifndef GOVERNANCE_RULES_FINDINGS_H
+#define GOVERNANCE_RULES_FINDINGS_H
+
+#include "governance/rules/govern.h"
+
+/* The findings that are attached to the weights of the event's subject, under any name. */
+TALLY_NODISCARD enum tally_err findings_of_subject(const struct entries *entries,
+                                                   const struct event *event,
+                                                   const struct facts *facts,
+                                                   struct findings *ret_findings);
+/* The one among them that this event recorded; *ret_finding is NULL if there is none. */
+TALLY_NODISCARD enum tally_err findings_of_event(const struct entries *entries,
+                                                 const struct findings *findings,
+                                                 const struct tally_hash *event,
+                                                 const struct finding **ret_finding);
+
+/* facts->authority, and the limit on failures. Call it after the policy's view was gathered. */
+TALLY_NODISCARD enum tally_err findings_gather(const struct govern *govern,
+                                               const struct batch *batch,
+                                               const struct event *event, struct facts *facts);
+TALLY_NODISCARD enum tally_err findings_change(const struct govern *govern,
+                                               const struct event *event,
+                                               const struct facts *facts);
+
+#endif

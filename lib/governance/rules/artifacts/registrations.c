@@ -1,0 +1,416 @@
+#include "governance/rules/artifacts/registrations.h"
+
+#include "crypto/hash.h"
+#include "governance/state/content.h"
+
+enum { MAKERS_MAX = ABOUT_AUTHORS_MAX };
+
+bool registrations_about(enum event_type type)
+{
+    return type == EVENT_BASE_MODEL_REGISTERED || type == EVENT_DATASET_REGISTERED ||
+           type == EVENT_VERSION_REGISTERED || type == EVENT_RUN_STARTED;
+}
+
+static enum tally_err add_names(struct arena *arena, struct names *to, const struct names *from)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < from->count && err == TALLY_OK; i++)
+        err = names_add(arena, to, from->items[i]);
+    return err;
+}
+
+static enum tally_err add_hashes(struct arena *arena, struct hashes *to, struct hashes from)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < from.count && err == TALLY_OK; i++)
+        err = hashes_add(arena, to, &from.items[i]);
+    return err;
+}
+
+/* ---- inputs ---- */
+
+static enum tally_err add_referenced(const struct entries *entries, const struct event *event,
+                                     struct names *inputs)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++) {
+        const struct event_ref *ref = &event->refs[i];
+        const char *path = NULL;
+
+        if (ref->rel != REL_BASE && ref->rel != REL_TRAINED_ON && ref->rel != REL_MERGES)
+            continue;
+        err = registered_path_get(entries, &ref->event_hash, &path);
+        if (err == TALLY_OK && path != NULL) err = names_add(entries->arena, inputs, path);
+    }
+    return err;
+}
+
+static enum tally_err add_version_inputs(const struct entries *entries,
+                                         const struct event *event, struct facts *facts)
+{
+    struct names *inputs = &facts->registration.inputs;
+    char run[LIMIT_SUBJECT_SIZE + 1];
+    struct registration other;
+    enum tally_err err = TALLY_OK;
+
+    if (facts->facts.base.registered)
+        err = names_add(entries->arena, inputs, event->version_registered.base);
+    if (err == TALLY_OK) err = add_referenced(entries, event, inputs);
+    for (uint32_t i = 0; i < event->version_registered.merged_count && err == TALLY_OK; i++) {
+        const struct event_merged *source = &event->version_registered.merged[i];
+
+        err = registration_get(entries, source->version, &other);
+        if (err != TALLY_OK) return err;
+        if (hash_equal(&other.root, &source->manifest_root))
+            err = names_add(entries->arena, inputs, source->version);
+        else
+            facts->facts.mark.merged_other = true;
+    }
+    if (err != TALLY_OK || !subject_run(event, run)) return err;
+    err = registration_get(entries, run, &other);
+    return err == TALLY_OK ? add_names(entries->arena, inputs, &other.inputs) : err;
+}
+
+/* A base whose weights were first registered as a version is built from that version. */
+static enum tally_err add_base_inputs(const struct entries *entries, struct registration *base)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < base->own_count && err == TALLY_OK; i++) {
+        struct registration first;
+        struct content content;
+
+        err = content_get(entries, &base->keys.items[i], &content);
+        if (err != TALLY_OK || content.first[0] == '\0') continue;
+        err = registration_get(entries, content.first, &first);
+        if (err != TALLY_OK) return err;
+        err = first.kind != 0 ? names_add(entries->arena, &base->inputs, content.first)
+                              : add_names(entries->arena, &base->inputs, &first.inputs);
+    }
+    return err;
+}
+
+/* ---- content keys ---- */
+
+static enum tally_err add_digests(struct arena *arena, struct hashes *keys,
+                                  const struct tally_hash *digests, uint32_t count)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct tally_hash key;
+
+        content_key(&digests[i], &key);
+        err = hashes_add(arena, keys, &key);
+    }
+    return err;
+}
+
+/* Add the primary keys that no input contains, or all of them if the inputs contain all. */
+static enum tally_err add_unfrozen(const struct entries *entries, const struct hashes *primary,
+                                   struct registration *registration)
+{
+    struct hashes frozen = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; primary->count > 1 && i < registration->inputs.count; i++) {
+        struct registration input;
+
+        if (err == TALLY_OK)
+            err = registration_get(entries, registration->inputs.items[i], &input);
+        for (uint32_t k = 0; k < primary->count && err == TALLY_OK; k++)
+            if (hashes_have(&input.keys, &primary->items[k]))
+                err = hashes_add(entries->arena, &frozen, &primary->items[k]);
+    }
+    for (uint32_t i = 0; i < primary->count && err == TALLY_OK; i++)
+        if (frozen.count == primary->count || !hashes_have(&frozen, &primary->items[i]))
+            err = hashes_add(entries->arena, &registration->keys, &primary->items[i]);
+    return err;
+}
+
+/* Every subject with one manifest root has the keys of the first one. A finding against any of
+ * them therefore reaches the others, whatever digests each of them lists. */
+static enum tally_err add_keys(const struct entries *entries,
+                               const struct event_artifact *artifact,
+                               struct registration *registration)
+{
+    struct arena *arena = entries->arena;
+    struct hashes *keys = &registration->keys, primary = {.count = 0};
+    struct registration first = {.index = 0};
+    struct content known;
+    enum tally_err err = content_get(entries, &artifact->manifest_root, &known);
+
+    if (err == TALLY_OK && known.first[0] != '\0')
+        err = registration_get(entries, known.first, &first);
+    if (err == TALLY_OK)
+        err = add_digests(arena, &primary, artifact->digests, artifact->primary_count);
+    if (err == TALLY_OK) err = add_unfrozen(entries, &primary, registration);
+    if (err == TALLY_OK && !hash_is_zero(&artifact->weights))
+        err = add_digests(arena, keys, &artifact->weights, 1);
+    if (err == TALLY_OK) err = add_hashes(arena, keys, registration_own(&first));
+    if (err == TALLY_OK && first.index == 0 && (keys->count == 0 || known.findings.count > 0))
+        err = hashes_add(arena, keys, &artifact->manifest_root);
+    registration->own_count = keys->count;
+    if (err == TALLY_OK) err = add_hashes(arena, keys, primary);
+    if (err == TALLY_OK && artifact->digests_count > artifact->primary_count)
+        err = add_digests(arena, keys, artifact->digests + artifact->primary_count,
+                          artifact->digests_count - artifact->primary_count);
+    return err == TALLY_OK ? add_hashes(arena, keys, first.keys) : err;
+}
+
+enum tally_err registrations_gather(const struct govern *govern, const struct event *event,
+                                    struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    struct registration *registration = &facts->registration;
+    const struct event_artifact *artifact;
+    enum tally_err err = TALLY_OK;
+
+    *registration = (struct registration){.index = govern->index};
+    if (event->type == EVENT_RUN_STARTED)
+        return add_referenced(entries, event, &registration->inputs);
+    artifact = event_artifact(event, event_type_info(event->type)->artifact);
+    registration->root = artifact->manifest_root;
+    if (event->type == EVENT_VERSION_REGISTERED) {
+        registration->kind = (uint8_t)event->version_registered.kind;
+        err = add_version_inputs(entries, event, facts);
+    }
+    if (err == TALLY_OK) err = add_keys(entries, artifact, registration);
+    return err == TALLY_OK && event->type == EVENT_BASE_MODEL_REGISTERED
+               ? add_base_inputs(entries, registration)
+               : err;
+}
+
+enum tally_err registrations_keys_of(const struct entries *entries,
+                                     const struct tally_hash *root, struct hashes *ret_keys)
+{
+    struct registration first;
+    struct content content;
+    enum tally_err err = content_get(entries, root, &content);
+
+    *ret_keys = (struct hashes){.count = 0};
+    if (err != TALLY_OK) return err;
+    if (content.first[0] == '\0') return hashes_add(entries->arena, ret_keys, root);
+    err = registration_get(entries, content.first, &first);
+    *ret_keys = registration_own(&first);
+    return err;
+}
+
+/* ---- what is stored with the content ---- */
+
+/* Some principals say that a model built some weights from some inputs. */
+struct statement {
+    const char *model; /* NULL: it is a base or a data set, which names no inputs */
+    struct names authors, inputs;
+    uint64_t index;
+};
+
+static enum tally_err add_authors(struct arena *arena, const struct bytes *authors,
+                                  uint32_t count, struct names *to)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        const char *author = (const char *)arena_copy(arena, authors[i]).data;
+
+        err = author == NULL ? TALLY_E_NO_MEMORY : names_add(arena, to, author);
+    }
+    return err;
+}
+
+static enum tally_err add_run_authors(const struct entries *entries, const char *run,
+                                      struct names *to)
+{
+    struct about about;
+    const enum tally_err err = about_get(entries, run, strlen(run), &about);
+
+    return err == TALLY_OK ? add_authors(entries->arena, about.authors, about.authors_count, to)
+                           : err;
+}
+
+static enum tally_err add_claim(struct arena *arena, struct content *content,
+                                const struct input_claim *claim)
+{
+    struct input_claim *claims;
+
+    for (uint32_t i = 0; i < content->claims_count; i++) {
+        const struct input_claim *known = &content->claims[i];
+
+        if (strcmp(known->input, claim->input) == 0 &&
+            strcmp(known->model, claim->model) == 0 && (known->by_maker || !claim->by_maker))
+            return TALLY_OK;
+    }
+    if (content->claims_count == CONTENT_CLAIMS_MAX) return TALLY_OK;
+    claims = arena_grow(arena, content->claims, content->claims_count, sizeof *claims);
+    if (claims == NULL) return TALLY_E_NO_MEMORY;
+    claims[content->claims_count++] = *claim;
+    content->claims = claims;
+    return TALLY_OK;
+}
+
+static bool has_maker(const struct content *content, const struct names *authors)
+{
+    for (uint32_t i = 0; i < authors->count; i++)
+        if (names_have(&content->makers, authors->items[i])) return true;
+    return false;
+}
+
+/* Until some weights are registered, the authors of whatever produced them become makers. */
+static enum tally_err add_makers(struct arena *arena, struct content *content,
+                                 const struct names *authors)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < authors->count && err == TALLY_OK; i++)
+        if (content->first[0] == '\0' && content->makers.count < MAKERS_MAX)
+            err = names_add(arena, &content->makers, authors->items[i]);
+    return err;
+}
+
+static enum tally_err add_statement(struct arena *arena, struct content *content,
+                                    const struct statement *statement)
+{
+    enum tally_err err = add_makers(arena, content, &statement->authors);
+    struct input_claim claim = {.model = statement->model,
+                                .index = statement->index,
+                                .by_maker = has_maker(content, &statement->authors)};
+
+    for (uint32_t i = 0; claim.model != NULL && i < statement->inputs.count; i++) {
+        claim.input = statement->inputs.items[i];
+        if (err == TALLY_OK) err = add_claim(arena, content, &claim);
+    }
+    return err;
+}
+
+/* A run names its output by the manifest root. Once the weights are known, what the run said
+ * holds for them. */
+static enum tally_err add_from_output(struct arena *arena, struct content *content,
+                                      const struct content *output)
+{
+    enum tally_err err = add_makers(arena, content, &output->makers);
+
+    for (uint32_t i = 0; i < output->claims_count && err == TALLY_OK; i++) {
+        struct input_claim claim = output->claims[i];
+
+        claim.by_maker = claim.by_maker && has_maker(content, &output->makers);
+        err = add_claim(arena, content, &claim);
+    }
+    return err;
+}
+
+static enum tally_err add_subject(struct arena *arena, struct content *content,
+                                  const struct event *event)
+{
+    struct names *versions = &content->versions;
+
+    if (content->first[0] == '\0') content->first = event->subject;
+    if (event->type != EVENT_VERSION_REGISTERED) return TALLY_OK;
+    if (versions->count == CONTENT_VERSIONS_MAX) {
+        versions->count--;
+        memmove(&versions->items[1], &versions->items[2],
+                (versions->count - 1) * sizeof *versions->items);
+    }
+    return names_add(arena, versions, event->subject);
+}
+
+static enum tally_err put_contents(const struct entries *entries, const struct event *event,
+                                   const struct registration *registration,
+                                   const struct statement *statement)
+{
+    struct arena *arena = entries->arena;
+    struct content artifact;
+    enum tally_err err = content_get(entries, &registration->root, &artifact);
+
+    for (uint32_t i = 0; i < registration->own_count && err == TALLY_OK; i++) {
+        const struct tally_hash *key = &registration->keys.items[i];
+        struct content content;
+
+        if (hash_equal(key, &registration->root)) continue;
+        err = content_get(entries, key, &content);
+        if (err == TALLY_OK && artifact.first[0] == '\0')
+            err = add_from_output(arena, &content, &artifact);
+        if (err == TALLY_OK) err = add_statement(arena, &content, statement);
+        if (err == TALLY_OK) err = add_subject(arena, &content, event);
+        if (err == TALLY_OK) err = content_put(entries, key, &content);
+    }
+    if (err == TALLY_OK && hashes_have(&registration->keys, &registration->root))
+        err = add_statement(arena, &artifact, statement);
+    if (err == TALLY_OK) err = add_subject(arena, &artifact, event);
+    return err == TALLY_OK ? content_put(entries, &registration->root, &artifact) : err;
+}
+
+static enum tally_err put_registered(const struct govern *govern, const struct event *event,
+                                     const struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    struct statement statement = {.inputs = facts->registration.inputs, .index = govern->index};
+    char run[LIMIT_SUBJECT_SIZE + 1];
+    enum tally_err err = add_authors(entries->arena, facts->parties.items, facts->parties.count,
+                                     &statement.authors);
+
+    if (event->type == EVENT_VERSION_REGISTERED) {
+        statement.model = subject_top(entries->arena, event->subject);
+        if (statement.model == NULL) return TALLY_E_NO_MEMORY;
+    }
+    if (err == TALLY_OK && subject_run(event, run))
+        err = add_run_authors(entries, run, &statement.authors);
+    if (err == TALLY_OK) err = registered_path_put(entries, &event->hash, event->subject);
+    return err == TALLY_OK ? put_contents(entries, event, &facts->registration, &statement)
+                           : err;
+}
+
+static enum tally_err put_output(const struct govern *govern, const struct event *event)
+{
+    const struct entries *entries = &govern->entries;
+    struct statement statement = {.model = subject_top(entries->arena, event->subject),
+                                  .index = govern->index};
+    struct hashes keys = {.count = 0};
+    struct registration run;
+    enum tally_err err = registration_get(entries, event->subject, &run);
+
+    if (statement.model == NULL) return TALLY_E_NO_MEMORY;
+    statement.inputs = run.inputs;
+    if (err == TALLY_OK) err = add_run_authors(entries, event->subject, &statement.authors);
+    if (err == TALLY_OK)
+        err = registrations_keys_of(entries, &event->run_completed.output_root, &keys);
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        struct content content;
+
+        err = content_get(entries, &keys.items[i], &content);
+        if (err == TALLY_OK) err = add_statement(entries->arena, &content, &statement);
+        if (err == TALLY_OK) err = content_put(entries, &keys.items[i], &content);
+    }
+    return err;
+}
+
+static enum tally_err put_grade(const struct entries *entries, const char *path, uint32_t grade)
+{
+    struct setting setting;
+    enum tally_err err;
+
+    if (grade == 0) return TALLY_OK;
+    err = setting_get(entries, path, &setting);
+    setting.grade = (uint8_t)grade;
+    return err == TALLY_OK ? setting_put(entries, path, &setting) : err;
+}
+
+enum tally_err registrations_change(const struct govern *govern, const struct event *event,
+                                    const struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    enum tally_err err;
+
+    if (event->type == EVENT_MODEL_CREATED || event->type == EVENT_MODEL_UPDATED)
+        return put_grade(entries, event->subject, event->model.tier);
+    if (event->type == EVENT_ENVIRONMENT_REGISTERED)
+        return put_grade(entries, event->subject, event->environment_registered.kind);
+    if (event->type == EVENT_RUN_COMPLETED) return put_output(govern, event);
+    if (!registrations_about(event->type)) return TALLY_OK;
+    err = registration_put(entries, event->subject, &facts->registration);
+    return err == TALLY_OK && event->type != EVENT_RUN_STARTED
+               ? put_registered(govern, event, facts)
+               : err;
+}

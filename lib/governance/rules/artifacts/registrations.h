@@ -1,0 +1,26 @@
+/* registrations - what a base, a data set, a version or a run contains and is built from.
+ *
+ * This state is kept at every feature level. Results live in the entries' arena; errors are
+ * those of the entries. */
+#ifndef GOVERNANCE_RULES_REGISTRATIONS_H
+#define GOVERNANCE_RULES_REGISTRATIONS_H
+
+#include "governance/rules/govern.h"
+
+/* Does the event register a base, a data set or a version, or start a run? */
+bool registrations_about(enum event_type type);
+/* For such an event: facts->registration. References that are wrong are left out. */
+TALLY_NODISCARD enum tally_err registrations_gather(const struct govern *govern,
+                                                    const struct event *event,
+                                                    struct facts *facts);
+/* For any allowed event. */
+TALLY_NODISCARD enum tally_err registrations_change(const struct govern *govern,
+                                                    const struct event *event,
+                                                    const struct facts *facts);
+
+/* The content keys to which a fact about the artifact with this root attaches. */
+TALLY_NODISCARD enum tally_err registrations_keys_of(const struct entries *entries,
+                                                     const struct tally_hash *root,
+                                                     struct hashes *ret_keys);
+
+#endif

@@ -1,0 +1,190 @@
+#include "governance/rules/artifacts/usage.h"
+
+/* ---- what the policy sees ---- */
+
+static enum policy_input input_of(enum finding_kind kind)
+{
+    switch (kind) {
+    case FINDING_REVOCATION:
+        return POLICY_INPUT_REVOKED;
+    case FINDING_WITHDRAWAL:
+        return POLICY_INPUT_CONSENT_WITHDRAWN;
+    case FINDING_QUARANTINE:
+        return POLICY_INPUT_QUARANTINED;
+    case FINDING_DEPRECATION:
+        return POLICY_INPUT_DEPRECATED;
+    case FINDING_ADVISORY:
+        return POLICY_INPUT_ADVISORY;
+    default:
+        return POLICY_INPUT_FINE;
+    }
+}
+
+static void worsen(struct usage *usage, const struct provenance_item *input,
+                   enum policy_input state)
+{
+    enum policy_input *worst = input->what == ITEM_DATA ? &usage->data : &usage->base;
+
+    if (state > *worst) *worst = state;
+}
+
+static void see_concern(const struct concerns *concerns, const struct concern *concern,
+                        struct usage *usage)
+{
+    if (concern->item != concerns->provenance.items &&
+        input_of(concern->finding->kind) != POLICY_INPUT_FINE)
+        worsen(usage, concern->item, input_of(concern->finding->kind));
+    if (concern->reason == REASON_REVOKED) usage->states |= 1U << POLICY_STATE_REVOKED;
+    if (concern->reason == REASON_QUARANTINED) usage->states |= 1U << POLICY_STATE_QUARANTINED;
+    if (concern->reason == REASON_INPUT_REVOKED) usage->states |= 1U << POLICY_STATE_TAINTED;
+}
+
+/* The weights may have been made by others, and for a model with a higher tier. */
+static enum tally_err see_origin(const struct entries *entries,
+                                 const struct provenance_item *version, struct usage *usage)
+{
+    struct names models = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < version->registration.keys.count; i++) {
+        const struct content *content = &version->contents[i];
+        const uint32_t makers = i < version->registration.own_count ? content->makers.count : 0;
+
+        for (uint32_t k = 0; k < makers && err == TALLY_OK; k++)
+            err = names_add(entries->arena, &usage->makers, content->makers.items[k]);
+        for (uint32_t k = 0; k < content->claims_count && err == TALLY_OK; k++)
+            if (!subject_same_top(content->claims[k].model, version->subject))
+                err = names_add(entries->arena, &models, content->claims[k].model);
+    }
+    for (uint32_t i = 0; i < models.count && err == TALLY_OK; i++) {
+        struct setting model;
+
+        err = setting_get(entries, models.items[i], &model);
+        if (model.grade > usage->tier) usage->tier = model.grade;
+    }
+    return err;
+}
+
+enum tally_err usage_describe(const struct govern *govern, const struct concerns *concerns,
+                              enum usage_sees sees, struct facts *facts)
+{
+    const struct provenance *provenance = &concerns->provenance;
+    struct usage *usage = &facts->usage;
+
+    *usage = (struct usage){.known = true};
+    if (registration_untraced(&provenance->items[0].registration))
+        usage->states = 1U << POLICY_STATE_UNTRACED;
+    for (uint32_t i = 1; i < provenance->declared_count; i++)
+        worsen(usage, &provenance->items[i], POLICY_INPUT_FINE);
+    for (uint32_t i = 0; i < concerns->count; i++) {
+        const struct concern *concern = &concerns->items[i];
+        const struct finding *finding = concern->finding;
+
+        if (sees == USAGE_SEES_NONE || !concern_in_effect(concern, govern->time_ms)) continue;
+        if (sees == USAGE_SEES_ALL || concern->binding) see_concern(concerns, concern, usage);
+        if (sees == USAGE_SEES_ALL && finding->kind == FINDING_ASSESSMENT &&
+            finding->detail > usage->tier)
+            usage->tier = finding->detail;
+    }
+    return sees == USAGE_SEES_ALL ? see_origin(&govern->entries, provenance->items, usage)
+                                  : TALLY_OK;
+}
+
+static enum tally_err find_concerns(const struct govern *govern, const struct facts *facts,
+                                    const char *subject,
+                                    const struct registration *registration,
+                                    struct concerns *ret_concerns)
+{
+    struct inquiry inquiry = inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
+
+    return concerns_find(&inquiry, subject, registration, ret_concerns);
+}
+
+static enum tally_err describe_subject(const struct govern *govern, const struct event *event,
+                                       struct facts *facts, struct concerns *ret_concerns)
+{
+    struct registration registration;
+    enum tally_err err = registration_get(&govern->entries, event->subject, &registration);
+
+    if (err == TALLY_OK)
+        err = find_concerns(govern, facts, event->subject, &registration, ret_concerns);
+    if (err != TALLY_OK) return err;
+    return usage_describe(govern, ret_concerns,
+                          stages_about(event->type) ? USAGE_SEES_ALL : USAGE_SEES_BINDING,
+                          facts);
+}
+
+enum tally_err usage_gather_subject(const struct govern *govern, const struct event *event,
+                                    struct facts *facts)
+{
+    struct concerns concerns;
+
+    if (facts->usage.known || !facts->subject.registered ||
+        event_subject_kind(event->subject, NULL) != SUBJECT_VERSION)
+        return TALLY_OK;
+    return describe_subject(govern, event, facts, &concerns);
+}
+
+/* ---- what the ledger's own rules see ---- */
+
+static const uint32_t unusable_input =
+    REASON(INPUT_QUARANTINED) | REASON(DATA_QUARANTINED) | REASON(DATA_WITHDRAWN);
+
+/* Recording what exists is harmless, so a registration is denied less readily than a run. */
+static enum tally_err gather_new(const struct govern *govern, const struct event *event,
+                                 struct facts *facts)
+{
+    const bool trains = event->type == EVENT_RUN_STARTED;
+    struct decide_mark *mark = &facts->facts.mark;
+    struct concerns concerns;
+    uint32_t reasons;
+    const enum tally_err err =
+        find_concerns(govern, facts, event->subject, &facts->registration, &concerns);
+
+    if (err != TALLY_OK) return err;
+    reasons = concerns_reasons(&concerns, govern->time_ms, !trains);
+    mark->full = concerns.provenance.declared_count - 1 > PROVENANCE_DECLARED_MAX;
+    mark->tainted = (reasons & REASON(INPUT_REVOKED)) != 0;
+    mark->withdrawn = trains && (reasons & unusable_input) != 0;
+    for (uint32_t i = 0; i < concerns.count; i++) {
+        const struct concern *concern = &concerns.items[i];
+
+        if (concern->finding->kind == FINDING_DEPRECATION && concern->binding &&
+            concern->item->what == ITEM_BASE)
+            mark->discouraged = true;
+        if (!subject_same_top(concern->finding->subject, event->subject)) continue;
+        if (concern->reason == REASON_REVOKED) mark->revoked = true;
+        if (concern->reason == REASON_QUARANTINED) mark->quarantined = true;
+    }
+    return usage_describe(govern, &concerns, USAGE_SEES_BINDING, facts);
+}
+
+/* A request or a vote can precede the end of a failure or a withdrawal; a transition cannot. */
+static enum tally_err gather_approval(const struct govern *govern, const struct event *event,
+                                      struct facts *facts)
+{
+    const bool decides = event->type == EVENT_STAGE_TRANSITIONED;
+    struct decide_mark *mark = &facts->facts.mark;
+    struct concerns concerns;
+    uint32_t reasons;
+    const enum tally_err err = describe_subject(govern, event, facts, &concerns);
+
+    if (err != TALLY_OK || artifacts_used(event) == NULL) return err;
+    reasons = concerns_reasons(&concerns, govern->time_ms, false);
+    mark->revoked = (reasons & REASON(REVOKED)) != 0;
+    mark->quarantined = (reasons & REASON(QUARANTINED)) != 0;
+    mark->tainted = (reasons & REASON(INPUT_REVOKED)) != 0;
+    mark->withdrawn = decides && (reasons & unusable_input) != 0;
+    mark->failed = decides && (reasons & REASON(EVALUATION_FAILED)) != 0;
+    return TALLY_OK;
+}
+
+enum tally_err usage_gather(const struct govern *govern, const struct event *event,
+                            struct facts *facts)
+{
+    if (event->type == EVENT_RUN_STARTED || event->type == EVENT_VERSION_REGISTERED)
+        return gather_new(govern, event, facts);
+    return stages_about(event->type) && facts->subject.registered
+               ? gather_approval(govern, event, facts)
+               : TALLY_OK;
+}

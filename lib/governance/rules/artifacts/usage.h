@@ -1,0 +1,31 @@
+/* usage - may an event use a version or some inputs? Feature level 4.
+ *
+ * It applies the concerns and verdicts of lib/governance/eligibility to runs, registrations,
+ * approvals and deployments, and says what the policy learns of them. Errors are those of the
+ * entries. */
+#ifndef GOVERNANCE_RULES_USAGE_H
+#define GOVERNANCE_RULES_USAGE_H
+
+#include "governance/eligibility/verdict.h"
+#include "governance/rules/govern.h"
+
+/* Which findings the policy sees in the inputs and in the state of the version. */
+enum usage_sees {
+    USAGE_SEES_ALL,     /* a new approval */
+    USAGE_SEES_BINDING, /* anything else that is about a version or a run */
+    USAGE_SEES_NONE,    /* a deployment, for which the verdict has decided */
+};
+
+/* facts->facts.mark and facts->usage for runs, registrations and approvals. */
+TALLY_NODISCARD enum tally_err usage_gather(const struct govern *govern,
+                                            const struct event *event, struct facts *facts);
+/* facts->usage for any other event about a registered version, when the policy asks. */
+TALLY_NODISCARD enum tally_err usage_gather_subject(const struct govern *govern,
+                                                    const struct event *event,
+                                                    struct facts *facts);
+/* facts->usage from these concerns. */
+TALLY_NODISCARD enum tally_err usage_describe(const struct govern *govern,
+                                              const struct concerns *concerns,
+                                              enum usage_sees sees, struct facts *facts);
+
+#endif

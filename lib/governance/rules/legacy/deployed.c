@@ -1,0 +1,29 @@
+#include "governance/rules/legacy/deployed.h"
+
+#include "governance/eligibility/legacy/bridge.h"
+
+/* May these bytes run there, now? A roll-back asks little, so that one person can do it at
+ * night: approved there once, and not blocked since. So does a name that points to them. */
+enum tally_err deployed_gather(struct govern *govern, const struct event *event,
+                               struct facts *facts)
+{
+    const bool back = event->type == EVENT_DEPLOYMENT_ROLLED_BACK;
+    const struct standing_question question = {.root = *artifacts_used(event),
+                                               .environment = facts->environment,
+                                               .version = back ? NULL : facts->version,
+                                               .time_ms = govern->time_ms,
+                                               .back = back || event->type == EVENT_ALIAS_SET};
+    struct decide_deploy *deploy = &facts->facts.deploy;
+    struct standing *standing = arena_alloc(govern->entries.arena, sizeof *standing);
+    enum tally_err err = TALLY_E_NO_MEMORY;
+
+    if (standing != NULL) err = standing_find(&govern->entries, &question, standing);
+    if (err != TALLY_OK) return err;
+    if (standing->answer != STANDING_APPROVED)
+        deploy->reasons = UINT32_C(1) << bridge_reason(standing->answer);
+    if (!back) return TALLY_OK;
+    facts->version = standing->version;
+    deploy->version_ended = false;
+    deploy->approved = standing->version != NULL;
+    return TALLY_OK;
+}

@@ -1,0 +1,12 @@
+/* deployed - the verdict on a deployment or an alias at feature level 3. */
+#ifndef GOVERNANCE_RULES_LEGACY_DEPLOYED_H
+#define GOVERNANCE_RULES_LEGACY_DEPLOYED_H
+
+#include "governance/rules/govern.h"
+
+/* facts->facts.deploy.reasons; for a rollback also the version that it returns to. Errors are
+ * those of the entries. */
+TALLY_NODISCARD enum tally_err deployed_gather(struct govern *govern, const struct event *event,
+                                               struct facts *facts);
+
+#endif

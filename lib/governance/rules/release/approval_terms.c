@@ -1,0 +1,88 @@
+#include "governance/rules/release/approval_terms.h"
+
+#include "crypto/hash.h"
+#include "governance/eligibility/inquiry.h"
+#include "governance/eligibility/requirements.h"
+
+static enum tally_err add_voters(const struct entries *entries, const struct event *event,
+                                 const struct request *request, struct terms *terms)
+{
+    enum tally_err err = TALLY_OK;
+
+    terms->voters =
+        arena_zalloc(entries->arena, request->approvals_count, sizeof *terms->voters);
+    if (terms->voters == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < request->approvals_count && err == TALLY_OK; i++) {
+        struct approval vote;
+        bool withdrawn = false;
+
+        err = approval_at(entries, &event->transition.request, i, &vote);
+        if (err == TALLY_OK) err = retracted_get(entries, &vote.event, &withdrawn, NULL);
+        if (err != TALLY_OK || withdrawn) continue;
+        const char *principal = (const char *)arena_copy(entries->arena, vote.by).data;
+
+        if (principal == NULL) return TALLY_E_NO_MEMORY;
+        terms->voters[terms->voters_count++] = (struct voter){principal, vote.index};
+    }
+    return err;
+}
+
+static bool is_listed(const struct request *request, const struct tally_hash *event)
+{
+    for (uint32_t i = 0; i < request->evidence_count; i++)
+        if (hash_equal(&request->evidence[i], event)) return true;
+    return false;
+}
+
+/* A pass under another model is no ground, or that model's team could end this approval by
+ * retracting it. */
+static enum tally_err add_grounds(const struct entries *entries, const struct event *event,
+                                  const struct request *request, struct terms *terms)
+{
+    const struct tally_hash *root = &event->transition.manifest_root;
+    uint32_t count = 0;
+    uint64_t model = 0;
+    enum tally_err err = house_of(entries, event->subject, &model);
+
+    if (err == TALLY_OK) err = results_count(entries, root, &count);
+    terms->grounds = arena_zalloc(entries->arena, count, sizeof *terms->grounds);
+    if (terms->grounds == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct result result;
+
+        err = result_get(entries, root, i, &result);
+        if (err != TALLY_OK || result.verdict != POLICY_VERDICT_PASSED ||
+            result.house != model || !is_listed(request, &result.event))
+            continue;
+        const char *suite = (const char *)arena_copy(entries->arena, result.suite).data;
+
+        if (suite == NULL) return TALLY_E_NO_MEMORY;
+        terms->grounds[terms->grounds_count++] =
+            (struct ground){result.event, result.index, result.kind, suite};
+    }
+    return err;
+}
+
+enum tally_err approval_terms_put(const struct govern *govern, const struct event *event,
+                                  const struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const struct decide_governed *governed = &facts->facts.governed;
+    const struct bytes environment = text_bytes(event->environment);
+    struct terms terms = {.changed_index = govern->index};
+    uint64_t lifetime_ms;
+    enum tally_err err = transition_environment_put(entries, &event->hash, environment);
+
+    if (err == TALLY_OK && !hash_is_zero(&event->transition.request)) {
+        err = add_voters(entries, event, &facts->request, &terms);
+        if (err == TALLY_OK) err = add_grounds(entries, event, &facts->request, &terms);
+    }
+    if (err == TALLY_OK && governed->policy != NULL) {
+        terms.tier = (uint8_t)governed->view->tier;
+        err = requirements_of(governed->policy, governed->view, entries->arena,
+                              &terms.requirements);
+    }
+    lifetime_ms = requirements_lifetime_ms(&terms.requirements);
+    if (lifetime_ms != 0) terms.expires_ms = time_after(govern->time_ms, lifetime_ms);
+    return err == TALLY_OK ? terms_put(entries, event->subject, environment, &terms) : err;
+}

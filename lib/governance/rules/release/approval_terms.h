@@ -1,0 +1,14 @@
+/* approval_terms - stores the terms on which a stage.transitioned approves a version: its
+ * voters, the passes that they relied on, the tier, the policy's requirements and the end.
+ * This state is kept at every feature level. */
+#ifndef GOVERNANCE_RULES_APPROVAL_TERMS_H
+#define GOVERNANCE_RULES_APPROVAL_TERMS_H
+
+#include "governance/rules/govern.h"
+
+/* For an allowed transition. Errors are those of the entries. */
+TALLY_NODISCARD enum tally_err approval_terms_put(const struct govern *govern,
+                                                  const struct event *event,
+                                                  const struct facts *facts);
+
+#endif

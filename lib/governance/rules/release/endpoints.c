@@ -1,0 +1,181 @@
+#include "governance/rules/release/endpoints.h"
+
+#include "crypto/hash.h"
+
+struct change {
+    const struct govern *govern;
+    struct bytes environment;
+    struct endpoint *endpoint;
+};
+
+/* ---- since when an artifact serves ---- */
+
+/* A rollout begins (+1) or ends (-1), or neither. `confirms`: the artifact is really there. */
+static enum tally_err update_service(const struct change *change, const struct tally_hash *root,
+                                     int rollouts, bool confirms)
+{
+    const struct govern *govern = change->govern;
+    struct service service;
+    const enum tally_err err =
+        service_get(&govern->entries, root, change->environment, &service);
+
+    if (err != TALLY_OK || service.confirmed) return err;
+    if (service.index == 0)
+        service = (struct service){.index = govern->index, .time_ms = govern->time_ms};
+    service.rollouts += (uint32_t)rollouts;
+    service.confirmed = confirms;
+    if (!confirms && service.rollouts == 0) service = (struct service){.index = 0};
+    return service_put(&govern->entries, root, change->environment, &service);
+}
+
+/* ---- the list of an endpoint ---- */
+
+/* One endpoint more (+1) or fewer (-1) has this item live. */
+static enum tally_err count_live(const struct change *change, const struct served *item,
+                                 int difference)
+{
+    const struct entries *entries = &change->govern->entries;
+    struct stage stage;
+    enum tally_err err;
+
+    if (item->how != SERVED_LIVE) return TALLY_OK;
+    err = stage_get(entries, item->version, change->environment, &stage);
+    stage.live += (uint32_t)difference;
+    return err == TALLY_OK ? stage_put(entries, item->version, change->environment, &stage)
+                           : err;
+}
+
+/* Remove the items in this state that have this root and this version; NULL matches any. */
+static enum tally_err remove_items(const struct change *change, enum served_how how,
+                                   const struct tally_hash *root, const char *version)
+{
+    struct endpoint *endpoint = change->endpoint;
+    enum tally_err err = TALLY_OK;
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < endpoint->count && err == TALLY_OK; i++) {
+        const struct served item = endpoint->items[i];
+
+        if (item.how == how && (root == NULL || hash_equal(root, &item.manifest_root)) &&
+            (version == NULL || strcmp(version, item.version) == 0))
+            err = count_live(change, &item, -1);
+        else
+            endpoint->items[kept++] = item;
+    }
+    endpoint->count = kept;
+    return err;
+}
+
+/* It takes the place of an equal item. */
+static enum tally_err add_item(const struct change *change, struct served item)
+{
+    const struct govern *govern = change->govern;
+    struct endpoint *endpoint = change->endpoint;
+    const bool rollout = item.how == SERVED_ROLLOUT;
+    enum tally_err err = remove_items(change, item.how, &item.manifest_root, item.version);
+
+    if (err != TALLY_OK) return err;
+    endpoint->items =
+        arena_grow(govern->entries.arena, endpoint->items, endpoint->count, sizeof item);
+    if (endpoint->items == NULL) return TALLY_E_NO_MEMORY;
+    item.index = govern->index;
+    item.time_ms = govern->time_ms;
+    endpoint->items[endpoint->count++] = item;
+    err = count_live(change, &item, +1);
+    return err == TALLY_OK ? update_service(change, &item.manifest_root, rollout, !rollout)
+                           : err;
+}
+
+/* ---- events ---- */
+
+static enum tally_err activate(const struct change *change, struct served rollout, bool adds)
+{
+    enum tally_err err = remove_items(change, SERVED_ROLLOUT, NULL, NULL);
+
+    if (err == TALLY_OK && !adds) err = remove_items(change, SERVED_LIVE, NULL, NULL);
+    if (err == TALLY_OK && !adds) err = remove_items(change, SERVED_OBSERVED, NULL, NULL);
+    rollout.how = SERVED_LIVE;
+    return err == TALLY_OK ? add_item(change, rollout) : err;
+}
+
+/* Remove a live or an observed artifact, and the observations that this outdates. */
+static enum tally_err take_down(const struct change *change, const struct served *item)
+{
+    const bool only =
+        item->how == SERVED_LIVE && endpoint_count(change->endpoint, SERVED_LIVE) == 1;
+    const enum tally_err err =
+        remove_items(change, item->how, &item->manifest_root, item->version);
+
+    return err == TALLY_OK
+               ? remove_items(change, SERVED_OBSERVED, only ? NULL : &item->manifest_root, NULL)
+               : err;
+}
+
+static enum tally_err change_endpoint(const struct change *change, const struct event *event,
+                                      const struct facts *facts)
+{
+    const struct event_deployment *said = &event->deployment;
+    enum tally_err err = TALLY_OK;
+
+    switch (event->type) {
+    case EVENT_DEPLOYMENT_STARTED:
+        return add_item(change, (struct served){.how = SERVED_ROLLOUT,
+                                                .version = said->version,
+                                                .name = said->deployment,
+                                                .manifest_root = said->manifest_root});
+    case EVENT_DEPLOYMENT_ACTIVATED:
+        return activate(change, facts->deployed, said->mode != 0);
+    case EVENT_DEPLOYMENT_FAILED:
+        err = remove_items(change, SERVED_ROLLOUT, NULL, NULL);
+        return err == TALLY_OK ? update_service(change, &said->manifest_root, -1, false) : err;
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        err = take_down(change, &facts->deployed);
+        if (err != TALLY_OK) return err;
+        return add_item(change, (struct served){.how = SERVED_LIVE,
+                                                .version = facts->version,
+                                                .name = said->deployment,
+                                                .manifest_root = said->to_root});
+    case EVENT_DEPLOYMENT_RETIRED:
+        return take_down(change, &facts->deployed);
+    default: /* deployment.observed */
+        if (said->mode == 0) err = remove_items(change, SERVED_OBSERVED, NULL, NULL);
+        if (err != TALLY_OK) return err;
+        return add_item(change, (struct served){.how = SERVED_OBSERVED,
+                                                .version = "",
+                                                .name = "",
+                                                .manifest_root = said->manifest_root});
+    }
+}
+
+static enum tally_err change_alias(const struct change *change, const struct event *event)
+{
+    const struct govern *govern = change->govern;
+    const bool sets = event->type == EVENT_ALIAS_SET;
+    const struct served target = {.how = SERVED_ALIAS,
+                                  .version = sets ? event->alias.version : "",
+                                  .name = "",
+                                  .manifest_root = event->alias.new_root,
+                                  .index = govern->index,
+                                  .time_ms = govern->time_ms};
+    const enum tally_err err = alias_put(&govern->entries, event->subject, event->environment,
+                                         event->alias.alias, &target);
+
+    if (err != TALLY_OK || !sets || change->environment.size == 0) return err;
+    return update_service(change, &target.manifest_root, 0, true);
+}
+
+enum tally_err endpoints_change(const struct govern *govern, const struct event *event,
+                                struct facts *facts)
+{
+    struct change change = {.govern = govern, .endpoint = &facts->endpoint};
+    enum tally_err err;
+
+    if (!deployments_about(event->type) && event->type != EVENT_DEPLOYMENT_OBSERVED)
+        return TALLY_OK;
+    change.environment = facts->environment;
+    if (event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED)
+        return change_alias(&change, event);
+    err = change_endpoint(&change, event, facts);
+    return err == TALLY_OK ? endpoint_put(&govern->entries, event->subject, change.endpoint)
+                           : err;
+}

@@ -1,0 +1,153 @@
+#include "governance/state/content.h"
+
+#include "crypto/hash.h"
+
+void content_key(const struct tally_hash *digest, struct tally_hash *ret_key)
+{
+    hash_tagged("tally/content/v1", digest->bytes, sizeof digest->bytes, ret_key);
+}
+
+static void decode_content(struct value_reader *reader, void *ret)
+{
+    struct content *content = ret;
+
+    content->first = value_string(reader);
+    value_names(reader, &content->versions);
+    value_names(reader, &content->makers);
+    content->claims = value_list(reader, sizeof *content->claims, &content->claims_count);
+    for (uint32_t i = 0; i < content->claims_count; i++) {
+        struct input_claim *claim = &content->claims[i];
+
+        claim->input = value_string(reader);
+        claim->model = value_string(reader);
+        claim->index = bytes_get_u64(&reader->bytes);
+        claim->by_maker = value_flag(reader);
+    }
+    value_findings(reader, &content->findings);
+}
+
+static void encode_content(struct bytes_writer *writer, const void *from)
+{
+    const struct content *content = from;
+
+    value_put_string(writer, content->first);
+    value_put_names(writer, &content->versions);
+    value_put_names(writer, &content->makers);
+    value_put_count(writer, content->claims_count);
+    for (uint32_t i = 0; i < content->claims_count; i++) {
+        const struct input_claim *claim = &content->claims[i];
+
+        value_put_string(writer, claim->input);
+        value_put_string(writer, claim->model);
+        bytes_put_u64(writer, claim->index);
+        bytes_put_u8(writer, claim->by_maker ? 1 : 0);
+    }
+    value_put_findings(writer, &content->findings);
+}
+
+enum tally_err content_get(const struct entries *entries, const struct tally_hash *key,
+                           struct content *ret_content)
+{
+    struct entry_key name;
+
+    *ret_content = (struct content){.first = ""};
+    entry_key_make('W', key->bytes, sizeof key->bytes, &name);
+    return value_get(entries, &name, "findings about some weights", decode_content,
+                     ret_content);
+}
+
+enum tally_err content_put(const struct entries *entries, const struct tally_hash *key,
+                           const struct content *content)
+{
+    struct entry_key name;
+
+    entry_key_make('W', key->bytes, sizeof key->bytes, &name);
+    return value_put(entries, &name, encode_content, content);
+}
+
+/* ---- tests ---- */
+
+/* `root` is NULL for the key of the test alone. */
+static void key_of_test(const struct tally_hash *root, const struct test *test,
+                        struct entry_key *ret_key)
+{
+    uint8_t name[2 * TALLY_HASH_BYTES + 1 + LIMIT_NAME_SIZE];
+    struct bytes_writer writer = bytes_writer(name, sizeof name);
+
+    if (root != NULL) value_put_hash(&writer, root);
+    value_put_hash(&writer, &test->digest);
+    bytes_put_u8(&writer, test->kind);
+    bytes_put(&writer, test->suite, strnlen(test->suite, LIMIT_NAME_SIZE));
+    entry_key_make(root == NULL ? 'F' : 'P', name, writer.at, ret_key);
+}
+
+enum tally_err test_has_failed(const struct entries *entries, const struct test *test,
+                               bool *ret_failed)
+{
+    struct entry_key key;
+    struct bytes value;
+    enum tally_err err;
+
+    key_of_test(NULL, test, &key);
+    err = entry_get(entries, &key, &value);
+    *ret_failed = value.data != NULL;
+    return err;
+}
+
+enum tally_err test_put_failed(const struct entries *entries, const struct test *test)
+{
+    static const uint8_t failed = 1;
+    struct entry_key key;
+
+    key_of_test(NULL, test, &key);
+    return entry_put(entries, &key, bytes_of(&failed, sizeof failed));
+}
+
+static void decode_passes(struct value_reader *reader, void *ret)
+{
+    struct passes *passes = ret;
+
+    passes->items = value_list(reader, sizeof *passes->items, &passes->count);
+    for (uint32_t i = 0; i < passes->count; i++) {
+        struct pass *pass = &passes->items[i];
+
+        value_hash(reader, &pass->event);
+        pass->index = bytes_get_u64(&reader->bytes);
+        pass->actor = value_string(reader);
+        value_authority(reader, &pass->authority);
+    }
+}
+
+static void encode_passes(struct bytes_writer *writer, const void *from)
+{
+    const struct passes *passes = from;
+
+    value_put_count(writer, passes->count);
+    for (uint32_t i = 0; i < passes->count; i++) {
+        const struct pass *pass = &passes->items[i];
+
+        value_put_hash(writer, &pass->event);
+        bytes_put_u64(writer, pass->index);
+        value_put_string(writer, pass->actor);
+        value_put_authority(writer, &pass->authority);
+    }
+}
+
+enum tally_err passes_get(const struct entries *entries, const struct tally_hash *root,
+                          const struct test *test, struct passes *ret_passes)
+{
+    struct entry_key key;
+
+    *ret_passes = (struct passes){.count = 0};
+    key_of_test(root, test, &key);
+    return value_get(entries, &key, "passes of a test", decode_passes, ret_passes);
+}
+
+enum tally_err passes_put(const struct entries *entries, const struct tally_hash *root,
+                          const struct test *test, const struct passes *passes)
+{
+    struct entry_key key;
+
+    key_of_test(root, test, &key);
+    return value_put(entries, &key, encode_passes, passes);
+}

@@ -1,0 +1,80 @@
+/* content - stored state: everything that is recorded about some weights or data, under any
+ * name (entry.h).
+ *
+ * A content key is a manifest root, or is derived from a weight digest by content_key().
+ *
+ *   key                                              value
+ *   'W' content key                                  struct content
+ *   'F' test digest, evidence kind u8, suite         1 u8: this test has failed somewhere
+ *   'P' manifest root, the same three parts          struct passes */
+#ifndef GOVERNANCE_STATE_CONTENT_H
+#define GOVERNANCE_STATE_CONTENT_H
+
+#include "governance/state/finding.h"
+
+enum {
+    CONTENT_VERSIONS_MAX = 4,
+    CONTENT_CLAIMS_MAX = 256,
+};
+
+/* A version or a run of a model named an input for these weights. */
+struct input_claim {
+    const char *input; /* a base, data set or version */
+    const char *model; /* model/<m> */
+    uint64_t index;    /* of the record that first named it */
+    bool by_maker;
+};
+
+/* Strings are never NULL. */
+struct content {
+    const char *first;     /* the first subject registered with it; "": there is none */
+    struct names versions; /* the first version registered with it, and the newest ones */
+    struct names makers;   /* parties of the first registration, and of the run before it */
+    uint32_t claims_count;
+    struct input_claim *claims;
+    struct findings findings;
+};
+
+/* The key of a weight digest. It cannot equal a manifest root, so an author cannot attach
+ * findings to somebody else's artifact by listing its root as a digest. */
+void content_key(const struct tally_hash *digest, struct tally_hash *ret_key);
+/* Empty if nothing is recorded. */
+TALLY_NODISCARD enum tally_err content_get(const struct entries *entries,
+                                           const struct tally_hash *key,
+                                           struct content *ret_content);
+TALLY_NODISCARD enum tally_err content_put(const struct entries *entries,
+                                           const struct tally_hash *key,
+                                           const struct content *content);
+
+/* What makes two results results of the same test. */
+struct test {
+    uint8_t kind;             /* enum policy_evidence_kind */
+    const char *suite;        /* "" for an attestation */
+    struct tally_hash digest; /* zeros for an attestation */
+};
+
+/* A pass matters only if it is newer than a failure. Passes are therefore stored only for tests
+ * that have failed for some artifact. */
+TALLY_NODISCARD enum tally_err test_has_failed(const struct entries *entries,
+                                               const struct test *test, bool *ret_failed);
+TALLY_NODISCARD enum tally_err test_put_failed(const struct entries *entries,
+                                               const struct test *test);
+
+/* The passes of one test by one artifact, the oldest first. */
+struct passes {
+    uint32_t count;
+    struct pass {
+        struct tally_hash event;
+        uint64_t index;
+        const char *actor;
+        struct authority authority;
+    } * items;
+};
+TALLY_NODISCARD enum tally_err passes_get(const struct entries *entries,
+                                          const struct tally_hash *root,
+                                          const struct test *test, struct passes *ret_passes);
+TALLY_NODISCARD enum tally_err passes_put(const struct entries *entries,
+                                          const struct tally_hash *root,
+                                          const struct test *test, const struct passes *passes);
+
+#endif

@@ -1,0 +1,139 @@
+#include "governance/state/finding.h"
+
+/* ---- authority ---- */
+
+bool authority_covers(const struct authority *authority, const char *subject)
+{
+    size_t longest = 0;
+    bool covered = false;
+
+    for (uint32_t i = 0; i < authority->count; i++) {
+        const struct authority_scope *scope = &authority->scopes[i];
+        const size_t size = strlen(scope->prefix);
+
+        if (size < longest || strncmp(subject, scope->prefix, size) != 0) continue;
+        if (size > 0 && subject[size] != '\0' && subject[size] != '/') continue;
+        longest = size;
+        covered = scope->covered;
+    }
+    return covered;
+}
+
+void value_authority(struct value_reader *reader, struct authority *ret_authority)
+{
+    ret_authority->scopes =
+        value_list(reader, sizeof *ret_authority->scopes, &ret_authority->count);
+    for (uint32_t i = 0; i < ret_authority->count; i++) {
+        ret_authority->scopes[i].prefix = value_string(reader);
+        ret_authority->scopes[i].covered = value_flag(reader);
+    }
+}
+
+void value_put_authority(struct bytes_writer *writer, const struct authority *authority)
+{
+    value_put_count(writer, authority->count);
+    for (uint32_t i = 0; i < authority->count; i++) {
+        value_put_string(writer, authority->scopes[i].prefix);
+        bytes_put_u8(writer, authority->scopes[i].covered ? 1 : 0);
+    }
+}
+
+/* ---- lists ---- */
+
+struct finding *findings_at(const struct findings *findings, uint64_t index)
+{
+    for (uint32_t i = 0; i < findings->count; i++)
+        if (findings->items[i].index == index) return &findings->items[i];
+    return NULL;
+}
+
+enum tally_err findings_add(struct arena *arena, struct findings *findings,
+                            const struct finding *finding)
+{
+    struct finding *items = arena_grow(arena, findings->items, findings->count, sizeof *items);
+
+    if (items == NULL) return TALLY_E_NO_MEMORY;
+    items[findings->count++] = *finding;
+    findings->items = items;
+    return TALLY_OK;
+}
+
+void findings_remove(struct findings *findings, uint32_t position)
+{
+    findings->count--;
+    memmove(&findings->items[position], &findings->items[position + 1],
+            (findings->count - position) * sizeof *findings->items);
+}
+
+/* ---- encoding ---- */
+
+static bool has_root(enum finding_kind kind)
+{
+    return kind == FINDING_FAILURE || kind == FINDING_ROLLBACK || kind == FINDING_BREACH;
+}
+
+static void decode_finding(struct value_reader *reader, struct finding *finding)
+{
+    struct bytes_reader *bytes = &reader->bytes;
+    const uint8_t kind = bytes_get_u8(bytes);
+
+    if (kind == 0 || kind > FINDING_KIND_LAST) bytes->bad = true;
+    finding->kind = (enum finding_kind)kind;
+    finding->detail = bytes_get_u8(bytes);
+    finding->index = bytes_get_u64(bytes);
+    finding->subject = value_string(reader);
+    finding->actor = value_string(reader);
+    finding->label = value_string(reader);
+    if (has_root(finding->kind)) value_hash(reader, &finding->root);
+    if (kind == FINDING_FAILURE) value_hash(reader, &finding->test_digest);
+    if (kind == FINDING_WITHDRAWAL) {
+        finding->effective_ms = bytes_get_u64(bytes);
+        finding->grace_ms = bytes_get_u64(bytes);
+    }
+    value_authority(reader, &finding->authority);
+    finding->endings = value_list(reader, sizeof *finding->endings, &finding->endings_count);
+    for (uint32_t i = 0; i < finding->endings_count; i++) {
+        const uint8_t extent = bytes_get_u8(bytes);
+
+        if (extent > ENDING_FOR_VERSION) bytes->bad = true;
+        finding->endings[i].extent = (enum ending_extent)extent;
+        finding->endings[i].index = bytes_get_u64(bytes);
+        finding->endings[i].version = value_string(reader);
+    }
+}
+
+static void encode_finding(struct bytes_writer *writer, const struct finding *finding)
+{
+    bytes_put_u8(writer, (uint8_t)finding->kind);
+    bytes_put_u8(writer, finding->detail);
+    bytes_put_u64(writer, finding->index);
+    value_put_string(writer, finding->subject);
+    value_put_string(writer, finding->actor);
+    value_put_string(writer, finding->label);
+    if (has_root(finding->kind)) value_put_hash(writer, &finding->root);
+    if (finding->kind == FINDING_FAILURE) value_put_hash(writer, &finding->test_digest);
+    if (finding->kind == FINDING_WITHDRAWAL) {
+        bytes_put_u64(writer, finding->effective_ms);
+        bytes_put_u64(writer, finding->grace_ms);
+    }
+    value_put_authority(writer, &finding->authority);
+    value_put_count(writer, finding->endings_count);
+    for (uint32_t i = 0; i < finding->endings_count; i++) {
+        bytes_put_u8(writer, (uint8_t)finding->endings[i].extent);
+        bytes_put_u64(writer, finding->endings[i].index);
+        value_put_string(writer, finding->endings[i].version);
+    }
+}
+
+void value_findings(struct value_reader *reader, struct findings *ret_findings)
+{
+    ret_findings->items = value_list(reader, sizeof *ret_findings->items, &ret_findings->count);
+    for (uint32_t i = 0; i < ret_findings->count; i++)
+        decode_finding(reader, &ret_findings->items[i]);
+}
+
+void value_put_findings(struct bytes_writer *writer, const struct findings *findings)
+{
+    value_put_count(writer, findings->count);
+    for (uint32_t i = 0; i < findings->count; i++) encode_finding(writer, &findings->items[i]);
+}

@@ -1,0 +1,77 @@
+/* finding - a stored fact that speaks against some weights or data, and who had the authority
+ * to record it. Lists of findings are parts of other entries (content.h, registration.h). */
+#ifndef GOVERNANCE_STATE_FINDING_H
+#define GOVERNANCE_STATE_FINDING_H
+
+#include "governance/state/value.h"
+
+/* The subjects against which the signers of an event could have recorded it. Of the scopes that
+ * contain a subject, the longest one decides; without one the subject is not covered. */
+struct authority {
+    uint32_t count;
+    struct authority_scope {
+        const char *prefix; /* first segments of subjects; "": all subjects */
+        bool covered;
+    } * scopes;
+};
+bool authority_covers(const struct authority *authority, const char *subject);
+void value_authority(struct value_reader *reader, struct authority *ret_authority);
+void value_put_authority(struct bytes_writer *writer, const struct authority *authority);
+
+/* The values are stored. The first four can end an approval; the others are only warnings. */
+enum finding_kind {
+    FINDING_REVOCATION = 1,
+    FINDING_QUARANTINE,
+    FINDING_WITHDRAWAL,
+    FINDING_FAILURE,     /* detail: enum policy_evidence_kind; label: the suite */
+    FINDING_ADVISORY,    /* about a base */
+    FINDING_DEPRECATION, /* of a base or a version */
+    FINDING_ASSESSMENT,  /* detail: RiskTier */
+    FINDING_REJECTION,   /* detail: RejectionCause; label: the environment */
+    FINDING_ROLLBACK,    /* detail: DeploymentFault */
+    FINDING_BREACH,      /* detail: MonitoringKind */
+    FINDING_INCIDENT,    /* label: the subject that it is about */
+    FINDING_KIND_LAST = FINDING_INCIDENT,
+};
+
+/* A release, retraction or override. It stays stored beside its finding, because it stops
+ * counting if its signer's key turns out to be compromised. */
+struct ending {
+    enum ending_extent {
+        ENDING_ENTIRELY,
+        ENDING_FOR_SERVED, /* a withdrawal: for artifacts that had served before it */
+        ENDING_FOR_VERSION,
+    } extent;
+    uint64_t index;      /* of its record */
+    const char *version; /* ENDING_FOR_VERSION; otherwise "" */
+};
+
+/* Strings are never NULL. */
+struct finding {
+    enum finding_kind kind;
+    uint8_t detail;
+    uint64_t index; /* of its record */
+    const char *subject, *actor, *label;
+    struct tally_hash root;          /* FAILURE, ROLLBACK, BREACH: the artifact */
+    struct tally_hash test_digest;   /* FAILURE; zeros for an attestation */
+    uint64_t effective_ms, grace_ms; /* WITHDRAWAL */
+    struct authority authority;
+    uint32_t endings_count;
+    struct ending *endings;
+};
+
+/* In the order of their records. */
+struct findings {
+    uint32_t count;
+    struct finding *items;
+};
+/* The finding of this record, or NULL. */
+struct finding *findings_at(const struct findings *findings, uint64_t index);
+/* Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err findings_add(struct arena *arena, struct findings *findings,
+                                            const struct finding *finding);
+void findings_remove(struct findings *findings, uint32_t position);
+void value_findings(struct value_reader *reader, struct findings *ret_findings);
+void value_put_findings(struct bytes_writer *writer, const struct findings *findings);
+
+#endif

@@ -1,0 +1,181 @@
+#include "governance/state/registration.h"
+
+enum { KIND_MERGE = 3, KIND_QUANTISED = 4 }; /* VersionKind */
+
+static void decode_registration(struct value_reader *reader, void *ret)
+{
+    struct registration *registration = ret;
+
+    registration->index = bytes_get_u64(&reader->bytes);
+    registration->kind = bytes_get_u8(&reader->bytes);
+    value_hash(reader, &registration->root);
+    value_hashes(reader, &registration->keys);
+    registration->own_count = bytes_get_u16(&reader->bytes);
+    if (registration->own_count > registration->keys.count) reader->bytes.bad = true;
+    value_names(reader, &registration->inputs);
+}
+
+static void encode_registration(struct bytes_writer *writer, const void *from)
+{
+    const struct registration *registration = from;
+
+    bytes_put_u64(writer, registration->index);
+    bytes_put_u8(writer, registration->kind);
+    value_put_hash(writer, &registration->root);
+    value_put_hashes(writer, &registration->keys);
+    bytes_put_u16(writer, (uint16_t)registration->own_count);
+    value_put_names(writer, &registration->inputs);
+}
+
+enum tally_err registration_get(const struct entries *entries, const char *path,
+                                struct registration *ret_registration)
+{
+    struct entry_key key;
+
+    *ret_registration = (struct registration){.index = 0};
+    entry_key_make('O', path, strlen(path), &key);
+    return value_get(entries, &key, "registration", decode_registration, ret_registration);
+}
+
+enum tally_err registration_put(const struct entries *entries, const char *path,
+                                const struct registration *registration)
+{
+    struct entry_key key;
+
+    entry_key_make('O', path, strlen(path), &key);
+    return value_put(entries, &key, encode_registration, registration);
+}
+
+bool registration_untraced(const struct registration *registration)
+{
+    for (uint32_t i = 0; i < registration->inputs.count; i++)
+        if (bytes_begin_with(text_bytes(registration->inputs.items[i]), text_bytes("model/")))
+            return false;
+    return registration->kind == KIND_MERGE || registration->kind == KIND_QUANTISED;
+}
+
+/* ---- from an event to its subject ---- */
+
+static void decode_path(struct value_reader *reader, void *ret)
+{
+    *(const char **)ret = value_string(reader);
+}
+
+enum tally_err registered_path_get(const struct entries *entries,
+                                   const struct tally_hash *event, const char **ret_path)
+{
+    struct entry_key key;
+
+    *ret_path = NULL;
+    entry_key_make('B', event->bytes, sizeof event->bytes, &key);
+    return value_get(entries, &key, "subject of a registration", decode_path, ret_path);
+}
+
+enum tally_err registered_path_put(const struct entries *entries,
+                                   const struct tally_hash *event, const char *path)
+{
+    struct entry_key key;
+
+    entry_key_make('B', event->bytes, sizeof event->bytes, &key);
+    return entry_put(entries, &key, bytes_of(path, strlen(path) + 1));
+}
+
+/* ---- models and environments ---- */
+
+static void decode_setting(struct value_reader *reader, void *ret)
+{
+    struct setting *setting = ret;
+
+    setting->grade = bytes_get_u8(&reader->bytes);
+    value_findings(reader, &setting->incidents);
+}
+
+static void encode_setting(struct bytes_writer *writer, const void *from)
+{
+    const struct setting *setting = from;
+
+    bytes_put_u8(writer, setting->grade);
+    value_put_findings(writer, &setting->incidents);
+}
+
+static enum tally_err get_setting(const struct entries *entries, struct bytes path,
+                                  struct setting *ret_setting)
+{
+    struct entry_key key;
+
+    *ret_setting = (struct setting){.grade = 0};
+    entry_key_make('N', path.data, path.size, &key);
+    return value_get(entries, &key, "model or environment", decode_setting, ret_setting);
+}
+
+enum tally_err setting_get(const struct entries *entries, const char *path,
+                           struct setting *ret_setting)
+{
+    return get_setting(entries, text_bytes(path), ret_setting);
+}
+
+enum tally_err setting_of_environment(const struct entries *entries, struct bytes name,
+                                      struct setting *ret_setting)
+{
+    uint8_t path[sizeof "environment/" + LIMIT_NAME_SIZE];
+    struct bytes_writer writer = bytes_writer(path, sizeof path);
+
+    bytes_put_text(&writer, "environment/");
+    bytes_put(&writer, name.data, name.size); /* a name that does not fit is not registered */
+    return get_setting(entries, bytes_of(path, writer.at), ret_setting);
+}
+
+enum tally_err setting_put(const struct entries *entries, const char *path,
+                           const struct setting *setting)
+{
+    struct entry_key key;
+
+    entry_key_make('N', path, strlen(path), &key);
+    return value_put(entries, &key, encode_setting, setting);
+}
+
+const char *environment_kind_word(uint8_t kind)
+{
+    static const char *const words[] = {"", "development", "test", "staging", "production"};
+
+    return kind < sizeof words / sizeof words[0] ? words[kind] : "";
+}
+
+/* ---- incidents ---- */
+
+static void decode_links(struct value_reader *reader, void *ret)
+{
+    struct incident_links *links = ret;
+
+    links->index = bytes_get_u64(&reader->bytes);
+    links->setting = value_string(reader);
+    value_hashes(reader, &links->keys);
+}
+
+static void encode_links(struct bytes_writer *writer, const void *from)
+{
+    const struct incident_links *links = from;
+
+    bytes_put_u64(writer, links->index);
+    value_put_string(writer, links->setting);
+    value_put_hashes(writer, &links->keys);
+}
+
+enum tally_err incident_links_get(const struct entries *entries, const char *path,
+                                  struct incident_links *ret_links)
+{
+    struct entry_key key;
+
+    *ret_links = (struct incident_links){.setting = ""};
+    entry_key_make('I', path, strlen(path), &key);
+    return value_get(entries, &key, "links of an incident", decode_links, ret_links);
+}
+
+enum tally_err incident_links_put(const struct entries *entries, const char *path,
+                                  const struct incident_links *links)
+{
+    struct entry_key key;
+
+    entry_key_make('I', path, strlen(path), &key);
+    return value_put(entries, &key, encode_links, links);
+}

@@ -1,0 +1,73 @@
+/* registration - stored state: what subjects were registered with (entry.h).
+ *
+ *   key              value
+ *   'O' path         struct registration of a base, data set, version or run
+ *   'B' event hash   the path of the base, data set or version that this event registered
+ *   'N' path         struct setting of a model or an environment
+ *   'I' path         struct incident_links */
+#ifndef GOVERNANCE_STATE_REGISTRATION_H
+#define GOVERNANCE_STATE_REGISTRATION_H
+
+#include "governance/state/finding.h"
+
+/* It never changes. Strings are never NULL. */
+struct registration {
+    uint64_t index;         /* of its record; 0: the subject is not registered */
+    uint8_t kind;           /* VersionKind of a version; otherwise 0 */
+    struct tally_hash root; /* zeros for a run */
+    /* The content keys (content.h) of everything that it contains. Findings against the subject
+     * attach to the first `own_count` of them. */
+    struct hashes keys;
+    uint32_t own_count;
+    struct names inputs; /* that it and its run name; those of a version begin with its base */
+};
+TALLY_NODISCARD enum tally_err registration_get(const struct entries *entries, const char *path,
+                                                struct registration *ret_registration);
+TALLY_NODISCARD enum tally_err registration_put(const struct entries *entries, const char *path,
+                                                const struct registration *registration);
+/* The keys to which its findings attach; they borrow from the registration. */
+static inline struct hashes registration_own(const struct registration *registration)
+{
+    return (struct hashes){registration->own_count, registration->keys.items};
+}
+/* Is it a merge or a quantised copy that names no source version? */
+bool registration_untraced(const struct registration *registration);
+
+/* *ret_path is NULL if the event registered no base, data set or version. */
+TALLY_NODISCARD enum tally_err registered_path_get(const struct entries *entries,
+                                                   const struct tally_hash *event,
+                                                   const char **ret_path);
+TALLY_NODISCARD enum tally_err registered_path_put(const struct entries *entries,
+                                                   const struct tally_hash *event,
+                                                   const char *path);
+
+/* What an answer needs to know of the model and the environment around a version. */
+struct setting {
+    uint8_t grade; /* RiskTier of a model, EnvironmentKind of an environment; 0: unknown */
+    struct findings incidents; /* open ones that are about it */
+};
+TALLY_NODISCARD enum tally_err setting_get(const struct entries *entries, const char *path,
+                                           struct setting *ret_setting);
+TALLY_NODISCARD enum tally_err setting_put(const struct entries *entries, const char *path,
+                                           const struct setting *setting);
+/* That of the environment with this name. */
+TALLY_NODISCARD enum tally_err setting_of_environment(const struct entries *entries,
+                                                      struct bytes name,
+                                                      struct setting *ret_setting);
+/* The word by which policies match an EnvironmentKind; "" for an unknown one. Static. */
+const char *environment_kind_word(uint8_t kind);
+
+/* Where an incident is listed, so that closing it can remove it. */
+struct incident_links {
+    uint64_t index;      /* of the record that opened it */
+    const char *setting; /* the model or environment; or "" */
+    struct hashes keys;  /* content keys */
+};
+TALLY_NODISCARD enum tally_err incident_links_get(const struct entries *entries,
+                                                  const char *path,
+                                                  struct incident_links *ret_links);
+TALLY_NODISCARD enum tally_err incident_links_put(const struct entries *entries,
+                                                  const char *path,
+                                                  const struct incident_links *links);
+
+#endif

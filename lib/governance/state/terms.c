@@ -1,0 +1,110 @@
+#include "governance/state/terms.h"
+
+static void key_of(const char *version, struct bytes environment, struct entry_key *ret_key)
+{
+    const struct bytes parts[] = {text_bytes(version), environment};
+
+    entry_key_parts('T', parts, 2, ret_key);
+}
+
+static void decode_terms(struct value_reader *reader, void *ret)
+{
+    struct bytes_reader *bytes = &reader->bytes;
+    struct terms *terms = ret;
+    struct requirements *required = &terms->requirements;
+
+    terms->changed_index = bytes_get_u64(bytes);
+    terms->expires_ms = bytes_get_u64(bytes);
+    terms->tier = bytes_get_u8(bytes);
+    terms->voters = value_list(reader, sizeof *terms->voters, &terms->voters_count);
+    for (uint32_t i = 0; i < terms->voters_count; i++) {
+        terms->voters[i].principal = value_string(reader);
+        terms->voters[i].index = bytes_get_u64(bytes);
+    }
+    terms->grounds = value_list(reader, sizeof *terms->grounds, &terms->grounds_count);
+    for (uint32_t i = 0; i < terms->grounds_count; i++) {
+        value_hash(reader, &terms->grounds[i].event);
+        terms->grounds[i].index = bytes_get_u64(bytes);
+        terms->grounds[i].kind = bytes_get_u8(bytes);
+        terms->grounds[i].suite = value_string(reader);
+    }
+    required->items = value_list(reader, sizeof *required->items, &required->count);
+    for (uint32_t i = 0; i < required->count; i++) {
+        required->items[i].fingerprint = bytes_get_u64(bytes);
+        required->items[i].type = bytes_get_u8(bytes);
+        required->items[i].count = bytes_get_u8(bytes);
+        required->items[i].span_ms = bytes_get_u64(bytes);
+        required->items[i].evidence_kind = bytes_get_u8(bytes);
+        required->items[i].suite = value_string(reader);
+    }
+}
+
+static void encode_terms(struct bytes_writer *writer, const void *from)
+{
+    const struct terms *terms = from;
+    const struct requirements *required = &terms->requirements;
+
+    bytes_put_u64(writer, terms->changed_index);
+    bytes_put_u64(writer, terms->expires_ms);
+    bytes_put_u8(writer, terms->tier);
+    value_put_count(writer, terms->voters_count);
+    for (uint32_t i = 0; i < terms->voters_count; i++) {
+        value_put_string(writer, terms->voters[i].principal);
+        bytes_put_u64(writer, terms->voters[i].index);
+    }
+    value_put_count(writer, terms->grounds_count);
+    for (uint32_t i = 0; i < terms->grounds_count; i++) {
+        value_put_hash(writer, &terms->grounds[i].event);
+        bytes_put_u64(writer, terms->grounds[i].index);
+        bytes_put_u8(writer, terms->grounds[i].kind);
+        value_put_string(writer, terms->grounds[i].suite);
+    }
+    value_put_count(writer, required->count);
+    for (uint32_t i = 0; i < required->count; i++) {
+        bytes_put_u64(writer, required->items[i].fingerprint);
+        bytes_put_u8(writer, required->items[i].type);
+        bytes_put_u8(writer, required->items[i].count);
+        bytes_put_u64(writer, required->items[i].span_ms);
+        bytes_put_u8(writer, required->items[i].evidence_kind);
+        value_put_string(writer, required->items[i].suite);
+    }
+}
+
+enum tally_err terms_get(const struct entries *entries, const char *version,
+                         struct bytes environment, struct terms *ret_terms)
+{
+    struct entry_key key;
+
+    *ret_terms = (struct terms){.changed_index = 0};
+    key_of(version, environment, &key);
+    return value_get(entries, &key, "terms of an approval", decode_terms, ret_terms);
+}
+
+enum tally_err terms_put(const struct entries *entries, const char *version,
+                         struct bytes environment, const struct terms *terms)
+{
+    struct entry_key key;
+
+    key_of(version, environment, &key);
+    return value_put(entries, &key, encode_terms, terms);
+}
+
+enum tally_err transition_environment_get(const struct entries *entries,
+                                          const struct tally_hash *event,
+                                          struct bytes *ret_environment)
+{
+    struct entry_key key;
+
+    entry_key_make('C', event->bytes, sizeof event->bytes, &key);
+    return entry_get(entries, &key, ret_environment);
+}
+
+enum tally_err transition_environment_put(const struct entries *entries,
+                                          const struct tally_hash *event,
+                                          struct bytes environment)
+{
+    struct entry_key key;
+
+    entry_key_make('C', event->bytes, sizeof event->bytes, &key);
+    return entry_put(entries, &key, environment);
+}

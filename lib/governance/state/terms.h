@@ -1,0 +1,58 @@
+/* terms - stored state: on what terms a version was approved for an environment (entry.h).
+ *
+ *   key                          value
+ *   'T' version, 0, environment  struct terms of its newest approval
+ *   'C' event hash               the environment of this stage.transitioned */
+#ifndef GOVERNANCE_STATE_TERMS_H
+#define GOVERNANCE_STATE_TERMS_H
+
+#include "governance/state/value.h"
+
+/* One clause that a policy requires of an approval, in a form that can be compared with the
+ * clauses of another policy. */
+struct requirement {
+    uint64_t fingerprint;  /* of everything in the clause but the two numbers below */
+    uint8_t type;          /* enum policy_clause_type */
+    uint8_t count;         /* of approvals or suites */
+    uint64_t span_ms;      /* max_age, delay or valid_for; 0: none */
+    uint8_t evidence_kind; /* of an evidence clause; otherwise 0 */
+    const char *suite;     /* of an evidence clause; "": any */
+};
+struct requirements {
+    uint32_t count;
+    struct requirement *items;
+};
+
+struct terms {
+    uint64_t changed_index; /* record of the last approval or withdrawal; 0: there is none */
+    uint64_t expires_ms;    /* the approval ends at this time; 0: never */
+    uint8_t tier;           /* that chose the gate */
+    uint32_t voters_count, grounds_count;
+    struct voter {
+        const char *principal;
+        uint64_t index; /* of the vote */
+    } * voters;
+    /* The passes that the request listed, if they were recorded under the same model. */
+    struct ground {
+        struct tally_hash event;
+        uint64_t index;
+        uint8_t kind; /* enum policy_evidence_kind */
+        const char *suite;
+    } * grounds;
+    struct requirements requirements; /* that the approval met */
+};
+/* Zeros if the version was never approved there. */
+TALLY_NODISCARD enum tally_err terms_get(const struct entries *entries, const char *version,
+                                         struct bytes environment, struct terms *ret_terms);
+TALLY_NODISCARD enum tally_err terms_put(const struct entries *entries, const char *version,
+                                         struct bytes environment, const struct terms *terms);
+
+/* The data of *ret_environment is NULL if the event is no allowed stage.transitioned. */
+TALLY_NODISCARD enum tally_err transition_environment_get(const struct entries *entries,
+                                                          const struct tally_hash *event,
+                                                          struct bytes *ret_environment);
+TALLY_NODISCARD enum tally_err transition_environment_put(const struct entries *entries,
+                                                          const struct tally_hash *event,
+                                                          struct bytes environment);
+
+#endif
