@@ -31,12 +31,14 @@ struct shelf;                 /* ledger/shelf.h */
 struct map;                   /* map/map.h */
 struct proof_extra;           /* record/proof_extra.h */
 struct batch;                 /* record/batch.h */
-struct tally_approvals_query; /* these six: tally/client.h */
+struct tally_approvals_query; /* these four: tally/client.h */
 struct tally_approvals_result;
-struct tally_check_query;
-struct tally_check_result;
 struct tally_live_query;
 struct tally_live_result;
+struct tally_answer; /* these four: tally/eligibility.h */
+struct tally_question;
+struct tally_serving_query;
+struct tally_serving_result;
 
 /* What became of one event of an applied block. */
 enum ledger_outcome {
@@ -285,25 +287,27 @@ TALLY_NODISCARD enum tally_err ledger_read_subject(struct store *store, const ch
                                                    struct ledger_subject *ret_subject,
                                                    struct tally_diag *diag);
 
-/* May these bytes run there, now (governance/eligibility/legacy/standing.h)? The result lives
- * in `arena`. TALLY_E_NOT_FOUND: the environment, endpoint or version is not registered. */
+/* May this artifact run there (docs/eligibility.md)? The time of the question is `now_ms`, or
+ * that of the newest record if it is later. The answer lives in `arena`.
+ *   TALLY_E_NOT_FOUND  the environment, endpoint or version is not registered
+ *   TALLY_E_BUSY       the entries of the answer kept changing while they were read */
 TALLY_NODISCARD enum tally_err ledger_check(struct store *store, struct arena *arena,
-                                            const struct tally_check_query *query,
-                                            struct tally_check_result *ret_result,
+                                            const struct tally_question *question,
+                                            uint64_t now_ms, struct tally_answer *ret_answer,
                                             struct tally_diag *diag);
 
 struct map *ledger_map(const struct ledger *ledger); /* for any thread, while it is open */
 /* The same as of the tree of `size` records, which a published checkpoint has, and what proves
  * it: the entries that it rests on and their place in the map, in *ret_extra. All lives in
  * `arena`.
- *   TALLY_E_BUSY       one of them changed since, or the map of that tree is not kept: ask for
- *                      a newer one
- *   TALLY_E_LEVEL      the ledger has no map: its feature level is below 3
+ *   TALLY_E_BUSY       one of them changed since, the answer can have changed with time by
+ *                      `now_ms`, or the map of that tree is not kept: ask for a newer one
+ *   TALLY_E_LEVEL      the feature level is below 3, or below 4 with a base or strict
  *   TALLY_E_TOO_LARGE  it rests on too much for one file */
 TALLY_NODISCARD enum tally_err ledger_prove_check(
     struct store *store, struct map *map, struct arena *arena,
-    const struct tally_check_query *query, uint64_t size, struct tally_check_result *ret_result,
-    struct proof_extra *ret_extra, struct tally_diag *diag);
+    const struct tally_question *question, uint64_t size, uint64_t now_ms,
+    struct tally_answer *ret_answer, struct proof_extra *ret_extra, struct tally_diag *diag);
 
 /* Prove how many records were about exactly this subject in the tree of `size` records, and
  * which. Errors as above. */
@@ -313,10 +317,17 @@ TALLY_NODISCARD enum tally_err ledger_prove_subject(struct store *store, struct 
                                                     struct proof_extra *ret_extra,
                                                     struct tally_diag *diag);
 
-/* What is live, and whether it may run there: a page of it. The result lives in `arena`.
- * TALLY_E_NOT_FOUND: the endpoint that is named is not registered. */
+/* A page of what is serving, each item with the answer of ledger_check(). The result lives in
+ * `arena`. Errors: as ledger_check(), and TALLY_E_INVALID (query->after). */
+TALLY_NODISCARD enum tally_err ledger_serving(struct store *store, struct arena *arena,
+                                              const struct tally_serving_query *query,
+                                              uint64_t now_ms,
+                                              struct tally_serving_result *ret_result,
+                                              struct tally_diag *diag);
+/* The same for tally_client_live(). The result also borrows from `query`. */
 TALLY_NODISCARD enum tally_err ledger_live(struct store *store, struct arena *arena,
                                            const struct tally_live_query *query,
+                                           uint64_t now_ms,
                                            struct tally_live_result *ret_result,
                                            struct tally_diag *diag);
 

@@ -367,9 +367,9 @@ enum tally_err job_receipt(struct store *store, uint64_t index, struct bytes che
 }
 
 enum tally_err job_prove_check(struct store *store, struct map *map,
-                               const struct tally_check_query *query, struct bytes checkpoint,
-                               struct arena *arena, struct tally_check_result *ret_result,
-                               struct tally_diag *diag)
+                               const struct tally_question *question, struct bytes checkpoint,
+                               uint64_t now_ms, struct arena *arena,
+                               struct tally_answer *ret_answer, struct tally_diag *diag)
 {
     struct proof_extra shown = {.shown_count = 0};
     struct ledger_leaf leaf = {.block = 0};
@@ -378,10 +378,11 @@ enum tally_err job_prove_check(struct store *store, struct map *map,
     enum tally_err err = checkpoint_size(checkpoint, &size, diag);
 
     if (err == TALLY_OK)
-        err = ledger_prove_check(store, map, arena, query, size, ret_result, &shown, diag);
+        err = ledger_prove_check(store, map, arena, question, size, now_ms, ret_answer, &shown,
+                                 diag);
     if (err == TALLY_OK)
         err = make_receipt(store, size - 1, checkpoint, &shown, arena, &leaf, &proof, diag);
-    ret_result->proof = (struct tally_bytes){proof.data, proof.size};
+    ret_answer->check.proof = (struct tally_bytes){proof.data, proof.size};
     return err;
 }
 

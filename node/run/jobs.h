@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <tally/eligibility.h>
 #include <tally/err.h>
 
 #include "base/arena.h"
@@ -87,9 +88,10 @@ TALLY_NODISCARD enum tally_err job_receipt(struct store *store, uint64_t index,
 /* The answer to a check as of a published checkpoint, with its proof file. Errors: as
  * ledger_prove_check(). */
 TALLY_NODISCARD enum tally_err job_prove_check(struct store *store, struct map *map,
-                                               const struct tally_check_query *query,
-                                               struct bytes checkpoint, struct arena *arena,
-                                               struct tally_check_result *ret_result,
+                                               const struct tally_question *question,
+                                               struct bytes checkpoint, uint64_t now_ms,
+                                               struct arena *arena,
+                                               struct tally_answer *ret_answer,
                                                struct tally_diag *diag);
 /* How many records are about a subject, as of a published checkpoint: the proof file. Errors:
  * as ledger_prove_subject(). */

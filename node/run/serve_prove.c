@@ -125,8 +125,8 @@ static enum tally_err prove_present(struct run *run, struct served_request *requ
     enum tally_err err;
 
     if (request->rpc.kind == RPC_CHECK)
-        return job_prove_check(run->store, map, &request->rpc.question.check, checkpoint,
-                               request->arena, &response->answer.check, diag);
+        return job_prove_check(run->store, map, &request->rpc.question, checkpoint,
+                               clock_wall_ms(), request->arena, &response->answer, diag);
     err = job_prove_subject(run->store, map, request->rpc.subject, checkpoint, request->arena,
                             &proof, diag);
     if (err == TALLY_OK) err = serve_find_subject(run, request, response, diag);

@@ -7,7 +7,8 @@
  * removed afterwards); one that is there already is used as it is. Then the commands run
  * against it in this process, without a network: printed are wall and processor time.
  *
- * Each version is built on a base and two data sets. Last come proofs of the present
+ * Each version is built on a base and two data sets, and all have the weight digests that
+ * 'tally register' gives them. Last come proofs of the present
  * (tally/status.h) about some of them: their size, and the processor time to make one and to
  * check it, without what a receipt takes: the signatures of the checkpoint. */
 #include <inttypes.h>
@@ -94,6 +95,36 @@ static const char *payload_of(struct fixture *fixture, enum step step,
     return NULL;
 }
 
+/* Another hash that belongs to this root. */
+static struct tally_hash digest_of(const struct tally_hash *root, uint8_t number)
+{
+    struct tally_hash digest = *root;
+
+    digest.bytes[0] ^= number;
+    return digest;
+}
+
+/* Register base/b (number 0) or a data set. */
+static struct event_ref add_input(struct ledger_run *run, unsigned number)
+{
+    const struct tally_hash root = fixture_hash(100 + number);
+    const struct tally_hash weights = digest_of(&root, 1), primary = digest_of(&root, 2);
+    const bool base = number == 0;
+    struct event_ref ref = {.rel = base ? REL_BASE : REL_TRAINED_ON};
+    char dataset[32];
+    const struct fixture_spec spec = {.type = base ? EVENT_BASE_MODEL_REGISTERED
+                                                   : EVENT_DATASET_REGISTERED,
+                                      .who = FIXTURE_AUTHOR,
+                                      .subject = base ? "base/b" : dataset,
+                                      .manifest_root = &root,
+                                      .weights = base ? &weights : NULL,
+                                      .primary = &primary};
+
+    (void)snprintf(dataset, sizeof dataset, "dataset/d%u", number);
+    ASSERT(ledger_run_event(run, &spec, &ref.event_hash)->allowed);
+    return ref;
+}
+
 /* One block: all that happens to some versions, a batch for each step. */
 static void add_versions(struct ledger_run *run, uint64_t first,
                          const struct event_ref inputs[INPUTS], const struct tally_hash *digest)
@@ -108,6 +139,8 @@ static void add_versions(struct ledger_run *run, uint64_t first,
         for (uint32_t i = 0; i < VERSIONS; i++) {
             const uint64_t number = first + i;
             const struct tally_hash root = fixture_hash(1000 + number);
+            const struct tally_hash weights = digest_of(&root, 1),
+                                    primary = digest_of(&root, 2);
             char subject[64];
 
             if (step == PROMOTE && number % OPEN_EVERY == 0) continue;
@@ -118,6 +151,8 @@ static void add_versions(struct ledger_run *run, uint64_t first,
                 .who = steps[step].who,
                 .subject = subject,
                 .manifest_root = &root,
+                .weights = &weights,
+                .primary = &primary,
                 .refs = inputs,
                 .refs_count = step == REGISTER ? INPUTS : 0,
                 .expected_head = step == PROMOTE ? &hashes[i][REGISTER] : NULL,
@@ -138,24 +173,11 @@ static void make_ledger(struct ledger_run *run, uint64_t records)
     static const enum fixture_who both[] = {FIXTURE_EVERYONE, FIXTURE_PEOPLE};
     const struct bytes compiled = policy_run_compile(run, policy);
     struct arena *kept = run->fixture.arena, *arena = NULL;
-    struct event_ref inputs[INPUTS] = {{.rel = REL_BASE}};
+    struct event_ref inputs[INPUTS];
     struct tally_hash digest;
     char subject[32];
 
-    ledger_run_version(run, &inputs[0].event_hash, NULL);
-    for (unsigned i = 1; i < INPUTS; i++) {
-        const struct tally_hash root = fixture_hash(i);
-
-        (void)snprintf(subject, sizeof subject, "dataset/d%u", i);
-        inputs[i].rel = REL_TRAINED_ON;
-        ASSERT(ledger_run_event(run,
-                                &(struct fixture_spec){.type = EVENT_DATASET_REGISTERED,
-                                                       .who = FIXTURE_AUTHOR,
-                                                       .manifest_root = &root,
-                                                       .subject = subject},
-                                &inputs[i].event_hash)
-                   ->allowed);
-    }
+    for (unsigned i = 0; i < INPUTS; i++) inputs[i] = add_input(run, i);
     for (unsigned i = 0; i < MODELS; i++) {
         (void)snprintf(subject, sizeof subject, "model/m%u", i);
         ASSERT(ledger_run_event(run,
@@ -272,17 +294,18 @@ static void measure_proofs(struct ledger_run *run, uint64_t versions)
     for (uint64_t i = 0; i < PROOFS; i++) {
         const uint64_t number = 1 + i * (versions / PROOFS);
         const struct tally_hash root = fixture_hash(1000 + number);
-        const struct tally_check_query query = {.manifest_root = root.bytes,
-                                                .environment = "production"};
+        const struct tally_question question = {
+            .check = {.manifest_root = root.bytes, .environment = "production"}};
         struct proof_extra shown = {.shown_count = 0};
         struct tally_receipt *receipt = NULL;
         struct tally_status *status = NULL;
-        struct tally_check_result result;
+        struct tally_answer answer;
         enum tally_verdict verdict;
         double begin = now_us();
 
         ASSERT(ledger_prove_check(run->store, ledger_map(run->ledger), run->fixture.arena,
-                                  &query, run->result.size, &result, &shown, NULL) == TALLY_OK);
+                                  &question, run->result.size, 0, &answer, &shown,
+                                  NULL) == TALLY_OK);
         make[i] = now_us() - begin;
         const struct bytes file = status_run_file(run, &shown);
 
@@ -291,8 +314,8 @@ static void measure_proofs(struct ledger_run *run, uint64_t versions)
                                     &verdict, &receipt, NULL) == TALLY_OK);
         check[i] = begin - now_us();
         begin = now_us();
-        ASSERT(tally_status_verify(trust.data, trust.size, file.data, file.size, &query,
-                                   &status, NULL) == TALLY_OK);
+        ASSERT(tally_status_verify(trust.data, trust.size, file.data, file.size,
+                                   &question.check, &status, NULL) == TALLY_OK);
         check[i] += now_us() - begin;
         ASSERT(status->answer.answer == TALLY_OK);
         size[i] = (double)proof_extra_encode(&shown, run->fixture.arena).size;
@@ -366,7 +389,7 @@ int main(int argc, char **argv)
         return EXIT_FAILURE;
     }
     cli_run_open();
-    ledger_cluster_open_level(LEVEL_STANDING);
+    ledger_cluster_open_level(LEVEL_NEWEST);
     for (enum fixture_who who = 0; who < FIXTURE_PEOPLE; who++)
         cli_run_write_key(fixture_name(who), fixture_name(who),
                           &ledger_cluster.run.fixture.people[who]);

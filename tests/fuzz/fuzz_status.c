@@ -15,7 +15,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024, ROOT_AT = 2 };
 
 /* The question whose answer is looked up first: which version has these bytes there? */
-static bool find_question(const struct status_notes *notes, struct standing_question *question)
+static bool find_question(const struct status_notes *notes,
+                          struct eligibility_question *question)
 {
     for (uint32_t i = 0; i < notes->count; i++) {
         const struct bytes key = notes->items[i].key;
@@ -31,18 +32,17 @@ static bool find_question(const struct status_notes *notes, struct standing_ques
 
 static void answer(struct status_notes *notes, struct arena *arena)
 {
-    struct standing_question question = {.time_ms = UINT64_C(1790000000000)};
+    struct eligibility_question question = {.time_ms = UINT64_C(1790000000000)};
     struct status_answer *answer = arena_zalloc(arena, 1, sizeof *answer);
     struct tally_diag diag = {""};
     const struct entries entries = status_entries(notes, arena, &diag);
-    struct tally_check_result result;
 
     ASSERT(answer != NULL);
     if (!find_question(notes, &question) ||
         status_find(&entries, &question, answer) != TALLY_OK)
         return;
-    if (standing_tell(&entries, &question, &answer->standing, &result) == TALLY_OK)
-        ASSERT(result.answer == standing_code(answer->standing.answer));
+    const struct tally_answer *found = &answer->eligibility.answer;
+    ASSERT((found->check.answer == TALLY_OK) == (found->reason[0] == '\0'));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

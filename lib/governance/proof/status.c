@@ -6,10 +6,47 @@
 #include "governance/state/governance.h"
 #include "governance/state/shown.h"
 
+/* A decoded request has "" for what was not named. */
+static const char *named(const char *text)
+{
+    return text == NULL || text[0] == '\0' ? NULL : text;
+}
+
+enum tally_err status_question(const struct tally_question *asked, struct arena *arena,
+                               struct eligibility_question *ret_question)
+{
+    const struct tally_check_query *query = &asked->check;
+    struct tally_hash *base_root;
+
+    *ret_question =
+        (struct eligibility_question){.environment = text_bytes(query->environment),
+                                      .version = named(query->version),
+                                      .model = named(query->model),
+                                      .strict = asked->strict,
+                                      .weights = asked->weights,
+                                      .weights_count = (uint32_t)asked->weights_count};
+    if (query->manifest_root != NULL)
+        memcpy(ret_question->root.bytes, query->manifest_root, TALLY_HASH_BYTES);
+    if (asked->base_root == NULL) return TALLY_OK;
+    base_root = arena_alloc(arena, sizeof *base_root);
+    if (base_root == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(base_root->bytes, asked->base_root, TALLY_HASH_BYTES);
+    ret_question->base_root = base_root;
+    return TALLY_OK;
+}
+
+bool status_outdated(const struct status_answer *answer, uint64_t now_ms)
+{
+    const uint64_t changes_ms = answer->eligibility.changes_ms;
+
+    return changes_ms != 0 && changes_ms <= now_ms;
+}
+
 enum tally_err status_find(const struct entries *entries,
-                           const struct standing_question *question,
+                           const struct eligibility_question *question,
                            struct status_answer *ret_answer)
 {
+    struct eligibility_question provable = *question;
     struct governance governance = {0};
     struct policy_note note = {.index = 0};
     enum tally_err err = governance_get(entries, &governance);
@@ -21,7 +58,9 @@ enum tally_err status_find(const struct entries *entries,
     if (err == TALLY_OK && ret_answer->policy_version > 0)
         err = policy_note_get(entries, ret_answer->policy_version, &note);
     ret_answer->policy_digest = note.digest;
-    return err == TALLY_OK ? standing_find(entries, question, &ret_answer->standing) : err;
+    provable.provable = true;
+    if (err != TALLY_OK) return err;
+    return eligibility_answer(entries, &provable, &ret_answer->eligibility);
 }
 
 static const struct shown_entry *find(const struct status_notes *notes, struct bytes key)

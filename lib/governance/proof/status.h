@@ -7,21 +7,29 @@
 #ifndef STATUS_STATUS_H
 #define STATUS_STATUS_H
 
-#include "governance/eligibility/legacy/standing.h"
+#include "governance/eligibility/eligibility.h"
 #include "governance/state/entry.h"
 #include "map/map_proof.h"
 #include "record/proof_extra.h"
 
 struct status_answer {
-    struct standing standing;
+    struct eligibility eligibility;
     uint64_t config_version, members_version; /* in force; that changed the members last */
     uint64_t policy_version;                  /* in force; 0: none is */
     struct tally_hash policy_digest;
 };
-/* Errors: as standing_find(). */
+/* The client's question as eligibility_answer() takes it, without a time. The root is zeros if
+ * the client gave none, and the endpoint is ignored. The result borrows from `asked` and lives
+ * in `arena`. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err status_question(const struct tally_question *asked,
+                                               struct arena *arena,
+                                               struct eligibility_question *ret_question);
+/* Answer from the entries that a proof can contain. Errors: as eligibility_answer(). */
 TALLY_NODISCARD enum tally_err status_find(const struct entries *entries,
-                                           const struct standing_question *question,
+                                           const struct eligibility_question *question,
                                            struct status_answer *ret_answer);
+/* Can the verdict or the warnings have changed by `now_ms`, even without a new record? */
+bool status_outdated(const struct status_answer *answer, uint64_t now_ms);
 
 /* Entries as others are shown them, and a note of each that was asked for. */
 struct status_notes {

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <tally/status.h>
 
+#include "base/clock.h"
 #include "crypto/hash.h"
 #include "governance/proof/status.h"
 #include "governance/state/governance.h"
@@ -18,6 +19,7 @@ struct checked {
     struct receipt_judge *judge;
     struct tally_receipt *receipt;
     struct status_notes notes;
+    struct status_answer found;
 };
 
 void tally_status_free(struct tally_status *status)
@@ -122,31 +124,50 @@ static enum tally_err check_members(const struct checked *checked, uint64_t vers
     return TALLY_E_STALE;
 }
 
-static enum tally_err answer(struct checked *checked, const struct tally_check_query *query,
-                             struct tally_diag *diag)
+/* A proof's yes counts only while its own entries still give a yes. */
+static enum tally_err check_not_ended(const struct entries *entries,
+                                      struct eligibility_question question,
+                                      const struct status_answer *then, uint64_t now_ms)
+{
+    const struct tally_answer *answer = &then->eligibility.answer;
+    struct status_answer now;
+
+    if (answer->check.answer != TALLY_OK) return TALLY_OK;
+    if (answer->valid_until_ms == 0 || now_ms < answer->valid_until_ms) {
+        if (!status_outdated(then, now_ms)) return TALLY_OK;
+        /* A warning can have begun, which ends a strict yes, or another policy. */
+        question.time_ms = now_ms;
+        const enum tally_err err = status_find(entries, &question, &now);
+        if (err != TALLY_OK && err != TALLY_E_PROOF) return err;
+        if (err == TALLY_OK && now.eligibility.answer.check.answer == TALLY_OK) return TALLY_OK;
+    }
+    tally_diag_set(entries->diag, "the yes in this proof has ended since the proof was made; "
+                                  "'tally check --out' makes a new one");
+    return TALLY_E_STALE;
+}
+
+static enum tally_err answer(struct checked *checked, const struct tally_question *asked,
+                             uint64_t now_ms, struct tally_diag *diag)
 {
     const struct entries entries = status_entries(&checked->notes, checked->arena, diag);
-    struct standing_question question = {.environment = text_bytes(query->environment),
-                                         .version = query->version,
-                                         .model = query->model,
-                                         .time_ms = checked->receipt->time_ms};
-    struct status_answer *found = arena_zalloc(checked->arena, 1, sizeof *found);
+    struct status_answer *found = &checked->found;
     struct tally_status *status = &checked->status;
-    enum tally_err err;
+    struct eligibility_question question;
+    enum tally_err err = status_question(asked, checked->arena, &question);
 
-    if (found == NULL) return TALLY_E_NO_MEMORY;
-    memcpy(question.root.bytes, query->manifest_root, sizeof question.root.bytes);
-    err = status_find(&entries, &question, found);
+    question.time_ms = checked->receipt->time_ms;
+    if (err == TALLY_OK) err = status_find(&entries, &question, found);
     if (err == TALLY_E_PROOF) {
         tally_diag_set(diag, "the proof was made for another question: other bytes, or another "
                              "environment, model or version");
         return TALLY_E_MISMATCH;
     }
     if (err == TALLY_OK) err = check_members(checked, found->members_version, diag);
-    if (err == TALLY_OK)
-        err = standing_tell(&entries, &question, &found->standing, &status->answer);
+    if (err == TALLY_OK) err = check_not_ended(&entries, question, found, now_ms);
     if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;
-    status->answer.size = checked->receipt->size;
+    found->eligibility.answer.check.size = checked->receipt->size;
+    status->answer = found->eligibility.answer.check;
+    status->details = &found->eligibility.answer;
     status->time_ms = checked->receipt->time_ms;
     status->config_version = found->config_version;
     status->policy_version = found->policy_version;
@@ -174,22 +195,33 @@ static enum tally_err open_proof(struct bytes trust, struct bytes proof,
     return err == TALLY_OK ? check_entries(checked, &root, diag) : err;
 }
 
-enum tally_err tally_status_verify(const void *trust, size_t trust_size, const void *proof,
-                                   size_t proof_size, const struct tally_check_query *query,
-                                   struct tally_status **ret_status, struct tally_diag *diag)
+enum tally_err tally_status_verify_at(const void *trust, size_t trust_size, const void *proof,
+                                      size_t proof_size, const struct tally_question *question,
+                                      uint64_t now_ms, struct tally_status **ret_status,
+                                      struct tally_diag *diag)
 {
     struct checked *checked = NULL;
-    enum tally_err err = check_query(query, diag);
+    enum tally_err err = check_query(&question->check, diag);
 
     if (err == TALLY_OK)
         err = open_proof(bytes_of(trust, trust_size), bytes_of(proof, proof_size), &checked,
                          diag);
-    if (err == TALLY_OK) err = answer(checked, query, diag);
+    if (err == TALLY_OK) err = answer(checked, question, now_ms, diag);
     if (err == TALLY_OK)
         *ret_status = &checked->status;
     else if (checked != NULL)
         tally_status_free(&checked->status);
     return err;
+}
+
+enum tally_err tally_status_verify(const void *trust, size_t trust_size, const void *proof,
+                                   size_t proof_size, const struct tally_check_query *query,
+                                   struct tally_status **ret_status, struct tally_diag *diag)
+{
+    const struct tally_question question = {.check = *query};
+
+    return tally_status_verify_at(trust, trust_size, proof, proof_size, &question,
+                                  clock_wall_ms(), ret_status, diag);
 }
 
 /* ---- all about a subject ---- */

@@ -192,7 +192,7 @@ struct tally_subject_result {
     struct tally_bytes proof; /* a file for tally_story_verify(); empty: it was not asked for */
 };
 
-/* May these bytes run in this environment now? */
+/* May these bytes run in this environment now? tally/eligibility.h extends this question. */
 struct tally_check_query {
     const uint8_t *manifest_root; /* 32 bytes; NULL: those of `version` */
     const char *environment;      /* its name; NULL: that of `endpoint` */
@@ -220,10 +220,13 @@ struct tally_check_result {
     struct tally_bytes proof; /* file for tally_status_verify(); empty: it was not asked for */
 };
 
-/* What was deployed and is live at endpoints, by their names, a page at a time. */
+/* What was deployed and is live at endpoints, by their names, a page at a time: one row for
+ * each live version. Anything else that is serving has a row only if it may not run; that of an
+ * alias has model/<name> as its `endpoint`. A named `endpoint` has one row, for its newest live
+ * version. tally_client_serving() of tally/eligibility.h lists everything. */
 struct tally_live_query {
     const char *environment; /* its name; NULL: all */
-    const char *after;       /* endpoint/<name>: begin behind it; NULL: with the first */
+    const char *after;       /* `next` of the previous page; NULL: the first page */
     const char *endpoint;    /* endpoint/<name>: this one, also when nothing is live; or NULL */
     const uint8_t *weights;  /* 32 bytes, the alias "weights" of an artifact: only where these
                                 weights are live, whatever is beside them; NULL: any */

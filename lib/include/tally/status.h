@@ -6,14 +6,15 @@
  * Here the question is answered anew, by the function that decides about deployments, from the
  * proven entries alone: no node's word counts.
  *
- * A proof grows old: compare `time_ms` with the clock. No network, no files, no clock; safe on
- * hostile input. Thread-safe. */
+ * A proof grows old: compare `time_ms` with the clock. The functions use no network and no
+ * files, and only tally_status_verify() reads the clock. Safe on hostile input. Thread-safe. */
 #ifndef TALLY_STATUS_H
 #define TALLY_STATUS_H
 
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/client.h>
+#include <tally/eligibility.h>
 #include <tally/err.h>
 #include <tally/receipt.h>
 
@@ -29,6 +30,7 @@ struct tally_status {
     uint64_t policy_version;          /* of the policy in force then; 0: none was */
     uint8_t policy_digest[32];
     const struct tally_receipt *receipt; /* the checkpoint: size, root, cosigners */
+    const struct tally_answer *details;  /* `answer` with its reason, inputs and warnings */
 };
 
 /* Answer a question by a status proof.
@@ -42,13 +44,24 @@ struct tally_status {
  *   TALLY_E_PROOF         a receipt, which shows the past; or its entries are not those that
  *                         the ledger had
  *   TALLY_E_STALE         the members changed since the trust file was made: bring it to
- *                         today with 'tally trust update'; or it had expired by `time_ms`
+ *                         today with 'tally trust update'; or it had expired by `time_ms`;
+ *                         or the answer was a yes that has ended by this machine's clock
  *   TALLY_E_INVALID       `query`
  *   others                as tally_receipt_verify() */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_status_verify(const void *trust, size_t trust_size, const void *proof, size_t proof_size,
                     const struct tally_check_query *query, struct tally_status **ret_status,
                     struct tally_diag *diag);
+
+/* The same for a complete question, at a given time. Every proof of feature level 4 answers any
+ * choice of `base_root` and `strict`.
+ *   now_ms         milliseconds since 1970. It only decides whether a yes has ended; the answer
+ *                  is that of (*ret_status)->time_ms
+ *   TALLY_E_LEVEL  `base_root` or `strict` is set, and the proof is of feature level 3 */
+TALLY_API TALLY_NODISCARD enum tally_err tally_status_verify_at(
+    const void *trust, size_t trust_size, const void *proof, size_t proof_size,
+    const struct tally_question *question, uint64_t now_ms, struct tally_status **ret_status,
+    struct tally_diag *diag);
 
 /* NULL is accepted. */
 TALLY_API void tally_status_free(struct tally_status *status);

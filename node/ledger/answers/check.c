@@ -1,42 +1,32 @@
-/* May these bytes run there, now? The question of a client, answered from the entries. */
-#include <stdio.h>
-#include <tally/client.h>
+/* Answers a client's question whether an artifact may run, with or without a status proof. */
+#include "ledger/answers/check.h"
 
-#include "governance/eligibility/legacy/standing.h"
 #include "governance/proof/status.h"
+#include "governance/state/serving.h"
+#include "ledger/answers/consistent.h"
 #include "ledger/ledger_internal.h"
 
 /* ---- the question ---- */
 
-/* Decoding gives "" for what was not named. */
-static const char *named(const char *text)
-{
-    return text == NULL || text[0] == '\0' ? NULL : text;
-}
-
-/* An endpoint is in an environment. */
-static enum tally_err put_environment(const struct entries *entries,
-                                      const struct tally_check_query *query,
-                                      struct bytes *ret_environment)
+enum tally_err check_environment_of(const struct entries *entries, const char *endpoint,
+                                    const char **ret_environment)
 {
     struct about about;
-    enum tally_err err;
+    const enum tally_err err = about_get(entries, endpoint, strlen(endpoint), &about);
 
-    if (named(query->endpoint) == NULL) {
-        *ret_environment = text_bytes(query->environment);
-        return TALLY_OK;
+    if (err != TALLY_OK) return err;
+    if (about.environment.size == 0) {
+        tally_diag_set(entries->diag, "%s is not registered", endpoint);
+        return TALLY_E_NOT_FOUND;
     }
-    err = about_get(entries, query->endpoint, strlen(query->endpoint), &about);
-    *ret_environment = about.environment;
-    if (err != TALLY_OK || about.environment.size > 0) return err;
-    tally_diag_set(entries->diag, "%s is not registered", query->endpoint);
-    return TALLY_E_NOT_FOUND;
+    *ret_environment = (const char *)arena_copy(entries->arena, about.environment).data;
+    return *ret_environment == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* A version has bytes. */
-static enum tally_err put_root(const struct entries *entries,
-                               const struct tally_check_query *query,
-                               struct tally_hash *ret_root)
+/* The root that the query gives, or else that of its version. */
+static enum tally_err find_root(const struct entries *entries,
+                                const struct tally_check_query *query,
+                                struct tally_hash *ret_root)
 {
     struct topic topic;
     bool found;
@@ -53,56 +43,127 @@ static enum tally_err put_root(const struct entries *entries,
     return TALLY_E_NOT_FOUND;
 }
 
-enum tally_err ledger_check(struct store *store, struct arena *arena,
-                            const struct tally_check_query *query,
-                            struct tally_check_result *ret_result, struct tally_diag *diag)
+/* Complete what the client left to the node: the root of a version, and the environment and the
+ * deployed model of an endpoint. The time stays 0. */
+static enum tally_err resolve(const struct entries *entries, const struct tally_question *asked,
+                              struct eligibility_question *to)
 {
-    const struct entries entries = entries_stored(store, arena, diag);
-    struct standing *standing = arena_alloc(arena, sizeof *standing);
-    struct standing_question question = {.version = named(query->version),
-                                         .model = named(query->model)};
-    struct applied applied = {0};
-    enum tally_err err = standing == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    const struct tally_check_query *query = &asked->check;
+    const char *endpoint = check_named(query->endpoint), *environment = query->environment;
+    struct endpoint served;
+    enum tally_err err = status_question(asked, entries->arena, to);
 
-    if (err == TALLY_OK) err = put_environment(&entries, query, &question.environment);
-    if (err == TALLY_OK) err = put_root(&entries, query, &question.root);
-    if (err == TALLY_OK) err = ledger_read_applied(store, &applied, diag);
-    question.time_ms = applied.time_ms;
-    if (err == TALLY_OK) err = standing_place(&entries, question.environment);
-    if (err == TALLY_OK) err = standing_find(&entries, &question, standing);
-    if (err == TALLY_OK) err = standing_tell(&entries, &question, standing, ret_result);
-    if (err == TALLY_OK) ret_result->size = applied.size;
-    return err;
+    if (err == TALLY_OK && endpoint != NULL)
+        err = check_environment_of(entries, endpoint, &environment);
+    to->environment = text_bytes(environment);
+    if (err == TALLY_OK) err = find_root(entries, query, &to->root);
+    if (err == TALLY_OK) err = eligibility_environment(entries, to->environment);
+    if (err != TALLY_OK || endpoint == NULL || to->model != NULL || to->version != NULL)
+        return err;
+    err = endpoint_get(entries, endpoint, &served);
+    return err == TALLY_OK ? endpoint_model(entries, &served, &to->root, &to->model) : err;
+}
+
+/* ---- without a proof ---- */
+
+struct asking {
+    const struct tally_question *asked; /* NULL: `question` is complete */
+    struct eligibility_question question;
+    uint64_t now_ms;
+    struct tally_answer *answer;
+};
+
+static enum tally_err read_answer(const struct entries *entries, const struct applied *applied,
+                                  void *context)
+{
+    struct asking *asking = context;
+    struct eligibility_question *question = &asking->question;
+    struct eligibility found;
+    enum tally_err err = TALLY_OK;
+
+    if (asking->asked != NULL) err = resolve(entries, asking->asked, question);
+    question->time_ms = asking->now_ms > applied->time_ms ? asking->now_ms : applied->time_ms;
+    if (err == TALLY_OK) err = eligibility_answer(entries, question, &found);
+    if (err != TALLY_OK) return err;
+    *asking->answer = found.answer;
+    asking->answer->check.size = applied->size;
+    return TALLY_OK;
+}
+
+enum tally_err check_answer(struct store *store, struct arena *arena,
+                            const struct eligibility_question *question,
+                            struct tally_answer *ret_answer, struct tally_diag *diag)
+{
+    struct asking asking = {
+        .question = *question, .now_ms = question->time_ms, .answer = ret_answer};
+
+    return consistent_read(store, arena, read_answer, &asking, diag);
+}
+
+enum tally_err ledger_check(struct store *store, struct arena *arena,
+                            const struct tally_question *question, uint64_t now_ms,
+                            struct tally_answer *ret_answer, struct tally_diag *diag)
+{
+    struct asking asking = {.asked = question, .now_ms = now_ms, .answer = ret_answer};
+
+    return consistent_read(store, arena, read_answer, &asking, diag);
 }
 
 /* ---- with a proof ---- */
 
+struct proving {
+    const struct tally_question *asked;
+    uint64_t checkpoint_ms;
+    struct status_notes notes;
+    struct status_answer found;
+};
+
+static enum tally_err read_proven(const struct entries *stored, const struct applied *applied,
+                                  void *context)
+{
+    struct proving *proving = context;
+    const struct entries noted = status_entries(&proving->notes, stored->arena, stored->diag);
+    struct eligibility_question question;
+    struct status_answer unlimited;
+    enum tally_err err = resolve(stored, proving->asked, &question);
+
+    (void)applied;
+    proving->notes.from = stored;
+    proving->notes.count = 0;
+    question.time_ms = proving->checkpoint_ms;
+    if (err == TALLY_OK) err = status_find(&noted, &question, &proving->found);
+    /* A verifier does not know the model that is deployed at an endpoint, so the proof must
+     * also answer the question without it. */
+    if (err == TALLY_OK && question.model != NULL &&
+        check_named(proving->asked->check.model) == NULL) {
+        question.model = NULL;
+        err = status_find(&noted, &question, &unlimited);
+    }
+    proving->notes.from = NULL;
+    return err;
+}
+
 enum tally_err ledger_prove_check(struct store *store, struct map *map, struct arena *arena,
-                                  const struct tally_check_query *query, uint64_t size,
-                                  struct tally_check_result *ret_result,
+                                  const struct tally_question *question, uint64_t size,
+                                  uint64_t now_ms, struct tally_answer *ret_answer,
                                   struct proof_extra *ret_extra, struct tally_diag *diag)
 {
     const struct entries stored = entries_stored(store, arena, diag);
-    struct status_answer *answer = arena_alloc(arena, sizeof *answer);
-    struct status_notes *notes = arena_zalloc(arena, 1, sizeof *notes);
-    struct standing_question question = {.version = named(query->version),
-                                         .model = named(query->model)};
+    struct proving *proving = arena_zalloc(arena, 1, sizeof *proving);
     struct locator locator;
-    struct entries entries;
-    enum tally_err err = answer == NULL || notes == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    enum tally_err err = TALLY_E_NO_MEMORY;
 
-    if (err == TALLY_OK) err = put_environment(&stored, query, &question.environment);
-    if (err == TALLY_OK) err = put_root(&stored, query, &question.root);
-    if (err == TALLY_OK) err = standing_place(&stored, question.environment);
-    if (err == TALLY_OK) err = locators_get(&stored, size - 1, &locator);
+    if (proving != NULL) err = locators_get(&stored, size - 1, &locator);
     if (err != TALLY_OK) return err;
-    question.time_ms = locator.time_ms;
-    notes->from = &stored;
-    entries = status_entries(notes, arena, diag);
-    err = status_find(&entries, &question, answer);
-    if (err == TALLY_OK)
-        err = standing_tell(&entries, &question, &answer->standing, ret_result);
+    proving->asked = question;
+    proving->checkpoint_ms = locator.time_ms;
+    err = consistent_read(store, arena, read_proven, proving, diag);
     if (err != TALLY_OK) return err;
-    ret_result->size = size;
-    return ledger_prove_notes(map, size, notes, arena, ret_extra, diag);
+    if (status_outdated(&proving->found, now_ms)) {
+        tally_diag_set(diag, "the answer can have changed since this checkpoint");
+        return TALLY_E_BUSY;
+    }
+    *ret_answer = proving->found.eligibility.answer;
+    ret_answer->check.size = size;
+    return ledger_prove_notes(map, size, &proving->notes, arena, ret_extra, diag);
 }

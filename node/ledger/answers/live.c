@@ -1,189 +1,115 @@
-/* What is live, and whether it may run there. */
-#include <string.h>
-#include <tally/client.h>
-
-#include "crypto/hash.h"
-#include "governance/eligibility/legacy/standing.h"
-#include "governance/state/legacy/weights.h"
-#include "ledger/answers/gate.h"
+/* Answers the query of tally_client_live(), which has one row for each live version.
+ *
+ * Its clients take a list without a no as "everything may run". So the list also has a row for
+ * each rollout, observation and alias whose answer is no. */
+#include "governance/state/serving.h"
+#include "ledger/answers/check.h"
 #include "ledger/ledger_internal.h"
 
-enum { PAGE = 256 }; /* endpoints that are looked at for one answer */
-
-static bool is_named(const char *text)
+static void put_answer(const struct tally_answer *answer, struct tally_live_endpoint *row)
 {
-    return text != NULL && text[0] != '\0';
+    row->environment = answer->check.environment;
+    memcpy(row->manifest_root, answer->check.manifest_root, sizeof row->manifest_root);
+    row->answer = answer->check.answer;
+    row->why = answer->check.why;
+    row->warning = answer->check.warning;
 }
 
-struct page {
-    struct arena *arena;
-    const char *names[PAGE + 1];
-    size_t count;
-    bool failed;
-};
-
-/* A key of endpoint_get(): 'd', endpoint/<name>. */
-static bool add_name(void *context, struct bytes key, struct bytes value)
+/* `arena` gets the name of the deployment. */
+static enum tally_err put_rollout(const struct endpoint *endpoint, struct arena *arena,
+                                  struct tally_live_endpoint *row)
 {
-    struct page *page = context;
-    const struct bytes name = arena_copy(page->arena, bytes_of(key.data + 1, key.size - 1));
+    const struct served *rollout = endpoint_find(endpoint, SERVED_ROLLOUT, NULL);
 
-    (void)value;
-    page->failed = name.data == NULL;
-    if (page->failed) return false;
-    page->names[page->count++] = (const char *)name.data;
-    return page->count <= PAGE;
+    row->next_deployment = "";
+    if (rollout == NULL) return TALLY_OK;
+    memcpy(row->next_root, rollout->manifest_root.bytes, sizeof row->next_root);
+    row->next_deployment = (const char *)arena_copy(arena, text_bytes(rollout->name)).data;
+    return row->next_deployment == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-static enum tally_err read_page(struct store *store, const struct entries *entries,
-                                const char *after, struct page *page)
+/* A named endpoint has one row, also if nothing is live: that of its newest live version. */
+static enum tally_err list_one(struct store *store, const struct entries *entries,
+                               const struct tally_live_query *query, uint64_t now_ms,
+                               struct tally_live_result *result)
 {
-    static const char prefix[] = "endpoint/";
-    struct entry_key first, from;
-    enum tally_err err;
+    static const struct served nothing = {.version = "", .name = ""};
+    struct tally_live_endpoint *row = arena_zalloc(entries->arena, 1, sizeof *row);
+    const char *environment = check_named(query->environment);
+    struct tally_question question = {.check.endpoint = query->endpoint};
+    struct tally_answer answer;
+    struct endpoint endpoint;
+    struct tally_hash digest;
+    bool wanted = true;
+    enum tally_err err =
+        row == NULL ? TALLY_E_NO_MEMORY : endpoint_get(entries, query->endpoint, &endpoint);
 
-    /* The smallest key behind a name has a zero more. */
-    entry_key_make('d', prefix, strlen(prefix), &first);
-    entry_key_make('d', after == NULL ? "" : after, after == NULL ? 0 : strlen(after) + 1,
-                   &from);
-    page->arena = entries->arena;
-    err = store_scan(store, STORE_STATE, codec_bytes(&first),
-                     after == NULL ? (struct bytes){0} : codec_bytes(&from), add_name, page,
-                     entries->diag);
-    return err == TALLY_OK && page->failed ? TALLY_E_NO_MEMORY : err;
-}
-
-/* What is old about that which stands: a warning when there is no other. */
-static enum tally_err warn(struct gate *gate, const struct tally_hash *root,
-                           struct tally_live_endpoint *to)
-{
-    const char *text = NULL;
-    enum tally_err err = TALLY_OK;
-
-    if (to->answer == TALLY_OK && to->warning[0] == '\0')
-        err = gate_outdated(gate, to->version, to->environment, root, &text);
-    if (err == TALLY_OK && text != NULL) to->warning = text;
-    return err;
-}
-
-static enum tally_err judge(struct gate *gate, const struct served *live,
-                            struct bytes environment, struct tally_live_endpoint *to)
-{
-    const struct entries *entries = &gate->govern.entries;
-    const struct bytes version = arena_copy(entries->arena, text_bytes(live->version));
-    const struct standing_question question = {.root = live->manifest_root,
-                                               .environment = environment,
-                                               .model = (const char *)version.data,
-                                               .time_ms = gate->govern.time_ms};
-    struct standing *standing = arena_alloc(entries->arena, sizeof *standing);
-    char why[STANDING_TEXT_SIZE];
-    enum tally_err err = TALLY_E_NO_MEMORY;
-
-    if (standing != NULL && version.data != NULL)
-        err = standing_find(entries, &question, standing);
     if (err != TALLY_OK) return err;
-    standing_text(standing, why);
-    memcpy(to->manifest_root, live->manifest_root.bytes, sizeof to->manifest_root);
-    to->environment = (const char *)arena_copy(entries->arena, environment).data;
-    to->version = (const char *)version.data;
-    to->why = (const char *)arena_copy(entries->arena, text_bytes(why)).data;
-    to->warning = (const char *)arena_copy(entries->arena, text_bytes(standing->warning)).data;
-    to->answer = standing_code(standing->answer);
-    if (to->environment == NULL || to->why == NULL || to->warning == NULL)
-        return TALLY_E_NO_MEMORY;
-    return warn(gate, &live->manifest_root, to);
+    const struct served *live = endpoint_find(&endpoint, SERVED_LIVE, NULL);
+    if (live == NULL) live = &nothing;
+    question.check.manifest_root = live->manifest_root.bytes;
+    err = ledger_check(store, entries->arena, &question, now_ms, &answer, entries->diag);
+    if (err == TALLY_OK && query->weights != NULL) {
+        memcpy(digest.bytes, query->weights, sizeof digest.bytes);
+        err = eligibility_contains(entries, &live->manifest_root, &digest, &wanted);
+    }
+    if (err != TALLY_OK) return err;
+    put_answer(&answer, row);
+    row->endpoint = query->endpoint;
+    row->version = live->version;
+    row->deployment = live->name;
+    wanted = wanted && (environment == NULL || strcmp(environment, row->environment) == 0);
+    *result = (struct tally_live_result){row, wanted ? 1 : 0, "", answer.check.size};
+    return put_rollout(&endpoint, entries->arena, row);
 }
 
-/* The newest item in this state, or an empty one. */
-static const struct served *newest(const struct endpoint *endpoint, enum served_how how)
+/* The arena of `scratch` holds one endpoint at a time. */
+static enum tally_err put_rows(const struct tally_serving_result *page,
+                               const struct entries *scratch, struct arena *arena,
+                               struct tally_live_result *result)
 {
-    static const struct served none = {.version = "", .name = ""};
-    const struct served *found = endpoint_find(endpoint, how, NULL);
+    struct tally_live_endpoint *rows = arena_zalloc(arena, page->items_count, sizeof *rows);
+    struct endpoint endpoint = {.count = 0};
+    enum tally_err err = rows == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    size_t count = 0;
 
-    return found == NULL ? &none : found;
-}
+    for (size_t i = 0; i < page->items_count && err == TALLY_OK; i++) {
+        const struct tally_serving *item = &page->items[i];
+        const bool live = item->how == TALLY_SERVING_LIVE;
 
-static void put_names(const struct endpoint *endpoint, struct tally_live_endpoint *to)
-{
-    const struct served *next = newest(endpoint, SERVED_ROLLOUT);
+        if (!live && item->answer->check.answer == TALLY_OK) continue;
+        if (count == 0 || strcmp(rows[count - 1].endpoint, item->subject) != 0) {
+            arena_reset(scratch->arena, 0);
+            err = endpoint_get(scratch, item->subject, &endpoint); /* a model has no items */
+        }
+        struct tally_live_endpoint *row = &rows[count++];
 
-    to->deployment = newest(endpoint, SERVED_LIVE)->name;
-    to->next_deployment = next->name;
-    memcpy(to->next_root, next->manifest_root.bytes, sizeof to->next_root);
-}
-
-/* The page that has this endpoint alone. TALLY_E_NOT_FOUND: it is not registered. */
-static enum tally_err name_one(const struct entries *entries, const char *endpoint,
-                               struct page *page)
-{
-    struct about about;
-    const enum tally_err err = about_get(entries, endpoint, strlen(endpoint), &about);
-
-    page->names[page->count++] =
-        (const char *)arena_copy(entries->arena, text_bytes(endpoint)).data;
-    if (err != TALLY_OK || about.environment.size > 0)
-        return page->names[0] == NULL ? TALLY_E_NO_MEMORY : err;
-    tally_diag_set(entries->diag, "%s is not registered", endpoint);
-    return TALLY_E_NOT_FOUND;
-}
-
-/* Is it one that the query is about? */
-static enum tally_err is_wanted(const struct entries *entries,
-                                const struct tally_live_query *query,
-                                const struct endpoint *endpoint, const struct about *about,
-                                bool *ret_wanted)
-{
-    const char *environment = query->environment == NULL ? "" : query->environment;
-    struct tally_hash alias, weights, live;
-    enum tally_err err = TALLY_OK;
-
-    *ret_wanted =
-        (endpoint_count(endpoint, SERVED_LIVE) > 0 || is_named(query->endpoint)) &&
-        (environment[0] == '\0' || bytes_equal(text_bytes(environment), about->environment));
-    if (query->weights == NULL || !*ret_wanted) return TALLY_OK;
-    memcpy(alias.bytes, query->weights, sizeof alias.bytes);
-    weights_named(&alias, &weights);
-    err = weights_in(entries, &newest(endpoint, SERVED_LIVE)->manifest_root, &live);
-    *ret_wanted = err == TALLY_OK && hash_equal(&live, &weights);
+        put_answer(item->answer, row);
+        row->endpoint = item->subject;
+        row->version = item->version[0] != '\0' ? item->version : item->answer->check.version;
+        row->deployment = live ? item->name : "";
+        if (err == TALLY_OK) err = put_rollout(&endpoint, arena, row);
+    }
+    *result = (struct tally_live_result){rows, count, page->next, page->size};
     return err;
 }
 
 enum tally_err ledger_live(struct store *store, struct arena *arena,
-                           const struct tally_live_query *query,
+                           const struct tally_live_query *query, uint64_t now_ms,
                            struct tally_live_result *ret_result, struct tally_diag *diag)
 {
-    const struct entries entries = entries_stored(store, arena, diag);
-    const char *after = is_named(query->after) ? query->after : NULL;
-    struct tally_live_endpoint *endpoints = arena_zalloc(arena, PAGE, sizeof *endpoints);
-    struct page *page = arena_zalloc(arena, 1, sizeof *page);
-    struct applied applied = {0};
-    struct gate gate;
-    size_t count = 0;
-    enum tally_err err = endpoints == NULL || page == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    const struct tally_serving_query all = {
+        .environment = query->environment, .weights = query->weights, .after = query->after};
+    struct entries entries = entries_stored(store, arena, diag);
+    struct tally_serving_result page;
+    enum tally_err err;
 
-    if (err == TALLY_OK) err = ledger_read_applied(store, &applied, diag);
-    if (err == TALLY_OK)
-        err = is_named(query->endpoint) ? name_one(&entries, query->endpoint, page)
-                                        : read_page(store, &entries, after, page);
+    if (check_named(query->endpoint) != NULL)
+        return list_one(store, &entries, query, now_ms, ret_result);
+    err = ledger_serving(store, arena, &all, now_ms, &page, diag);
+    if (err == TALLY_OK) err = arena_open(0, &entries.arena);
     if (err != TALLY_OK) return err;
-    err = gate_open(&entries, applied.size, applied.time_ms, NULL, &gate);
-    for (size_t i = 0; i < page->count && i < PAGE && err == TALLY_OK; i++) {
-        struct endpoint endpoint;
-        struct about about;
-        bool wanted = false;
-
-        err = endpoint_get(&entries, page->names[i], &endpoint);
-        if (err == TALLY_OK)
-            err = about_get(&entries, page->names[i], strlen(page->names[i]), &about);
-        if (err == TALLY_OK) err = is_wanted(&entries, query, &endpoint, &about, &wanted);
-        if (err != TALLY_OK || !wanted) continue;
-        endpoints[count].endpoint = page->names[i];
-        err = judge(&gate, newest(&endpoint, SERVED_LIVE), about.environment,
-                    &endpoints[count++]);
-        if (err == TALLY_OK) put_names(&endpoint, &endpoints[count - 1]);
-    }
-    gate_close(&gate);
-    *ret_result = (struct tally_live_result){
-        endpoints, count, page->count > PAGE ? page->names[PAGE - 1] : "", applied.size};
+    err = put_rows(&page, &entries, arena, ret_result);
+    arena_close(entries.arena);
     return err;
 }

@@ -186,17 +186,43 @@ static enum tally_err read_log(struct tally_client *client, const struct tally_l
     return err;
 }
 
+/* The clock of this node is that of the next block. */
+static enum tally_err answer(struct tally_client *client, const struct tally_question *question,
+                             const struct tally_answer **ret_answer, struct tally_diag *diag)
+{
+    struct ledger_run *run = &ledger_cluster.run;
+    struct tally_answer *result = must_alloc(sizeof *result);
+
+    (void)client;
+    ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
+    *ret_answer = result;
+    return ledger_check(run->store, arena, question, run->chain.time_ms, result, diag);
+}
+
 static enum tally_err check(struct tally_client *client, const struct tally_check_query *query,
                             const struct tally_check_result **ret_result,
                             struct tally_diag *diag)
 {
-    struct tally_check_result *result = arena_alloc(arena, sizeof *result);
+    const struct tally_answer *result = NULL;
+    const enum tally_err err =
+        answer(client, &(struct tally_question){.check = *query}, &result, diag);
+
+    *ret_result = &result->check;
+    return err;
+}
+
+static enum tally_err serving(struct tally_client *client,
+                              const struct tally_serving_query *query,
+                              const struct tally_serving_result **ret_result,
+                              struct tally_diag *diag)
+{
+    struct ledger_run *run = &ledger_cluster.run;
+    struct tally_serving_result *result = must_alloc(sizeof *result);
 
     (void)client;
-    ASSERT(result != NULL);
-    ASSERT(ledger_flush(ledger_cluster.run.ledger, NULL) == TALLY_OK);
+    ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
     *ret_result = result;
-    return ledger_check(ledger_cluster.run.store, arena, query, result, diag);
+    return ledger_serving(run->store, arena, query, run->chain.time_ms, result, diag);
 }
 
 static enum tally_err live(struct tally_client *client, const struct tally_live_query *query,
@@ -208,7 +234,8 @@ static enum tally_err live(struct tally_client *client, const struct tally_live_
     ASSERT(result != NULL);
     ASSERT(ledger_flush(ledger_cluster.run.ledger, NULL) == TALLY_OK);
     *ret_result = result;
-    return ledger_live(ledger_cluster.run.store, arena, query, result, diag);
+    return ledger_live(ledger_cluster.run.store, arena, query, ledger_cluster.run.chain.time_ms,
+                       result, diag);
 }
 
 static enum tally_err approvals(struct tally_client *client,
@@ -254,6 +281,8 @@ static const struct cluster_calls calls = {
     .log = read_log,
     .check = check,
     .live = live,
+    .answer = answer,
+    .serving = serving,
     .approvals = approvals,
     .ask = ask,
     .free_result = free_result,

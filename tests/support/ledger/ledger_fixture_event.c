@@ -122,17 +122,18 @@ static Tally__Artifact *artifact(struct fixture *fixture, const char *role,
     return made;
 }
 
-static void name_weights(struct fixture *fixture, const struct tally_hash *weights,
-                         Tally__Artifact *artifact)
+/* Add an alias of a kind, unless `digest` is NULL. An artifact has at most two. */
+static void add_alias(struct fixture *fixture, const char *kind,
+                      const struct tally_hash *digest, Tally__Artifact *artifact)
 {
+    if (digest == NULL) return;
     Tally__Alias *alias = must_alloc(fixture, 1, sizeof *alias);
 
     tally__alias__init(alias);
-    alias->kind = (char *)"weights";
-    alias->digest = data_of(weights);
-    artifact->n_aliases = 1;
-    artifact->aliases = must_alloc(fixture, 1, sizeof(void *));
-    artifact->aliases[0] = alias;
+    alias->kind = (char *)kind;
+    alias->digest = data_of(digest);
+    if (artifact->n_aliases == 0) artifact->aliases = must_alloc(fixture, 2, sizeof(void *));
+    artifact->aliases[artifact->n_aliases++] = alias;
 }
 
 enum { PAD_TEXT = 1000, PADS_MAX = 60 };
@@ -159,9 +160,11 @@ static void put_artifacts(struct fixture *fixture, const struct fixture_spec *sp
 
     *root = spec->manifest_root != NULL ? *spec->manifest_root : fixture_hash(1);
     event->artifacts = must_alloc(fixture, 1 + PADS_MAX, sizeof(void *));
-    if (role != NULL) event->artifacts[event->n_artifacts++] = artifact(fixture, role, root);
-    if (role != NULL && spec->weights != NULL)
-        name_weights(fixture, spec->weights, event->artifacts[0]);
+    if (role != NULL) {
+        event->artifacts[event->n_artifacts++] = artifact(fixture, role, root);
+        add_alias(fixture, "weights", spec->weights, event->artifacts[0]);
+        add_alias(fixture, EVENT_ALIAS_PRIMARY, spec->primary, event->artifacts[0]);
+    }
     for (uint32_t left = spec->padding, n = 0; left > 0 && n < PADS_MAX; n++) {
         const uint32_t size = left < PAD_TEXT ? left : PAD_TEXT;
 

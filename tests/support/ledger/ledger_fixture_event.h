@@ -23,6 +23,7 @@ struct fixture_spec {
     const struct tally_hash *manifest_root; /* [fixture_hash(1)] artifact, what is judged, or
                                              * what a run put out */
     const struct tally_hash *weights;       /* alias "weights" of the artifact [none] */
+    const struct tally_hash *primary;       /* its primary weight digest [none] */
     const struct tally_hash *base;          /* version.registered: adds the ref REL_BASE */
     const char *base_subject;               /* version.registered [base/b] */
     const char *run;                        /* version.registered [none] */

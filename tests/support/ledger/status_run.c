@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "event/level.h"
 #include "receipt/receipt.h"
 #include "support/ledger/paper_ledger.h"
 
@@ -46,44 +47,56 @@ struct bytes status_run_file(struct ledger_run *run, const struct proof_extra *s
     return file;
 }
 
-struct tally_check_result status_run_prove(struct ledger_run *run,
-                                           const struct tally_check_query *query)
+struct tally_answer status_run_answer(struct ledger_run *run,
+                                      const struct tally_question *question)
 {
     struct proof_extra shown = {.shown_count = 0};
-    struct tally_check_result result;
+    struct tally_answer answer;
     struct tally_diag diag = {""};
     struct bytes file;
 
     end_checkpoint(run);
-    must(ledger_prove_check(run->store, ledger_map(run->ledger), run->fixture.arena, query,
-                            run->result.size, &result, &shown, &diag),
+    must(ledger_prove_check(run->store, ledger_map(run->ledger), run->fixture.arena, question,
+                            run->result.size, 0, &answer, &shown, &diag),
          &diag);
     file = status_run_file(run, &shown);
-    result.proof = (struct tally_bytes){file.data, file.size};
-    return result;
+    answer.check.proof = (struct tally_bytes){file.data, file.size};
+    return answer;
+}
+
+struct tally_check_result status_run_prove(struct ledger_run *run,
+                                           const struct tally_check_query *query)
+{
+    return status_run_answer(run, &(struct tally_question){.check = *query}).check;
 }
 
 struct tally_status *status_run_verify(struct ledger_run *run,
                                        const struct tally_check_query *query)
 {
+    const struct tally_question question = {.check = *query};
     const struct tally_check_result said = status_run_prove(run, query);
     const struct bytes trust = paper_trust_of(&run->fixture, 0);
-    struct tally_check_result now;
+    struct tally_answer now;
     struct tally_status *status = NULL;
     struct tally_diag diag = {""};
 
-    must(tally_status_verify(trust.data, trust.size, said.proof.data, said.proof.size, query,
-                             &status, &diag),
+    must(tally_status_verify_at(trust.data, trust.size, said.proof.data, said.proof.size,
+                                &question, run->result.time_ms, &status, &diag),
          &diag);
-    ck_assert_int_eq(ledger_check(run->store, run->fixture.arena, query, &now, &diag),
-                     TALLY_OK);
-    ck_assert_int_eq(status->answer.answer, now.answer);
-    ck_assert_str_eq(status->answer.why, now.why);
-    ck_assert_str_eq(status->answer.warning, now.warning);
-    ck_assert_str_eq(status->answer.version, now.version);
-    ck_assert_uint_eq(status->answer.approvers_count, now.approvers_count);
-    ck_assert_uint_eq(status->answer.index, now.index);
-    ck_assert_uint_eq(status->answer.size, now.size);
+    must(ledger_check(run->store, run->fixture.arena, &question, 0, &now, &diag), &diag);
+    ck_assert_int_eq(status->answer.answer, now.check.answer);
+    ck_assert_str_eq(status->answer.why, said.why);
+    ck_assert_str_eq(status->answer.warning, said.warning);
+    ck_assert_str_eq(status->answer.version, now.check.version);
+    ck_assert_uint_eq(status->answer.approvers_count, now.check.approvers_count);
+    ck_assert_uint_eq(status->answer.index, now.check.index);
+    ck_assert_uint_eq(status->answer.size, now.check.size);
+    ck_assert_uint_eq(status->details->valid_until_ms, now.valid_until_ms);
+    /* Below level 4 a proof has less to explain the answer with. */
+    if (ledger_level(run->ledger) >= LEVEL_ELIGIBILITY) {
+        ck_assert_str_eq(status->answer.why, now.check.why);
+        ck_assert_str_eq(status->answer.warning, now.check.warning);
+    }
     return status;
 }
 

@@ -12,7 +12,11 @@
  * query names bytes and an environment. What a node would send lives in the fixture's arena. */
 struct tally_check_result status_run_prove(struct ledger_run *run,
                                            const struct tally_check_query *query);
-/* The same, and check the proof: it gives the node's own answer, or the test fails. */
+/* The same for a complete question, which may name an endpoint. */
+struct tally_answer status_run_answer(struct ledger_run *run,
+                                      const struct tally_question *question);
+/* As status_run_prove(), and check the proof: it gives the node's own answer, or the test
+ * fails. */
 struct tally_status *status_run_verify(struct ledger_run *run,
                                        const struct tally_check_query *query);
 /* The proof file of these entries under the checkpoint that ended last. */

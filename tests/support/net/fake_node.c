@@ -23,6 +23,12 @@ static void reply_error(struct client_request *request, enum tally_err code, con
     buffer_release(bytes);
 }
 
+static const struct tally_live_endpoint endpoint = {.endpoint = "endpoint/b",
+                                                    .version = "v",
+                                                    .answer = TALLY_E_BLOCKED,
+                                                    .warning = "w",
+                                                    .deployment = "d"};
+
 static void answer(struct client_request *request)
 {
     static const uint8_t bytes[] = "payload";
@@ -79,7 +85,7 @@ static void answer(struct client_request *request)
         response.approvals.size = strlen(asked.approvals.version);
         break;
     case RPC_LIVE:
-        response.live.next = asked.live.after;
+        response.live = (struct tally_live_result){&endpoint, 1, asked.live.after, 9};
         break;
     case RPC_SERVING:
         response.serving.next = asked.serving.after;
@@ -140,6 +146,9 @@ static void on_request(void *context, struct client_request *request)
         break;
     case FAKE_UNKNOWN_KEY:
         reply_error(request, TALLY_E_UNKNOWN_KEY, NULL);
+        break;
+    case FAKE_MALFORMED:
+        reply_error(request, TALLY_E_MALFORMED, NULL);
         break;
     case FAKE_CORRUPT:
         reply_error(request, TALLY_E_CORRUPT, NULL);

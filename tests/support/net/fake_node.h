@@ -20,6 +20,7 @@ enum fake_act {
     FAKE_TIMEOUT,     /* TALLY_E_TIMEOUT */
     FAKE_NOT_LEADER,  /* with the URL in `leader` */
     FAKE_UNKNOWN_KEY, /* a final refusal */
+    FAKE_MALFORMED,   /* it does not know a field of the request */
     FAKE_CORRUPT,     /* its database is damaged */
     FAKE_GARBAGE,     /* bytes that do not decode */
     FAKE_OTHER,       /* the answer to another kind of request */

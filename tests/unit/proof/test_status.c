@@ -281,15 +281,16 @@ START_TEST(a_restart_behind_an_empty_block)
 {
     const uint64_t size = status_run_prove(&run.run, &query).size;
     struct proof_extra shown = {.shown_count = 0};
-    struct tally_check_result result;
+    const struct tally_question question = {.check = query};
+    struct tally_answer answer;
 
     ledger_run_batches(&run.run, NULL, 0, false);
     ck_assert_int_eq(ledger_flush(run.run.ledger, NULL), TALLY_OK);
     ck_assert_uint_eq(ledger_size(run.run.ledger), size);
     ledger_run_restart(&run.run);
     ck_assert_int_eq(ledger_prove_check(run.run.store, ledger_map(run.run.ledger),
-                                        run.run.fixture.arena, &query, size, &result, &shown,
-                                        NULL),
+                                        run.run.fixture.arena, &question, size, 0, &answer,
+                                        &shown, NULL),
                      TALLY_OK);
 }
 END_TEST

@@ -305,8 +305,8 @@ START_TEST(hides_a_quarantine)
     (void)stage_run_reach(&run, (struct stage_step){.version = OTHERS});
     ck_assert_uint_eq(standing_run_quarantine(&run, MINE, 1, NULL), 0);
     ck_assert_int_eq(ledger_flush(run.run.ledger, NULL), TALLY_OK);
-    ck_assert_int_eq(ledger_live(run.run.store, run.run.fixture.arena, &query, &result, NULL),
-                     TALLY_OK);
+    ck_assert_int_eq(
+        ledger_live(run.run.store, run.run.fixture.arena, &query, 0, &result, NULL), TALLY_OK);
     ck_assert_uint_eq(result.endpoints_count, 1);
     ck_assert_int_eq(result.endpoints[0].answer, TALLY_E_BLOCKED);
 }

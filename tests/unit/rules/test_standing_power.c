@@ -326,12 +326,13 @@ START_TEST(tests_grow_old)
         ck_assert_uint_eq(standing_run_model(&run, i == 0 ? "model/a" : "model/b", 1), 0);
         ck_assert_int_eq(ledger_flush(run.run.ledger, NULL), TALLY_OK);
         ck_assert_int_eq(
-            ledger_live(run.run.store, run.run.fixture.arena, &query, &result, NULL), TALLY_OK);
+            ledger_live(run.run.store, run.run.fixture.arena, &query, 0, &result, NULL),
+            TALLY_OK);
         ck_assert_int_eq(result.endpoints[0].answer, TALLY_OK);
         ck_assert_str_eq(result.endpoints[0].warning,
                          i == 0 ? ""
-                                : "the policy asks today for the newest safety result to be "
-                                  "passed, at most 30d old");
+                                : "its newest safety test passed at 2023-11-14 22:13:20 UTC, "
+                                  "and the policy asks for one that is at most 30d old");
         run.run.chain.time_ms += UINT64_C(31) * 24 * 60 * 60 * 1000;
     }
 }

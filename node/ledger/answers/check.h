@@ -1,0 +1,28 @@
+/* check - what the node's answers about eligibility have in common. The answers themselves are
+ * declared in ledger/ledger.h. Thread-safe if each thread has its own arena. */
+#ifndef LEDGER_ANSWERS_CHECK_H
+#define LEDGER_ANSWERS_CHECK_H
+
+#include "governance/eligibility/eligibility.h"
+#include "store/store.h"
+
+/* NULL for a text that a request left out, which decoding gives as "". */
+static inline const char *check_named(const char *text)
+{
+    return text == NULL || text[0] == '\0' ? NULL : text;
+}
+
+/* The name of the endpoint's environment, in the entries' arena. TALLY_E_NOT_FOUND: the
+ * endpoint is not registered. */
+TALLY_NODISCARD enum tally_err check_environment_of(const struct entries *entries,
+                                                    const char *endpoint,
+                                                    const char **ret_environment);
+
+/* Answer from a consistent state, at question->time_ms or the time of the newest record,
+ * whichever is later. The answer lives in `arena`. Errors: as consistent_read(). */
+TALLY_NODISCARD enum tally_err check_answer(struct store *store, struct arena *arena,
+                                            const struct eligibility_question *question,
+                                            struct tally_answer *ret_answer,
+                                            struct tally_diag *diag);
+
+#endif

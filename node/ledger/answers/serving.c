@@ -1,0 +1,363 @@
+/* Lists what is serving, and whether it may run, a page at a time.
+ *
+ * A page ends with a position, from which the next one continues:
+ *
+ *   endpoint/<name>                       after this endpoint
+ *   endpoint/<name> <index>               after its items up to this record
+ *   model/<name> <environment> <alias>    after this alias
+ *
+ * An item that changes between two pages gets a newer record, so it is never skipped. */
+#include "governance/state/serving.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/decimal.h"
+#include "ledger/answers/check.h"
+#include "ledger/ledger_internal.h"
+
+/* Limits of a page. An answer is computed in scratch memory, and only its result is kept. */
+enum {
+    KEYS_MAX = 256,                            /* endpoints, and as many aliases */
+    ITEMS_MAX = 2 * ENDPOINT_SERVED_MAX + 1,   /* that are examined: all of one endpoint */
+    ANSWERED_MAX = 256,                        /* items with answers */
+    ANSWERS_SIZE_MAX = LIMIT_RESPONSE_SIZE / 4 /* bytes, before the last item */
+};
+_Static_assert((int)SERVED_LIVE == TALLY_SERVING_LIVE &&
+                   (int)SERVED_ROLLOUT == TALLY_SERVING_ROLLOUT &&
+                   (int)SERVED_OBSERVED == TALLY_SERVING_OBSERVED &&
+                   (int)SERVED_ALIAS == TALLY_SERVING_ALIAS,
+               "the stored states have the public numbers");
+
+struct listing {
+    struct store *store;
+    const struct tally_serving_query *query;
+    uint64_t now_ms;
+    struct arena *arena;  /* of the result */
+    struct entries place; /* its arena holds one endpoint or alias */
+    struct entries item;  /* its arena holds what one item needs */
+    struct tally_serving *items;
+    uint32_t count, examined;
+    size_t answers_size;
+    bool full;      /* the page ends at `position` */
+    bool no_memory; /* something could not be kept */
+    char position[LIMIT_SUBJECT_SIZE + 32];
+};
+
+/* ---- copies in the result ---- */
+
+static const char *keep(struct listing *listing, const char *text)
+{
+    const struct bytes copy = arena_copy(listing->arena, text_bytes(text));
+
+    listing->no_memory |= copy.data == NULL;
+    return copy.data == NULL ? "" : (const char *)copy.data;
+}
+
+static const struct tally_answer *keep_answer(struct listing *listing,
+                                              const struct tally_answer *from)
+{
+    struct arena *arena = listing->arena;
+    struct tally_answer *to = arena_alloc(arena, sizeof *to);
+    const char **approvers =
+        arena_zalloc(arena, from->check.approvers_count, sizeof *approvers);
+    struct tally_input *inputs = arena_zalloc(arena, from->inputs_count, sizeof *inputs);
+    struct tally_warning *warnings =
+        arena_zalloc(arena, from->warnings_count, sizeof *warnings);
+
+    if (to == NULL || approvers == NULL || inputs == NULL || warnings == NULL) {
+        listing->no_memory = true;
+        return NULL;
+    }
+    for (size_t i = 0; i < from->check.approvers_count; i++)
+        approvers[i] = keep(listing, from->check.approvers[i]);
+    for (size_t i = 0; i < from->inputs_count; i++) {
+        inputs[i] = from->inputs[i];
+        inputs[i].subject = keep(listing, inputs[i].subject);
+    }
+    for (size_t i = 0; i < from->warnings_count; i++)
+        warnings[i] = (struct tally_warning){keep(listing, from->warnings[i].type),
+                                             keep(listing, from->warnings[i].text),
+                                             from->warnings[i].index};
+    *to = *from;
+    to->check.approvers = approvers;
+    to->inputs = inputs;
+    to->warnings = warnings;
+    const char **const texts[] = {
+        &to->check.why, &to->check.warning, &to->check.environment, &to->check.version,
+        &to->reason,    &to->model,         &to->base.subject,      &to->same_weights};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+        *texts[i] = keep(listing, *texts[i]);
+    return to;
+}
+
+/* ---- one item ---- */
+
+static enum tally_err add_answers(struct listing *listing, const struct served *served,
+                                  const char *model, struct tally_serving *item)
+{
+    struct eligibility_question question = {.root = served->manifest_root,
+                                            .environment = text_bytes(item->environment),
+                                            .model = model,
+                                            .strict = listing->query->strict,
+                                            .time_ms = listing->now_ms};
+    const struct entries *scratch = &listing->item;
+    const size_t used = arena_used(listing->arena);
+    struct tally_answer answer;
+    enum tally_err err =
+        check_answer(listing->store, scratch->arena, &question, &answer, scratch->diag);
+
+    if (err == TALLY_OK) item->answer = keep_answer(listing, &answer);
+    if (err == TALLY_OK && listing->query->next_level) {
+        question.next_level = true;
+        err = check_answer(listing->store, scratch->arena, &question, &answer, scratch->diag);
+        if (err == TALLY_OK) item->next_answer = keep_answer(listing, &answer);
+    }
+    listing->answers_size += arena_used(listing->arena) - used;
+    return err;
+}
+
+/* Add `item`, which has its subject, name and environment, if the query wants its weights.
+ * `model` limits the question; NULL: any model. */
+static enum tally_err add_item(struct listing *listing, const struct served *served,
+                               const char *model, struct tally_serving item)
+{
+    enum tally_err err = TALLY_OK;
+    bool wanted = true;
+
+    arena_reset(listing->item.arena, 0);
+    listing->examined++;
+    if (listing->query->weights != NULL) {
+        struct tally_hash digest;
+
+        memcpy(digest.bytes, listing->query->weights, sizeof digest.bytes);
+        err = eligibility_contains(&listing->item, &served->manifest_root, &digest, &wanted);
+    }
+    if (err != TALLY_OK || !wanted) return err;
+    item.how = (enum tally_serving_how)served->how;
+    item.subject = keep(listing, item.subject);
+    item.name = keep(listing, item.name);
+    item.environment = keep(listing, item.environment);
+    item.version = keep(listing, served->version);
+    memcpy(item.manifest_root, served->manifest_root.bytes, sizeof item.manifest_root);
+    item.index = served->index;
+    item.time_ms = served->time_ms;
+    if (!listing->query->without_answers) err = add_answers(listing, served, model, &item);
+    if (err != TALLY_OK) return err;
+    listing->items = arena_grow(listing->arena, listing->items, listing->count, sizeof item);
+    if (listing->items == NULL || listing->no_memory) return TALLY_E_NO_MEMORY;
+    listing->items[listing->count++] = item;
+    return TALLY_OK;
+}
+
+/* Is there space for another item? If not, the page ends at the current position. */
+static bool has_space(struct listing *listing)
+{
+    listing->full |= listing->examined >= ITEMS_MAX ||
+                     listing->answers_size >= ANSWERS_SIZE_MAX ||
+                     (!listing->query->without_answers && listing->count >= ANSWERED_MAX);
+    return !listing->full;
+}
+
+static bool wants_environment(const struct listing *listing, const char *environment)
+{
+    const char *wanted = check_named(listing->query->environment);
+
+    return wanted == NULL || strcmp(wanted, environment) == 0;
+}
+
+/* ---- keys ---- */
+
+/* Keys without their first letter, and with a space for each zero byte. */
+struct keys {
+    struct listing *listing;
+    const char *texts[KEYS_MAX + 1];
+    size_t count;
+};
+
+static bool add_key(void *context, struct bytes key, struct bytes value)
+{
+    struct keys *keys = context;
+    char *text = arena_zalloc(keys->listing->arena, key.size, 1);
+
+    (void)value;
+    keys->listing->no_memory |= text == NULL;
+    if (text == NULL) return false;
+    for (size_t i = 1; i < key.size; i++)
+        text[i - 1] = (char)(key.data[i] == 0 ? ' ' : key.data[i]);
+    keys->texts[keys->count++] = text;
+    return keys->count <= KEYS_MAX;
+}
+
+typedef enum tally_err key_visit(struct listing *listing, const char *text);
+
+/* Visit the keys with this letter and prefix that follow `after` (NULL: all), until the page is
+ * full. */
+static enum tally_err visit_keys(struct listing *listing, char letter, const char *prefix,
+                                 const char *after, key_visit *visit)
+{
+    struct keys keys = {.listing = listing};
+    struct entry_key first, from;
+    enum tally_err err;
+
+    entry_key_make(letter, prefix, strlen(prefix), &first);
+    from = first;
+    /* The smallest key after a text is that text with its final zero. */
+    if (after != NULL) entry_key_make(letter, after, strlen(after) + 1, &from);
+    for (size_t i = 0; i < from.size; i++)
+        if (from.data[i] == ' ') from.data[i] = 0;
+    err = store_scan(listing->store, STORE_STATE, codec_bytes(&first), codec_bytes(&from),
+                     add_key, &keys, listing->place.diag);
+    if (listing->no_memory) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        listing->full |= i == KEYS_MAX;
+        if (!has_space(listing)) break;
+        err = visit(listing, keys.texts[i]);
+    }
+    return err;
+}
+
+/* ---- endpoints ---- */
+
+static int compare_served(const void *a, const void *b)
+{
+    const struct served *x = a, *y = b;
+
+    if (x->index != y->index) return x->index < y->index ? -1 : 1;
+    return (int)x->how - (int)y->how;
+}
+
+/* The model as which an item is asked about; NULL: any. */
+static enum tally_err model_of(const struct entries *entries, const struct endpoint *endpoint,
+                               const struct served *served, const char **ret_model)
+{
+    if (served->how == SERVED_OBSERVED)
+        return endpoint_model(entries, endpoint, &served->manifest_root, ret_model);
+    *ret_model = subject_top(entries->arena, served->version);
+    return *ret_model == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* Add the items of an endpoint from the record `first` on. */
+static enum tally_err add_endpoint_from(struct listing *listing, const char *name,
+                                        uint64_t first)
+{
+    const struct entries *entries = &listing->place;
+    struct tally_serving item = {.subject = name};
+    struct endpoint endpoint = {.count = 0};
+    enum tally_err err;
+
+    arena_reset(entries->arena, 0);
+    err = check_environment_of(entries, name, &item.environment);
+    if (err == TALLY_OK && wants_environment(listing, item.environment))
+        err = endpoint_get(entries, name, &endpoint);
+    if (err == TALLY_OK && endpoint.count > 1)
+        qsort(endpoint.items, endpoint.count, sizeof *endpoint.items, compare_served);
+    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++) {
+        const struct served *served = &endpoint.items[i];
+        const char *model = NULL;
+
+        if (served->index < first) continue;
+        /* A position cannot separate two items of one record. */
+        if ((i == 0 || served->index != served[-1].index) && !has_space(listing))
+            return TALLY_OK;
+        item.name = served->name;
+        err = model_of(entries, &endpoint, served, &model);
+        if (err == TALLY_OK) err = add_item(listing, served, model, item);
+        (void)snprintf(listing->position, sizeof listing->position, "%s %llu", name,
+                       (unsigned long long)served->index);
+    }
+    (void)snprintf(listing->position, sizeof listing->position, "%s", name);
+    return err;
+}
+
+static enum tally_err add_endpoint(struct listing *listing, const char *name)
+{
+    return add_endpoint_from(listing, name, 0);
+}
+
+/* `after` is NULL or a position among the endpoints. */
+static enum tally_err add_endpoints(struct listing *listing, const char *after)
+{
+    const char *only = check_named(listing->query->endpoint);
+    const char *space = after == NULL ? NULL : strchr(after, ' ');
+    char name[LIMIT_SUBJECT_SIZE + 1];
+    uint64_t last = 0;
+    enum tally_err err;
+
+    if (space == NULL)
+        return only != NULL ? add_endpoint(listing, only)
+                            : visit_keys(listing, 'd', "endpoint/", after, add_endpoint);
+    if (!decimal_parse(space + 1, strlen(space + 1), INT64_MAX, &last)) {
+        tally_diag_set(listing->place.diag, "'%s' is not the `next` of a page", after);
+        return TALLY_E_INVALID;
+    }
+    (void)snprintf(name, sizeof name, "%.*s", (int)(space - after), after);
+    err = add_endpoint_from(listing, only != NULL ? only : name, last + 1);
+    if (err != TALLY_OK || only != NULL || listing->full) return err;
+    return visit_keys(listing, 'd', "endpoint/", name, add_endpoint);
+}
+
+/* ---- aliases ---- */
+
+static enum tally_err add_alias(struct listing *listing, const char *text)
+{
+    char model[LIMIT_SUBJECT_SIZE + 32], *environment, *alias;
+    struct served target;
+    enum tally_err err;
+
+    (void)snprintf(listing->position, sizeof listing->position, "%s", text);
+    (void)snprintf(model, sizeof model, "%s", text);
+    environment = strchr(model, ' ');
+    alias = environment == NULL ? NULL : strchr(environment + 1, ' ');
+    if (alias == NULL) return entry_damaged(&listing->place, "key of an alias");
+    *environment++ = '\0';
+    *alias++ = '\0';
+    if (environment[0] == '\0' || !wants_environment(listing, environment)) return TALLY_OK;
+    arena_reset(listing->place.arena, 0);
+    err = alias_get(&listing->place, model, environment, alias, &target);
+    if (err != TALLY_OK || target.version[0] == '\0') return err;
+    return add_item(
+        listing, &target, model,
+        (struct tally_serving){.subject = model, .name = alias, .environment = environment});
+}
+
+/* ---- the page ---- */
+
+static enum tally_err fill_page(struct listing *listing)
+{
+    static const char models[] = "model/";
+    const char *after = check_named(listing->query->after);
+    const bool one_endpoint = check_named(listing->query->endpoint) != NULL;
+    const bool in_aliases = after != NULL && strncmp(after, models, strlen(models)) == 0;
+    const enum tally_err err = in_aliases ? TALLY_OK : add_endpoints(listing, after);
+
+    if (err != TALLY_OK || listing->full || one_endpoint) return err;
+    return visit_keys(listing, 'j', models, in_aliases ? after : NULL, add_alias);
+}
+
+enum tally_err ledger_serving(struct store *store, struct arena *arena,
+                              const struct tally_serving_query *query, uint64_t now_ms,
+                              struct tally_serving_result *ret_result, struct tally_diag *diag)
+{
+    struct listing listing = {.store = store,
+                              .query = query,
+                              .now_ms = now_ms,
+                              .arena = arena,
+                              .place = entries_stored(store, NULL, diag),
+                              .item = entries_stored(store, NULL, diag)};
+    uint64_t size = 0;
+    enum tally_err err = ledger_read_size(store, &size, diag);
+
+    if (err == TALLY_OK) err = arena_open(0, &listing.place.arena);
+    if (err == TALLY_OK) err = arena_open(0, &listing.item.arena);
+    if (err == TALLY_OK) err = fill_page(&listing);
+    arena_close(listing.place.arena);
+    arena_close(listing.item.arena);
+    if (err != TALLY_OK) return err;
+    *ret_result = (struct tally_serving_result){
+        .items = listing.items,
+        .items_count = listing.count,
+        .next = listing.full ? keep(&listing, listing.position) : "",
+        .size = size};
+    return listing.no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
