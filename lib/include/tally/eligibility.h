@@ -17,6 +17,7 @@
 #include <stdint.h>
 #include <tally/client.h>
 #include <tally/err.h>
+#include <tally/manifest.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -109,6 +110,12 @@ struct tally_serving_result {
     bool partial;
 };
 
+/* A registered version that has the weights of a folder. */
+struct tally_same_weights {
+    char version[257];      /* model/<name>/version/<version>; "": there is none */
+    char differences[1024]; /* the files that differ from it, for people; "": not known */
+};
+
 /* Ask a node. A no is a result, not an error. Open the client with options.fresh to see what
  * was recorded a moment ago. A question about an endpoint at which the artifact is deployed is
  * limited to the deployed model, unless it names a model or a version.
@@ -119,6 +126,16 @@ struct tally_serving_result {
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_answer(struct tally_client *client, const struct tally_question *question,
                     const struct tally_answer **ret_answer, struct tally_diag *diag);
+
+/* Explain the answer TALLY_E_ABSENT about a folder. This reads the folder's weights again.
+ *   environment  the name of a registered one, such as that of the answer
+ *   manifest     as it was read from `directory`
+ * Errors: those of tally_client_answer(), TALLY_E_IO, and TALLY_E_MISMATCH (a file has changed
+ * since the manifest was read). */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_client_same_weights(struct tally_client *client, const char *environment,
+                          const char *directory, const struct tally_manifest *manifest,
+                          struct tally_same_weights *ret_same, struct tally_diag *diag);
 
 /* List a page of what is serving, and whether it may run.
  *   TALLY_E_NOT_FOUND  the endpoint is not registered

@@ -4,13 +4,19 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "event/level.h"
 #include "support/command/cli_run.h"
 #include "support/command/ledger_cluster.h"
 
 void cli_people_open(void)
 {
+    cli_people_open_level(LEVEL_ROOT_KEYS);
+}
+
+void cli_people_open_level(uint32_t feature_level)
+{
     cli_run_open();
-    ledger_cluster_open();
+    ledger_cluster_open_level(feature_level);
     for (enum fixture_who who = 0; who < FIXTURE_PEOPLE; who++)
         cli_run_write_key(fixture_name(who), fixture_name(who),
                           &ledger_cluster.run.fixture.people[who]);

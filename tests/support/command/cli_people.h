@@ -6,7 +6,10 @@
 #ifndef SUPPORT_CLI_PEOPLE_H
 #define SUPPORT_CLI_PEOPLE_H
 
+#include <stdint.h>
+
 void cli_people_open(void);
+void cli_people_open_level(uint32_t feature_level);
 void cli_people_close(void);
 
 /* Run "tally <line>" as somebody; the exit status must be this one. */

@@ -21,7 +21,7 @@
 enum { MINUTE_MS = 60 * 1000 };
 
 static struct stage_run run;
-static struct tally_check_result answer; /* of the node */
+static struct tally_answer answer; /* of the node */
 static char root[2 * TALLY_HASH_BYTES + 1];
 
 /* A node that has one answer. */
@@ -39,14 +39,13 @@ static void close_node(struct tally_client *client)
     (void)client;
 }
 
-static enum tally_err check(struct tally_client *client, const struct tally_check_query *query,
-                            const struct tally_check_result **ret_result,
-                            struct tally_diag *diag)
+static enum tally_err check(struct tally_client *client, const struct tally_question *question,
+                            const struct tally_answer **ret_answer, struct tally_diag *diag)
 {
     (void)client;
-    (void)query;
+    (void)question;
     (void)diag;
-    *ret_result = &answer;
+    *ret_answer = &answer;
     return TALLY_OK;
 }
 
@@ -56,7 +55,7 @@ static void free_result(const void *result)
 }
 
 static const struct cluster_calls calls = {
-    .open = open_node, .close = close_node, .check = check, .free_result = free_result};
+    .open = open_node, .close = close_node, .answer = check, .free_result = free_result};
 
 /* What is so of these bytes, so many minutes ago, in the file `proof`. */
 static void prove(const struct tally_hash *bytes, uint64_t minutes)
@@ -65,8 +64,8 @@ static void prove(const struct tally_hash *bytes, uint64_t minutes)
                                             .environment = "production"};
 
     run.run.chain.time_ms = clock_wall_ms() - minutes * MINUTE_MS;
-    answer = status_run_prove(&run.run, &query);
-    cli_run_write("proof", bytes_of(answer.proof.data, answer.proof.size), 0644);
+    answer = status_run_answer(&run.run, &(struct tally_question){.check = query});
+    cli_run_write("proof", bytes_of(answer.check.proof.data, answer.check.proof.size), 0644);
 }
 
 static void setup(void)

@@ -1,4 +1,4 @@
-/* status: what is live, and whether it may be. */
+/* status: what is serving, and whether it may run. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,21 +8,15 @@
 #include "base/text.h"
 #include "cli/out.h"
 #include "command/commands.h"
+#include "command/present.h"
+#include "command/question.h"
+#include "command/serving.h"
 #include "crypto/keyfile.h"
 #include "explain/packs.h"
 #include "log/cluster.h"
 #include "workflow/workflow.h"
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024, FILES_MAX = 1024 };
-
-static json_t *row_of(const struct tally_live_endpoint *endpoint)
-{
-    return json_pack("{s:s, s:s, s:s, s:o, s:b, s:i, s:s, s:s}", "endpoint", endpoint->endpoint,
-                     "environment", endpoint->environment, "version", endpoint->version,
-                     "manifest_root", out_json_hex(endpoint->manifest_root, 32), "may_run",
-                     endpoint->answer == TALLY_OK, "status", (int)endpoint->answer, "why",
-                     endpoint->why, "warning", endpoint->warning);
-}
 
 /* The weights whose files --file names. */
 static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights)
@@ -45,30 +39,18 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
     return TALLY_OK;
 }
 
-/* All pages: what should not be live goes to `bad`, the rest to `good`. */
-static enum tally_err read_all(struct cli *cli, struct tally_client *client,
-                               const char *environment, const struct tally_hash *weights,
-                               json_t *bad, json_t *good)
+/* What may not run, and the rest. */
+struct rows {
+    json_t *bad, *good;
+};
+
+static bool add_row(void *context, const struct tally_serving *item)
 {
-    char after[LIMIT_SUBJECT_SIZE + 1] = "";
-    bool more = true;
+    const struct rows *rows = context;
 
-    while (more) {
-        const struct tally_live_query query = {environment, after, NULL,
-                                               weights == NULL ? NULL : weights->bytes};
-        const struct tally_live_result *result = NULL;
-        struct tally_diag diag = {""};
-        const enum tally_err err = cluster_calls->live(client, &query, &result, &diag);
-
-        if (err != TALLY_OK) return cluster_fail(cli, err, &diag);
-        for (size_t i = 0; i < result->endpoints_count; i++)
-            (void)json_array_append_new(result->endpoints[i].answer == TALLY_OK ? good : bad,
-                                        row_of(&result->endpoints[i]));
-        more = result->next[0] != '\0';
-        (void)snprintf(after, sizeof after, "%s", result->next);
-        cluster_calls->free_result(result);
-    }
-    return TALLY_OK;
+    return json_array_append_new(item->answer->check.answer == TALLY_OK ? rows->good
+                                                                        : rows->bad,
+                                 serving_json(item)) == 0;
 }
 
 static const char *text_in(const json_t *row, const char *name)
@@ -76,21 +58,45 @@ static const char *text_in(const json_t *row, const char *name)
     return json_string_value(json_object_get(row, name));
 }
 
+static bool may_run(const json_t *row)
+{
+    return json_is_true(json_object_get(row, "may_run"));
+}
+
 static void print(struct cli *cli, const json_t *rows)
 {
-    size_t i;
-    json_t *row;
+    size_t i, k;
+    json_t *row, *warning;
 
     json_array_foreach(rows, i, row)
     {
-        out_line(cli, json_is_true(json_object_get(row, "may_run")) ? "yes" : "no",
-                 "%s  %s  environment/%s", text_in(row, "endpoint"), text_in(row, "version"),
-                 text_in(row, "environment"));
-        if (!json_is_true(json_object_get(row, "may_run")))
-            out_line(cli, "", "%s", text_in(row, "why"));
-        else if (text_in(row, "warning")[0] != '\0')
-            out_line(cli, "", "but %s", text_in(row, "warning"));
+        serving_print(cli, may_run(row) ? "yes" : "no", row);
+        if (!may_run(row)) out_line(cli, "", "%s", text_in(row, "why"));
+        json_array_foreach(json_object_get(row, "warnings"), k, warning)
+        {
+            present_warning(cli, "", "but ", text_in(warning, "type"),
+                            text_in(warning, "text"));
+        }
+        if (text_in(row, "valid_until") != NULL)
+            out_line(cli, "", "until %s", text_in(row, "valid_until"));
     }
+}
+
+/* The rows of the JSON field "live". Scripts take a list without a no as "everything may run",
+ * so it also has whatever else is serving and may not. */
+static json_t *live_of(const json_t *rows)
+{
+    json_t *live = json_array(), *row;
+    size_t i;
+
+    json_array_foreach(rows, i, row)
+    {
+        if (may_run(row) && strcmp(text_in(row, "how"), "live") != 0) continue;
+        if (json_array_append(live, row) == 0) continue;
+        json_decref(live);
+        return NULL;
+    }
+    return live;
 }
 
 /* A better policy reaches the ledger when people publish it, so tell them. Whoever asks what is
@@ -189,8 +195,9 @@ static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *ne
     json_t *duty;
 
     if (cli_flag(cli, "json"))
-        err = out_json(cli, json_pack("{s:O, s:O*, s:O*, s:O}", "live", rows, "newer_policy",
-                                      newer, "open_requests", open, "due", duties));
+        err = out_json(cli, json_pack("{s:o, s:O, s:O*, s:O*, s:O}", "live", live_of(rows),
+                                      "serving", rows, "newer_policy", newer, "open_requests",
+                                      open, "due", duties));
     else
         print(cli, rows);
     if (err != TALLY_OK) return err;
@@ -206,14 +213,16 @@ static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *ne
     if (json_array_size(rows) == 0) cli_note(cli, "nothing is live");
     if (bad == 0) return TALLY_OK;
     cli_note(cli,
-             "%zu of %zu should not be live: 'tally deploy rollback' or 'tally deploy retire'",
+             "%zu of %zu should not be live: 'tally deploy rollback' or 'tally deploy retire'; "
+             "for an alias, 'tally alias set'",
              bad, json_array_size(rows));
     return (enum tally_err)json_integer_value(json_object_get(first, "status"));
 }
 
 static enum tally_err run(struct cli *cli)
 {
-    const char *text = cli_text(cli, "environment"), *environment = NULL;
+    const char *text = cli_text(cli, "environment");
+    struct tally_serving_query query = {.strict = cli_flag(cli, "strict")};
     const bool by_file = cli_text(cli, "file") != NULL;
     char subject[LIMIT_SUBJECT_SIZE + 1], me[LIMIT_SUBJECT_SIZE + 1];
     struct tally_client *client = NULL;
@@ -224,12 +233,13 @@ static enum tally_err run(struct cli *cli)
 
     if (err == TALLY_OK && text != NULL) {
         err = workflow_subject(&cli->talk, "environment", SUBJECT_ENVIRONMENT, text, subject);
-        environment = subject + strlen("environment/");
+        query.environment = subject + strlen("environment/");
     }
     if (err == TALLY_OK && by_file) err = take_files(cli, &weights);
+    if (by_file) query.weights = weights.bytes;
     if (err == TALLY_OK) err = cluster_open(cli, true, &client);
     if (err == TALLY_OK) {
-        err = read_all(cli, client, environment, by_file ? &weights : NULL, bad, good);
+        err = serving_each(cli, client, query, add_row, &(struct rows){bad, good});
         if (err == TALLY_OK) newer = find_newer(cli, client);
         if (err == TALLY_OK) open = count_open(client, me, duties);
         cluster_calls->close(client);
@@ -253,11 +263,12 @@ static const struct cli_option options[] = {
     {.name = "environment",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "only what is live there (default: everywhere)"},
+     .text = "only what is serving there (default: everywhere)"},
     {.name = "file",
      .type = CLI_TEXT,
      .argument = "SHA256[,SHA256]",
-     .text = "only where these weights are live: the SHA-256 of each of their files"},
+     .text = "only where these weights are serving: the SHA-256 of each of their files"},
+    QUESTION_STRICT(""),
     {.name = "key",
      .type = CLI_TEXT,
      .argument = "FILE",
@@ -268,23 +279,29 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_NOT_APPROVED, "something is live that is not approved there, or retired"},
+    {TALLY_E_NOT_APPROVED,
+     "something is serving that is not approved there, is retired, or has an expired approval"},
     {TALLY_E_REVOKED, "... that is revoked"},
     {TALLY_E_BLOCKED, "... that is in quarantine, or built on something revoked"},
+    {TALLY_E_ABSENT, "... that was observed, and was never registered"},
+    {TALLY_E_LEVEL, "--strict: the node is too old"},
     {TALLY_E_WITHDRAWN, "... that learned from data that are withdrawn or in quarantine"},
     {TALLY_E_FAILED, "... that failed the newest test of some suite"},
     {TALLY_E_IN_DOUBT, "... that was approved with a vote of a stolen key"},
+    {TALLY_E_WARNING, "--strict: something is serving that has a warning"},
 };
 const struct cli_command command_status = {
     .name = "status",
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "what is live, and whether it may be",
+    .summary = "list what is serving, and whether it may run",
     .description =
-        "What should not be live comes first, and the exit status is that of the first one, as "
-        "'tally check' gives it; 0: all may run. The leader answers, from what was deployed; "
-        "'tally report live' proves it, for any moment, and compares it with what was seen. "
+        "Lists every live version, rollout, observed artifact and alias of an environment, "
+        "each "
+        "with its warnings. What may not run comes first, and the exit status is that of the "
+        "first one, as 'tally check' gives it; 0: everything may run. The leader answers; "
+        "'tally report live' proves the same for any moment. "
         "Says "
         "also when this program brings a newer edition of the policy in force, and what is "
         "different in it, how many requests for approval are open, which emergencies have to "

@@ -4,6 +4,7 @@
 
 #include "cli/out.h"
 #include "command/commands.h"
+#include "command/serving.h"
 #include "event/level.h"
 #include "log/cluster.h"
 #include "submit/members.h"
@@ -63,17 +64,73 @@ static json_t *support_of(struct cli *cli, const struct voices *voices)
     return NULL;
 }
 
-static enum tally_err say_level(struct cli *cli, uint32_t level, bool already)
+/* ---- answers that will change ---- */
+
+static bool add_change(void *changes, const struct tally_serving *item)
 {
-    if (cli_flag(cli, "json"))
-        return out_json(
-            cli, json_pack("{s:i, s:b}", "feature_level", (int)level, "already", already));
-    out_line(cli, "level", "the ledger is at feature level %u%s", (unsigned)level,
-             already ? ", the newest that this program knows" : "");
+    const struct tally_answer *now = item->answer, *next = item->next_answer;
+    json_t *change;
+
+    if (now->check.answer == next->check.answer && now->valid_until_ms == next->valid_until_ms)
+        return true;
+    change = serving_json(item);
+    return json_array_append_new(changes, change) == 0 &&
+           json_object_set_new(change, "next", serving_answer_json(next)) == 0;
+}
+
+static void print_answer(struct cli *cli, const char *when, const json_t *answer)
+{
+    const char *until = json_string_value(json_object_get(answer, "valid_until"));
+
+    out_line(cli, "", "%s %s%s%s: %s", when,
+             json_is_true(json_object_get(answer, "may_run")) ? "yes" : "no",
+             until == NULL ? "" : " until ", until == NULL ? "" : until,
+             json_string_value(json_object_get(answer, "why")));
+}
+
+/* Fill `changes` with everything serving whose exit status or end differs at the next level,
+ * and print it unless JSON is wanted. */
+static enum tally_err list_changes(struct cli *cli, struct tally_client *client, uint32_t level,
+                                   json_t *changes)
+{
+    const struct tally_serving_query query = {.next_level = true};
+    enum tally_err err;
+    json_t *change;
+    size_t i;
+
+    if (level + 1 != LEVEL_ELIGIBILITY) return TALLY_OK;
+    err = serving_each(cli, client, query, add_change, changes);
+    if (err != TALLY_OK || cli_flag(cli, "json")) return err;
+    if (json_array_size(changes) == 0)
+        out_line(cli, "changes", "none: everything that is serving keeps its answer");
+    json_array_foreach(changes, i, change)
+    {
+        serving_print(cli, "changes", change);
+        print_answer(cli, "before:", change);
+        print_answer(cli, "after: ", json_object_get(change, "next"));
+    }
     return TALLY_OK;
 }
 
-static enum tally_err upgrade(struct submit *submit, const struct members *now)
+/* ---- the command ---- */
+
+/* `already`: nothing was left to do. */
+static enum tally_err say_level(struct cli *cli, uint32_t level, bool already, json_t *changes)
+{
+    const bool dry_run = cli_flag(cli, "dry-run");
+
+    if (cli_flag(cli, "json"))
+        return out_json(cli,
+                        json_pack("{s:i, s:b, s:b, s:O}", "feature_level", (int)level,
+                                  "already", already, "dry_run", dry_run, "changes", changes));
+    out_line(cli, "level", "the ledger is at feature level %u%s", (unsigned)level,
+             already   ? ", the newest that this program knows"
+             : dry_run ? "; without --dry-run this command upgrades it"
+                       : "");
+    return TALLY_OK;
+}
+
+static enum tally_err upgrade(struct submit *submit, const struct members *now, json_t *changes)
 {
     struct voices voices = {.level = now->status->feature_level + 1, .config = &now->config};
     char subject[LIMIT_SUBJECT_SIZE + 1];
@@ -91,12 +148,35 @@ static enum tally_err upgrade(struct submit *submit, const struct members *now)
     draft = json_pack("{s:s, s:{s:i, s:o}}", "subject", subject, "ledger_upgraded",
                       "feature_level", (int)voices.level, "support", support);
     if (draft == NULL) return cli_fail(submit->cli, TALLY_E_NO_MEMORY, NULL);
-    err = signers_append(submit, EVENT_LEDGER_UPGRADED, draft);
+    err = list_changes(submit->cli, submit->client, now->status->feature_level, changes);
+    if (err == TALLY_OK) err = signers_append(submit, EVENT_LEDGER_UPGRADED, draft);
     json_decref(draft);
-    return err == TALLY_OK ? say_level(submit->cli, voices.level, false) : err;
+    return err == TALLY_OK ? say_level(submit->cli, voices.level, false, changes) : err;
 }
 
-static enum tally_err run(struct cli *cli)
+static enum tally_err dry_run(struct cli *cli, json_t *changes)
+{
+    const struct tally_status_result *status = NULL;
+    struct tally_client *client = NULL;
+    struct tally_diag diag = {""};
+    enum tally_err err = cluster_open(cli, true, &client);
+
+    if (err != TALLY_OK) return err;
+    err = cluster_calls->status(client, &status, &diag);
+    if (err == TALLY_OK) {
+        const uint32_t level = status->feature_level;
+
+        cluster_calls->free_result(status);
+        err = list_changes(cli, client, level, changes);
+        if (err == TALLY_OK) err = say_level(cli, level, level >= LEVEL_NEWEST, changes);
+    } else {
+        err = cluster_fail(cli, err, &diag);
+    }
+    cluster_calls->close(client);
+    return err;
+}
+
+static enum tally_err sign_and_upgrade(struct cli *cli, json_t *changes)
 {
     char receipt[DISK_PATH_MAX];
     struct submit submit;
@@ -110,20 +190,46 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = members_ask(&submit, &now);
     if (err == TALLY_OK) {
         err = now.status->feature_level >= LEVEL_NEWEST
-                  ? say_level(cli, now.status->feature_level, true)
-                  : upgrade(&submit, &now);
+                  ? say_level(cli, now.status->feature_level, true, changes)
+                  : upgrade(&submit, &now, changes);
         members_free(&now);
     }
     submit_close(&submit);
     return err;
 }
 
+static enum tally_err run(struct cli *cli)
+{
+    json_t *changes;
+    enum tally_err err;
+
+    if (!cli_flag(cli, "dry-run") && cli_text(cli, "key") == NULL) {
+        (void)cli_failf(cli, TALLY_E_INVALID, "--key=FILE is missing");
+        return (enum tally_err)CLI_USAGE;
+    }
+    changes = json_array();
+    err = cli_flag(cli, "dry-run") ? dry_run(cli, changes) : sign_and_upgrade(cli, changes);
+    json_decref(changes);
+    return err;
+}
+
 static const struct cli_option options[] = {
-    CLI_CLUSTER,    CLI_KEY("secret key of a principal with the role admin"),
-    SIGNERS_WITH,   SIGNERS_AS_ROOT,
-    SUBMIT_RECEIPT, SUBMIT_TRUST,
-    SUBMIT_ACK,     SUBMIT_DENIAL,
-    CLI_CA,         CLI_TIMEOUT,
+    CLI_CLUSTER,
+    {.name = "key",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "secret key of a principal with the role admin; not needed with --dry-run"},
+    {.name = "dry-run",
+     .type = CLI_FLAG,
+     .text = "list the answers that would change, and record nothing"},
+    SIGNERS_WITH,
+    SIGNERS_AS_ROOT,
+    SUBMIT_RECEIPT,
+    SUBMIT_TRUST,
+    SUBMIT_ACK,
+    SUBMIT_DENIAL,
+    CLI_CA,
+    CLI_TIMEOUT,
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -143,8 +249,11 @@ const struct cli_command command_cluster_upgrade = {
         "so. It "
         "asks each node of --cluster for its word, and records ledger.upgraded with the words "
         "of all "
-        "voters. There is no way back: an older tallyd does not start on this ledger any more.",
-    .examples = "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "
+        "voters. There is no way back: an older tallyd does not start on this ledger any "
+        "more.\n\nBefore the step from level 3 to level 4, it lists everything serving whose "
+        "answer will change. It asks for no confirmation, so run it with --dry-run first.",
+    .examples = "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --dry-run\n"
+                "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "
                 "--with=admin2 --ack=committed",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

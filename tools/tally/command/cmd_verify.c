@@ -10,6 +10,7 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "command/present.h"
+#include "command/question.h"
 #include "event/event_types.h"
 #include "receipt/receipt.h"
 #include "record/record.h"
@@ -244,60 +245,67 @@ static enum tally_err check(struct cli *cli, struct arena *arena, struct bytes t
 
 /* ---- the present --------------------------------------------------------------------- */
 
-/* What the options name. */
-struct names {
-    char environment[LIMIT_SUBJECT_SIZE + 1];
-    char model[LIMIT_SUBJECT_SIZE + 1], version[LIMIT_SUBJECT_SIZE + 1];
+struct proven {
+    struct bytes trust, proof;
+    struct question question;
+    enum tally_err err;          /* of the verification */
+    struct tally_status *status; /* its result */
+    struct tally_diag diag;
 };
 
-static enum tally_err take_names(struct cli *cli, struct names *names,
-                                 struct tally_check_query *query)
+static enum tally_err verify_status(struct proven *proven, struct tally_status **ret_status)
 {
-    enum tally_err err = present_take(cli, "environment", SUBJECT_ENVIRONMENT,
-                                      names->environment, &query->environment);
-
-    if (err == TALLY_OK)
-        err = present_take(cli, "model", SUBJECT_MODEL, names->model, &query->model);
-    if (err == TALLY_OK)
-        err = present_take(cli, "version", SUBJECT_VERSION, names->version, &query->version);
-    if (err == TALLY_OK) query->environment += strlen("environment/");
-    return err;
+    return tally_status_verify_at(proven->trust.data, proven->trust.size, proven->proof.data,
+                                  proven->proof.size, &proven->question.asked, clock_wall_ms(),
+                                  ret_status, &proven->diag);
 }
 
-/* May these bytes run there? By a status proof. */
-static enum tally_err check_present(struct cli *cli, struct bytes trust, struct bytes proof,
-                                    const struct tally_manifest *manifest)
+static bool retry_artifact(void *context)
 {
-    struct tally_check_query query = {.manifest_root = manifest->root.bytes};
-    const char *text = cli_text(cli, "max-age"), *directory = directory_of(cli);
-    struct tally_manifest whole = {0};
-    struct names names;
-    struct tally_status *status = NULL;
-    struct tally_diag diag = {""};
+    struct proven *proven = context;
+
+    proven->err = verify_status(proven, &proven->status);
+    return proven->err != TALLY_E_MISMATCH;
+}
+
+static bool retry_base(void *context)
+{
+    struct proven *proven = context;
+
+    tally_status_free(proven->status);
+    proven->status = NULL;
+    proven->err = verify_status(proven, &proven->status);
+    return true;
+}
+
+/* May the artifact run there? By a status proof. */
+static enum tally_err check_present(struct cli *cli, struct bytes trust, struct bytes proof)
+{
+    const char *text = cli_text(cli, "max-age");
+    struct proven proven = {.trust = trust, .proof = proof};
     uint64_t max_age_ms = MAX_AGE_MS;
-    enum tally_err err = TALLY_OK;
+    enum tally_err err;
 
     if (text != NULL && !duration_parse(text, &max_age_ms))
         return cli_failf(cli, TALLY_E_INVALID, "--max-age=%s: write a span of time: 10m or 12h",
                          text);
-    err = take_names(cli, &names, &query);
-    if (err != TALLY_OK) return err;
-    err = tally_status_verify(trust.data, trust.size, proof.data, proof.size, &query, &status,
-                              &diag);
-    /* 'tally check' asks about the bytes with their leftovers, too. */
-    if (err == TALLY_E_MISMATCH && directory != NULL &&
-        folder_with_leftovers(directory, manifest, &whole)) {
-        query.manifest_root = whole.root.bytes;
-        err = tally_status_verify(trust.data, trust.size, proof.data, proof.size, &query,
-                                  &status, &diag);
+    err = question_read(cli, directory_of(cli), &proven.question);
+    if (err == TALLY_OK) {
+        proven.err = verify_status(&proven, &proven.status);
+        if (proven.err == TALLY_E_MISMATCH)
+            question_with_leftovers(&proven.question.artifact, retry_artifact, &proven);
+        if (proven.err == TALLY_OK && question_has_other_base(proven.status->details))
+            question_with_leftovers(&proven.question.base, retry_base, &proven);
+        if (proven.err != TALLY_OK) err = cli_fail(cli, proven.err, &proven.diag);
     }
-    tally_manifest_free(&whole);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = check_expiry(cli, status->receipt);
+    const struct tally_status *status = proven.status;
+
+    if (err == TALLY_OK) err = check_expiry(cli, status->receipt);
     if (err == TALLY_OK) err = present_check_age(cli, status->time_ms, max_age_ms);
-    if (err == TALLY_OK) err = present_tell(cli, &status->answer, status);
+    if (err == TALLY_OK) err = present_tell(cli, status->details, status, NULL);
     if (err == TALLY_OK) err = status->answer.answer;
-    tally_status_free(status);
+    tally_status_free(proven.status);
+    question_free(&proven.question);
     return err;
 }
 
@@ -315,12 +323,14 @@ static enum tally_err load(struct cli *cli, const char *path, size_t size_max,
 /* A receipt would pass them by. */
 static enum tally_err check_options(struct cli *cli)
 {
-    static const char *const present[] = {"max-age", "model", "version", "root"};
+    static const char *const present[] = {"max-age", "model", "version", "root", "base"};
 
     for (size_t i = 0; i < CLI_COUNT(present); i++) {
         if (cli_text(cli, present[i]) != NULL)
             return cli_failf(cli, TALLY_E_INVALID, "--%s needs --environment", present[i]);
     }
+    if (cli_flag(cli, "strict"))
+        return cli_failf(cli, TALLY_E_INVALID, "--strict needs --environment");
     return TALLY_OK;
 }
 
@@ -343,8 +353,6 @@ static enum tally_err run(struct cli *cli)
     if (!present && check_options(cli) != TALLY_OK) return TALLY_E_INVALID;
     if (present && (directory != NULL) == (root != NULL))
         return cli_failf(cli, TALLY_E_INVALID, "name the bytes once: DIR or --root");
-    if (root != NULL && !bytes_unhex(root, strlen(root), manifest.root.bytes, 32))
-        return cli_failf(cli, TALLY_E_INVALID, "--root takes 64 hexadecimal digits");
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
     err = load(cli, cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust);
@@ -354,10 +362,10 @@ static enum tally_err run(struct cli *cli)
         return err;
     }
     if (err == TALLY_OK) err = load(cli, file, LIMIT_PROOF_FILE_SIZE, arena, &proof);
-    if (err == TALLY_OK && directory != NULL)
+    if (err == TALLY_OK && !present && directory != NULL)
         err = folder_read(&cli->talk, directory, NULL, &manifest);
     if (err == TALLY_OK)
-        err = present ? check_present(cli, trust, proof, &manifest)
+        err = present ? check_present(cli, trust, proof)
                       : check(cli, arena, trust, proof, &manifest);
     tally_manifest_free(&manifest);
     arena_close(arena);
@@ -400,6 +408,8 @@ static const struct cli_option options[] = {
      .type = CLI_TEXT,
      .argument = "HEX",
      .text = "with --environment: the manifest root of the bytes, in the place of DIR"},
+    QUESTION_BASE("with --environment: "),
+    QUESTION_STRICT("with --environment: "),
     {.name = "quiet",
      .type = CLI_FLAG,
      .text = "with --environment: say nothing: the exit status is the answer"},
@@ -421,8 +431,9 @@ static const struct cli_exit exits[] = {
      "of evidence says what the records do not"},
     {TALLY_E_DENIED, "proven, and denied by the rules (or void)"},
     {TALLY_E_STALE, "the trust file has expired, or is older than the members; or the proof is "
-                    "older than --max-age"},
+                    "older than --max-age, or its yes has ended"},
     {TALLY_E_WRONG_LEDGER, "made for another ledger"},
+    {TALLY_E_LEVEL, "--base or --strict: the proof is of a ledger below feature level 4"},
 };
 const struct cli_command command_verify = {
     .name = "verify",

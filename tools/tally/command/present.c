@@ -7,27 +7,67 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "cli/out.h"
-#include "workflow/workflow.h"
 
 enum {
     FUTURE_MS = 5 * 60 * 1000, /* so far clocks may be apart */
     NEW_MS = 10 * 60 * 1000    /* that, and the minute after which a node makes a new one */
 };
 
-static enum tally_err print_json(struct cli *cli, const struct tally_check_result *result,
-                                 const struct tally_status *status)
+/* ---- JSON ---- */
+
+static json_t *input_json(const struct tally_input *input)
 {
+    if (input->subject[0] == '\0') return json_null();
+    return json_pack("{s:s, s:o}", "subject", input->subject, "manifest_root",
+                     out_json_hex(input->manifest_root, sizeof input->manifest_root));
+}
+
+json_t *present_add_answer(json_t *object, const struct tally_answer *answer)
+{
+    const uint64_t end_ms = answer->valid_until_ms;
+    json_t *inputs = json_array(), *warnings = json_array();
+    int failed = 0;
+
+    for (size_t i = 0; i < answer->inputs_count; i++)
+        failed |= json_array_append_new(inputs, input_json(&answer->inputs[i]));
+    for (size_t i = 0; i < answer->warnings_count; i++) {
+        const struct tally_warning *warning = &answer->warnings[i];
+
+        failed |= json_array_append_new(
+            warnings, json_pack("{s:s, s:s, s:o}", "type", warning->type, "text", warning->text,
+                                "index", out_json_number(warning->index)));
+    }
+    failed |= json_object_update_new(
+        object,
+        json_pack("{s:i, s:s, s:s, s:s, s:o, s:s, s:o, s:o, s:o, s:o}", "status",
+                  (int)answer->check.answer, "reason", answer->reason, "why", answer->check.why,
+                  "warning", answer->check.warning, "warnings", warnings, "model",
+                  answer->model, "base", input_json(&answer->base), "inputs", inputs,
+                  "valid_until", end_ms == 0 ? json_null() : out_json_time(end_ms),
+                  "valid_until_ms", end_ms == 0 ? json_null() : out_json_number(end_ms)));
+    if (failed == 0) return object;
+    json_decref(object);
+    return NULL;
+}
+
+static enum tally_err print_json(struct cli *cli, const struct tally_answer *answer,
+                                 const struct tally_status *status,
+                                 const struct tally_same_weights *same)
+{
+    const struct tally_check_result *result = &answer->check;
     json_t *approvers = json_array();
     json_t *object;
 
     for (size_t i = 0; i < result->approvers_count; i++)
         (void)json_array_append_new(approvers, json_string(result->approvers[i]));
-    object =
-        json_pack("{s:b, s:i, s:s, s:s, s:s, s:o, s:s, s:o}", "approved",
-                  result->answer == TALLY_OK, "status", (int)result->answer, "why", result->why,
-                  "warning", result->warning, "environment", result->environment,
-                  "manifest_root", out_json_hex(result->manifest_root, 32), "version",
-                  result->version, "approvers", approvers);
+    object = present_add_answer(
+        json_pack("{s:b, s:s, s:o, s:s, s:o, s:s}", "approved", result->answer == TALLY_OK,
+                  "environment", result->environment, "manifest_root",
+                  out_json_hex(result->manifest_root, 32), "version", result->version,
+                  "approvers", approvers, "same_weights", same->version),
+        answer);
+    if (object != NULL && same->differences[0] != '\0')
+        (void)json_object_set_new(object, "differences", json_string(same->differences));
     if (object != NULL && result->index > 0) {
         (void)json_object_set_new(object, "index", out_json_number(result->index));
         (void)json_object_set_new(object, "time", out_json_time(result->time_ms));
@@ -47,6 +87,8 @@ static enum tally_err print_json(struct cli *cli, const struct tally_check_resul
     return out_json(cli, object);
 }
 
+/* ---- text ---- */
+
 static void print_proven(struct cli *cli, const struct tally_status *status)
 {
     char time[OUT_TIME_SIZE], digest[OUT_HEX_SIZE];
@@ -60,14 +102,46 @@ static void print_proven(struct cli *cli, const struct tally_status *status)
                  out_hex(status->policy_digest, digest));
 }
 
-static void print_text(struct cli *cli, const struct tally_check_result *result)
+void present_warning(struct cli *cli, const char *label, const char *prefix, const char *type,
+                     const char *text)
 {
+    if (strcmp(type, "unspecified") == 0)
+        out_line(cli, label, "%s%s", prefix, text);
+    else
+        out_line(cli, label, "%s%s [%s]", prefix, text, type);
+}
+
+static void print_inputs(struct cli *cli, const struct tally_answer *answer)
+{
+    const char *label = "inputs";
+    char hex[OUT_HEX_SIZE];
+
+    if (answer->base.subject[0] != '\0')
+        out_line(cli, "base", "%s  %s", answer->base.subject,
+                 out_hex(answer->base.manifest_root, hex));
+    for (size_t i = 0; i < answer->inputs_count; i++) {
+        if (strcmp(answer->inputs[i].subject, answer->base.subject) == 0) continue;
+        out_line(cli, label, "%s", answer->inputs[i].subject);
+        label = "";
+    }
+}
+
+static void print_text(struct cli *cli, const struct tally_answer *answer,
+                       const struct tally_same_weights *same)
+{
+    const struct tally_check_result *result = &answer->check;
     char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
 
     out_line(cli, result->answer == TALLY_OK ? "yes" : "no", "%s", result->why);
-    if (result->warning[0] != '\0') out_line(cli, "but", "%s", result->warning);
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        present_warning(cli, "but", "", answer->warnings[i].type, answer->warnings[i].text);
+    if (same->version[0] != '\0') out_line(cli, "weights", "those of %s", same->version);
+    if (same->differences[0] != '\0') out_line(cli, "files", "%s", same->differences);
     out_line(cli, "where", "environment/%s", result->environment);
     out_line(cli, "bytes", "%s", out_hex(result->manifest_root, hex));
+    print_inputs(cli, answer);
+    if (answer->valid_until_ms != 0)
+        out_line(cli, "until", "%s", out_time_ms(answer->valid_until_ms, time));
     if (result->index == 0) return;
     if (result->policy_version == 0)
         out_line(cli, "since", "%s, record %llu", out_time_ms(result->time_ms, time),
@@ -80,49 +154,79 @@ static void print_text(struct cli *cli, const struct tally_check_result *result)
         out_line(cli, i == 0 ? "votes" : "", "%s", result->approvers[i]);
 }
 
-/* What to do about a no. */
-static void advise(struct cli *cli, const struct tally_check_result *result)
+/* What to do about a no. The first row that fits counts; one without a reason fits every answer
+ * with its code, including those of older nodes. */
+static const struct {
+    enum tally_err code;
+    const char *reason, *text;
+} advice[] = {
+    {TALLY_E_ABSENT, NULL,
+     "look whether it is the right folder; 'tally register' records a version"},
+    {TALLY_E_NOT_APPROVED, "retired",
+     "use another version, or record the artifact as a new one with 'tally register'"},
+    {TALLY_E_NOT_APPROVED, "approval_expired",
+     "renew the approval: 'tally request', 'tally approve' and 'tally promote' again"},
+    {TALLY_E_NOT_APPROVED, "model_archived",
+     "an archived model gets no new deployment; use a version of another model"},
+    {TALLY_E_NOT_APPROVED, "other_base",
+     "load the base that the answer names; another base needs a new version and its approval"},
+    {TALLY_E_NOT_APPROVED, NULL,
+     "'tally request' asks for an approval, and says what it takes"},
+    {TALLY_E_FAILED, "evidence_retracted",
+     "record a newer pass of the same suite with 'tally evaluate'"},
+    {TALLY_E_FAILED, NULL,
+     "a newer pass of the same suite on the same tests clears the failure: 'tally evaluate'"},
+    {TALLY_E_REVOKED, NULL, "take it down: 'tally report live' lists where it runs"},
+    {TALLY_E_WITHDRAWN, "data_quarantined",
+     "take it down until the data set is released: 'tally report live' lists where it runs"},
+    {TALLY_E_WITHDRAWN, NULL, "take it down: 'tally report live' lists where it runs"},
+    {TALLY_E_BLOCKED, NULL,
+     "take it down, or roll back: 'tally report live' lists where it runs"},
+    {TALLY_E_IN_DOUBT, NULL,
+     "take it down, or roll back: 'tally report live' lists where it runs"},
+    {TALLY_E_WARNING, NULL, "resolve the warnings; without --strict the answer is yes"},
+};
+
+static void advise(struct cli *cli, const struct tally_answer *answer,
+                   const struct tally_same_weights *same)
 {
-    switch (result->answer) {
-    case TALLY_E_ABSENT:
+    if (same->version[0] != '\0') {
         cli_note(cli,
-                 "look whether it is the right folder; 'tally register' records a version");
+                 "an approval covers exactly the registered files: restore those of %s, or "
+                 "record this folder as a new version with 'tally register'",
+                 same->version);
         return;
-    case TALLY_E_NOT_APPROVED:
-        cli_note(cli, "'tally request' asks for an approval, and says what it takes");
-        return;
-    case TALLY_E_FAILED:
-        cli_note(cli,
-                 "a newer test of the same suite that passes answers it: 'tally evaluate'");
-        return;
-    case TALLY_E_REVOKED:
-    case TALLY_E_WITHDRAWN:
-        cli_note(cli, "take it down: 'tally report live' lists where it runs");
-        return;
-    case TALLY_E_BLOCKED:
-    case TALLY_E_IN_DOUBT:
-        cli_note(cli, "take it down, or roll back: 'tally report live' lists where it runs");
-        return;
-    default:
+    }
+    for (size_t i = 0; i < CLI_COUNT(advice); i++) {
+        if (advice[i].code != answer->check.answer ||
+            (advice[i].reason != NULL && strcmp(advice[i].reason, answer->reason) != 0))
+            continue;
+        cli_note(cli, "%s", advice[i].text);
         return;
     }
 }
 
-enum tally_err present_tell(struct cli *cli, const struct tally_check_result *result,
-                            const struct tally_status *status)
+enum tally_err present_tell(struct cli *cli, const struct tally_answer *answer,
+                            const struct tally_status *status,
+                            const struct tally_same_weights *same)
 {
+    static const struct tally_same_weights none;
+
+    if (same == NULL) same = &none;
     if (cli_flag(cli, "quiet")) return TALLY_OK;
     if (cli_flag(cli, "json")) {
-        const enum tally_err err = print_json(cli, result, status);
+        const enum tally_err err = print_json(cli, answer, status, same);
 
         if (err != TALLY_OK) return err;
     } else {
-        print_text(cli, result);
+        print_text(cli, answer, same);
         if (status != NULL) print_proven(cli, status);
     }
-    advise(cli, result);
+    advise(cli, answer, same);
     return TALLY_OK;
 }
+
+/* ---- the age of a proof ---- */
 
 /* `remedy`: what to do about an old one. */
 static enum tally_err check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms,
@@ -149,14 +253,4 @@ enum tally_err present_check_new(struct cli *cli, uint64_t time_ms)
 {
     return check_age(cli, time_ms, NEW_MS,
                      "the node hides what came since, or this machine's clock is ahead");
-}
-
-enum tally_err present_take(struct cli *cli, const char *option, enum event_subject_kind kind,
-                            char room[LIMIT_SUBJECT_SIZE + 1], const char **ret_subject)
-{
-    const char *text = cli_text(cli, option);
-
-    if (text == NULL) return TALLY_OK;
-    *ret_subject = room;
-    return workflow_subject(&cli->talk, option, kind, text, room);
 }

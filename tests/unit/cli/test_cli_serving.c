@@ -1,0 +1,246 @@
+/* Goal: 'tally status', the released live query and 'tally cluster upgrade --dry-run' cover
+ * everything that is serving, across pages. Method: commands against a ledger in memory. */
+#include <stdio.h>
+#include <string.h>
+#include <tally/eligibility.h>
+
+#include "crypto/hash.h"
+#include "event/level.h"
+#include "governance/state/serving.h"
+#include "ledger/ledger_entries.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_serving.h"
+#include "support/command/ledger_cluster.h"
+#include "workflow/out_values.h"
+
+static struct ledger_run *const run = &ledger_cluster.run;
+
+/* What a released client gets. */
+static struct tally_live_result live(const char *endpoint)
+{
+    const struct tally_live_query query = {.endpoint = endpoint};
+    struct tally_live_result result;
+
+    ck_assert_int_eq(ledger_live(run->store, run->fixture.arena, &query, 0, &result, NULL),
+                     TALLY_OK);
+    return result;
+}
+
+/* ---- ways to serve ---- */
+
+static const struct {
+    const char *line, *printed;
+} ways[] = {
+    {"deploy start --endpoint=e --version=m/2 --deployment=next",
+     "endpoint/e  model/m/version/2  environment/production  rollout\n"},
+    {"observe --endpoint=e --method=files --root=two",
+     "endpoint/e  model/m/version/2  environment/production  observed\n"},
+    {"alias set --model=m --alias=champion --environment=production --version=m/2",
+     "alias champion  model/m/version/2  environment/production\n"},
+};
+enum { WAYS = sizeof ways / sizeof ways[0] };
+
+/* Each way at levels 3 and 4, beside a live version that may run. */
+START_TEST(status_fails_for_whatever_serves)
+{
+    cli_serving_open(_i < WAYS ? LEVEL_STANDING : LEVEL_ELIGIBILITY);
+    cli_serving_deploy("e", "m/1", "adapter", "");
+    cli_serving_write("two", 2);
+    cli_serving_approve("m", "2", "two");
+    cli_as("everyone", 0, ways[_i % WAYS].line);
+    cli_serving_ask(0, "status");
+    cli_must_print(ways[_i % WAYS].printed);
+    ck_assert_uint_eq(live(NULL).endpoints_count, 1);
+    cli_as("approver", 0, "revoke --version=m/2 --cause=safety --with=author");
+    cli_serving_ask(TALLY_E_REVOKED, "status");
+    ck_assert(strncmp(cli_run_out, "no  ", 4) == 0);
+    cli_serving_ask(TALLY_E_REVOKED, "status --environment=production");
+    cli_serving_ask(0, "status --environment=staging");
+    ck_assert_uint_eq(live(NULL).endpoints_count, 2);
+    ck_assert_int_eq(live(NULL).endpoints[1].answer, TALLY_E_REVOKED);
+    ck_assert_str_eq(live("endpoint/e").endpoints[0].version, "model/m/version/1");
+}
+END_TEST
+
+START_TEST(an_alias_that_does_not_serve)
+{
+    cli_serving_open(LEVEL_ELIGIBILITY);
+    cli_as("everyone", 0, "alias set --model=m --alias=latest --version=m/1");
+    cli_as("everyone", 0,
+           "alias set --model=m --alias=a --environment=production --version=m/1");
+    cli_as("everyone", 0, "alias remove --model=m --alias=a --environment=production");
+    cli_serving_ask(0, "status");
+    ck_assert_str_eq(cli_run_out, "");
+}
+END_TEST
+
+START_TEST(status_shows_every_warning)
+{
+    cli_serving_open((uint32_t)_i);
+    cli_serving_deploy("e", "m/1", "adapter", "");
+    cli_serving_ask(0, "status --strict");
+    cli_as("everyone", 0,
+           "monitor --endpoint=e --kind=safety --outcome=breach --from=-1h --report=report");
+    cli_as("everyone", 0,
+           "incident open --incident=1 --severity=serious --kind=harm --about=model/m");
+    cli_serving_ask(0, "status");
+    cli_must_print(" [monitoring_breach]\n");
+    cli_must_print(" [incident]\n");
+    cli_serving_ask(TALLY_E_WARNING, "status --strict --json");
+    cli_must_print("\"how\": \"live\"");
+}
+END_TEST
+
+START_TEST(many_versions_at_an_endpoint)
+{
+    struct tally_hash digest;
+    char line[128], hex[OUT_HEX_SIZE];
+
+    cli_serving_open(LEVEL_ELIGIBILITY);
+    cli_serving_deploy("e", "m/1", "adapter", "");
+    cli_serving_write("two", 2);
+    cli_serving_approve("m", "2", "two");
+    cli_serving_deploy("e", "m/2", "two", "--add");
+    const struct bytes file = cli_run_read("two/adapter_model.safetensors");
+
+    hash_sha256(file.data, file.size, &digest);
+    (void)snprintf(line, sizeof line, "status --file=%s", out_hex(digest.bytes, hex));
+    cli_serving_ask(0, line);
+    ck_assert_str_eq(cli_run_out,
+                     "yes        endpoint/e  model/m/version/2  environment/production\n");
+    ck_assert_uint_eq(live(NULL).endpoints_count, 2);
+    ck_assert_str_eq(live("endpoint/e").endpoints[0].version, "model/m/version/2");
+    ck_assert_str_eq(live("endpoint/f").endpoints[0].deployment, "");
+}
+END_TEST
+
+/* ---- pages ---- */
+
+enum { ALIASES = 300, AT_ENDPOINT = 2 * ENDPOINT_SERVED_MAX + 1 };
+
+/* Write two full endpoints and many aliases to the state, which is quicker than recording. */
+static void fill_state(void)
+{
+    static struct served items[AT_ENDPOINT];
+    const struct endpoint endpoint = {AT_ENDPOINT, items};
+    struct ledger_state *state = NULL;
+
+    ck_assert_int_eq(state_open(run->store, &state), TALLY_OK);
+    const struct entries entries = entries_pending(state, run->fixture.arena);
+
+    for (uint32_t i = 0; i < AT_ENDPOINT; i++)
+        items[i] = (struct served){.how = SERVED_LIVE,
+                                   .version = "model/m/version/1",
+                                   .name = "d",
+                                   .manifest_root = fixture_hash(i),
+                                   .index = AT_ENDPOINT - i};
+    ck_assert_int_eq(endpoint_put(&entries, "endpoint/e", &endpoint), TALLY_OK);
+    ck_assert_int_eq(endpoint_put(&entries, "endpoint/f", &endpoint), TALLY_OK);
+    for (uint32_t i = 0; i < ALIASES; i++) {
+        struct served target = items[i];
+        char alias[16];
+
+        target.how = SERVED_ALIAS;
+        (void)snprintf(alias, sizeof alias, "a%u", (unsigned)i);
+        ck_assert_int_eq(alias_put(&entries, "model/m", "production", alias, &target),
+                         TALLY_OK);
+    }
+    ck_assert_int_eq(state_flush(state, NULL), TALLY_OK);
+    state_close(state);
+}
+
+static const struct {
+    struct tally_serving_query query;
+    uint32_t at_endpoints, aliases, pages_max;
+} listings[] = {
+    {{.environment = "production"}, 2 * AT_ENDPOINT, ALIASES, 20},
+    {{.without_answers = true}, 2 * AT_ENDPOINT, ALIASES, 5},
+    {{.endpoint = "endpoint/e"}, AT_ENDPOINT, 0, 9},
+    {{.endpoint = "endpoint/f", .without_answers = true}, AT_ENDPOINT, 0, 1},
+    {{.environment = "staging"}, 0, 0, 2},
+};
+
+START_TEST(pages_have_each_item_once)
+{
+    struct tally_serving_query query = listings[_i].query;
+    char after[LIMIT_SUBJECT_SIZE + 1] = "", alias[LIMIT_NAME_SIZE + 1] = "";
+    uint32_t at_endpoints = 0, aliases = 0, pages = 0;
+    struct arena *arena = NULL;
+
+    cli_serving_open(LEVEL_ELIGIBILITY);
+    fill_state();
+    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+    query.after = after;
+    do {
+        struct tally_serving_result page;
+
+        arena_reset(arena, LIMIT_RESPONSE_SIZE);
+        ck_assert_int_eq(ledger_serving(run->store, arena, &query, 0, &page, NULL), TALLY_OK);
+        for (size_t i = 0; i < page.items_count; i++) {
+            const struct tally_serving *item = &page.items[i];
+
+            if (item->how == TALLY_SERVING_ALIAS) {
+                ck_assert_str_gt(item->name, alias);
+                (void)snprintf(alias, sizeof alias, "%s", item->name);
+                aliases++;
+            } else if (item->index != 1 + at_endpoints++ % AT_ENDPOINT) {
+                ck_abort_msg("item %u is out of order", at_endpoints);
+            }
+        }
+        (void)snprintf(after, sizeof after, "%s", page.next);
+        ck_assert_uint_le(++pages, listings[_i].pages_max);
+    } while (after[0] != '\0');
+    ck_assert_uint_eq(at_endpoints, listings[_i].at_endpoints);
+    ck_assert_uint_eq(aliases, listings[_i].aliases);
+    arena_close(arena);
+}
+END_TEST
+
+/* ---- before an upgrade ---- */
+
+/* At level 3 a revocation under another model is only a warning. */
+START_TEST(an_upgrade_lists_what_will_change)
+{
+    cli_serving_open(LEVEL_STANDING);
+    cli_serving_deploy("e", "m/1", "adapter", "");
+    cli_serving_ask(0, "cluster upgrade --dry-run");
+    cli_must_print("changes    none");
+    cli_as("author", 0, "model create --model=copy --owner=author --risk-tier=low");
+    cli_serving_approve("copy", "1", "adapter");
+    cli_as("approver", 0, "revoke --version=copy/1 --cause=safety --with=author");
+    const uint32_t appends = ledger_cluster.appends;
+
+    cli_serving_ask(0, "cluster upgrade --dry-run");
+    cli_must_print("changes    endpoint/e  model/m/version/1  environment/production\n"
+                   "           before: yes: ");
+    cli_must_print("           after:  no: ");
+    cli_serving_ask(0, "cluster upgrade --dry-run --json");
+    cli_must_print("\"reason\": \"revoked\"");
+    ck_assert_uint_eq(ledger_cluster.appends, appends);
+    cli_serving_ask(64, "cluster upgrade");
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+    Suite *suite = suite_create("cli serving");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, NULL, cli_people_close);
+    tcase_add_loop_test(all, status_fails_for_whatever_serves, 0, 2 * WAYS);
+    tcase_add_test(all, an_alias_that_does_not_serve);
+    tcase_add_loop_test(all, status_shows_every_warning, LEVEL_STANDING, LEVEL_NEWEST + 1);
+    tcase_add_test(all, many_versions_at_an_endpoint);
+    tcase_add_loop_test(all, pages_have_each_item_once, 0,
+                        sizeof listings / sizeof listings[0]);
+    tcase_add_test(all, an_upgrade_lists_what_will_change);
+    suite_add_tcase(suite, all);
+    return suite;
+}
+
+int main(void)
+{
+    return check_main(make_suite());
+}
