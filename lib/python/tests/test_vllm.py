@@ -36,7 +36,7 @@ def envs(tmp_path, monkeypatch):
         del sys.modules[name]
 
 
-def test_only_approved_adapters_are_served(envs, adapter, tmp_path):
+def test_only_approved_adapters_are_served(envs, adapter, tmp_path, monkeypatch):
     from vllm.lora.resolver import LoRAResolverRegistry
 
     import tally_ledger.vllm
@@ -57,6 +57,10 @@ def test_only_approved_adapters_are_served(envs, adapter, tmp_path):
     assert tally_ledger.manifest_root(served) == adapter.receipt.manifest_root
     assert resolve("bad") is None
     assert resolve("absent") is None
+    for base, serves in ((adapter.folder.parent / "base", True), ("0" * 64, False)):
+        monkeypatch.setenv("TALLY_BASE", str(base))
+        resolver = tally_ledger.vllm.ApprovedResolver(str(tmp_path / "adapters"), "production")
+        assert (resolve("good") is not None) == serves
     envs.VLLM_PLUGINS = None
     with pytest.raises(tally_ledger.errors.InvalidError, match="VLLM_PLUGINS=tally"):
         tally_ledger.vllm.register()

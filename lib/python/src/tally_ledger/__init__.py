@@ -8,7 +8,7 @@ model.load_adapter(ledger.approved("adapter", environment="production"))
 from . import errors
 from ._folder import manifest_root
 from ._ledger import Ledger, Member, Status, connect
-from ._present import Answer, check_proof
+from ._present import Answer, AnswerWarning, Input, check_proof
 from ._receipt import Receipt, verify
 from ._service import Event, Posted, Waiting
 from ._signers import Key, Signer
@@ -16,8 +16,10 @@ from .errors import DeniedError, RefusedError, TallyError
 
 __all__ = [
     "Answer",
+    "AnswerWarning",
     "DeniedError",
     "Event",
+    "Input",
     "Key",
     "Ledger",
     "Member",

@@ -6,7 +6,7 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any, TextIO
 
-from ._calls import call, chars, digest, waits
+from ._calls import call, chars, digest, text, waits
 from ._tally import ffi, lib
 
 if TYPE_CHECKING:
@@ -69,6 +69,14 @@ class Manifest:
         self._folder = folder
         self.left_out = manifest.ignored_count
         self.root = digest(manifest.root.bytes)
+
+    def same_weights(self, client: Any, environment: str) -> tuple[str, str]:
+        """A version that has these weights and the files that differ from it; "" if unknown."""
+        keep: list[Any] = []
+        same = ffi.new("struct tally_same_weights *")
+        place, folder = chars(environment, keep), chars(self._folder, keep)
+        call(lib.tally_client_same_weights, client, place, folder, self._manifest, same)
+        return text(same.version), text(same.differences)
 
     def copy(self, to: str | os.PathLike[str]) -> None:
         """Copy these very bytes, whatever is in the folder now."""

@@ -10,17 +10,17 @@ import re
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import TimeoutError as FutureTimeoutError
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._calls import call, chars, closing, enter_network, error, setting, text, waits
+from ._calls import call, chars, closing, enter_network, setting, text, waits
 from ._folder import Manifest, Progress, manifests
-from ._present import Answer, answer_of, subject
+from ._present import Answer, Question, answer_of, is_root, refusal
 from ._receipt import Receipt, denied, failed, moment, record_of, trusted, verify
 from ._service import Event, Posted, Service, Waiting
 from ._signers import Key, Meant, Signer, Signers
 from ._tally import ffi, lib
-from .errors import DeadlineError, InvalidError, MalformedError
+from .errors import DeadlineError, InvalidError, MalformedError, TallyError
 
 if TYPE_CHECKING:
     from concurrent.futures import Future
@@ -110,18 +110,32 @@ class Ledger:
         endpoint: str | None = None,
         model: str | None = None,
         version: str | None = None,
+        base: str | os.PathLike[str] | None = None,
+        strict: bool = False,
         copy: Folder | None = None,
+        copy_base: str | os.PathLike[str] | None = None,
     ) -> Folder:
-        """The folder, if its bytes may run there now; else a RefusedError says why not.
+        """The folder, if its artifact may run there now; else a RefusedError says why not.
 
-        copy  a new or empty folder, which gets exactly the bytes that were checked and is given
-              back: for where others can write into the first one
+        base       the folder or manifest root of the base that it will be loaded on; any other
+                   base than the approved one is refused
+        strict     refuse if there is a warning; otherwise warnings are logged
+        copy       a new or empty folder, which gets exactly the files that were checked and is
+                   returned: for where others can write into the first one
+        copy_base  the same for the folder of `base`
         """
-        answer, manifest = self._check(folder, environment, endpoint, model, version)
+        if copy_base is not None and (base is None or is_root(base)):
+            raise InvalidError("copy_base needs the folder of the base", "give base=FOLDER")
+        question = Question(
+            environment=environment, endpoint=endpoint, model=model, version=version, strict=strict
+        )
+        answer, manifest = self._check(question, folder, base)
         if not answer.approved:
-            raise error(answer.code, f"{folder}: {answer.why}")
-        if answer.warning:
-            log.warning("%s: %s", folder, answer.warning)
+            raise refusal(folder, answer)
+        for warning in answer.warnings:
+            log.warning("%s: %s", folder, warning.text)
+        if copy_base is not None and question.base is not None:
+            question.base.copy(copy_base)
         if copy is None:
             return folder
         manifest.copy(copy)
@@ -136,39 +150,39 @@ class Ledger:
         endpoint: str | None = None,
         model: str | None = None,
         version: str | None = None,
+        base: str | os.PathLike[str] | None = None,
+        strict: bool = False,
         proof: bool = False,
     ) -> Answer:
         """The same as an answer. With `model` or `version` only an approval as that counts.
 
         proof  with a file that proves it to anybody, for check_proof()
         """
-        return self._check(folder, environment, endpoint, model, version, proof=proof)[0]
+        names = {"environment": environment, "endpoint": endpoint, "model": model}
+        question = Question(**names, version=version, strict=strict, proof=proof)
+        return self._check(question, folder, base)[0]
 
     def _check(
         self,
+        question: Question,
         folder: str | os.PathLike[str],
-        environment: str | None,
-        endpoint: str | None,
-        model: str | None,
-        version: str | None,
-        *,
-        proof: bool = False,
+        base: str | os.PathLike[str] | None,
     ) -> tuple[Answer, Manifest]:
-        if (environment is None) == (endpoint is None):
+        if bool(question.struct.check.environment) == bool(question.struct.check.endpoint):
             raise InvalidError("name either an environment or an endpoint")
-        keep: list[Any] = []
-        query = ffi.new("struct tally_check_query *")
-        query.environment = chars(environment and environment.removeprefix("environment/"), keep)
-        query.endpoint = chars(subject("endpoint", endpoint), keep)
-        query.model = chars(subject("model", model), keep)
-        query.version = chars(subject("version", version), keep)
-        query.proof = proof
+        unknown = []
         for manifest in manifests(folder):
-            keep.append(ffi.from_buffer(bytes.fromhex(manifest.root)))
-            query.manifest_root = keep[-1]
-            answer = self._ask(answer_of, lib.tally_client_check, query)
+            answer = question.ask(
+                manifest, base, lambda asked: self._ask(answer_of, lib.tally_client_answer, asked)
+            )
             if answer.code != lib.TALLY_E_ABSENT:
-                break
+                return answer, manifest
+            unknown.append((answer, manifest))
+        answer, manifest = unknown[0]
+        # The no stands whether or not it can be explained.
+        with contextlib.suppress(TallyError), self._client() as client:
+            same, differences = manifest.same_weights(client, answer.environment)
+            answer = replace(answer, same_weights=same, differences=differences)
         return answer, manifest
 
     # ---- record ----
@@ -258,6 +272,32 @@ class Ledger:
     def request(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
         """Ask for approvals of a version in an environment: `tally request`."""
         return self.command("request", version=version, environment=environment, **more)
+
+    def renew(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
+        """Request the renewal of an approval. It stands until "approve" and "promote" renew it."""
+        return self.request(version, environment=environment, **more)
+
+    def withdraw_approval(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
+        """End a version's approval in one environment: `tally withdraw --approval`."""
+        return self.command(
+            "withdraw", version=version, environment=environment, approval=True, **more
+        )
+
+    def add_version(
+        self, version: str, /, *, endpoint: str, root: str | os.PathLike[str], **more: Option
+    ) -> Receipt:
+        """Record that a version is live at an endpoint beside the others.
+
+        This is `tally deploy start`, which gets `more`, and then `tally deploy activate --add`.
+        `root` is the folder or the manifest root of what the endpoint has loaded. If the
+        activation is denied, the rollout stays under way.
+        """
+        self.command("deploy start", endpoint=endpoint, version=version, **more)
+        return self.command("deploy activate", endpoint=endpoint, root=root, add=True)
+
+    def remove_version(self, version: str, /, *, endpoint: str, **more: Option) -> Receipt:
+        """Record that one version is no longer live: `tally deploy retire --version`."""
+        return self.command("deploy retire", endpoint=endpoint, version=version, **more)
 
     def command(
         self,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, ClassVar
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ._present import Answer
     from ._receipt import Receipt
 
 
@@ -123,7 +124,7 @@ class DeniedError(TallyError):
 
 class StaleError(TallyError):
     code = 17
-    remedy = "get a new trust file from who runs the ledger"
+    remedy = "get a new status proof, or a new trust file from the ledger's operator"
 
 
 class UnknownKeyError(TallyError):
@@ -138,6 +139,8 @@ class WrongLedgerError(TallyError):
 
 class RefusedError(TallyError):
     """These bytes may not run there now; the kinds of it say why."""
+
+    answer: Answer | None = None  # with the reason, if Ledger.approved() raised it
 
 
 class NotApprovedError(RefusedError):
@@ -167,12 +170,19 @@ class WithdrawnError(RefusedError):
 
 class FailedError(RefusedError):
     code = 28
-    remedy = "a newer test of the same suite that passes answers it: ledger.evaluate()"
+    remedy = "a newer pass of the same suite on the same tests clears it: ledger.evaluate()"
 
 
 class InDoubtError(RefusedError):
     code = 29
     remedy = "take them down, or roll back: `tally report live` lists where they run"
+
+
+class WarningError(RefusedError):
+    """The question was strict, and there is a warning."""
+
+    code = 30
+    remedy = "resolve the warnings in `error.answer.warnings`; without strict the answer is yes"
 
 
 class TooLargeError(TallyError, ValueError):
@@ -186,7 +196,7 @@ class SignersError(TallyError):
 
 class LevelError(TallyError):
     code = 26
-    remedy = "install a newer tally-ledger"
+    remedy = "upgrade whichever is older: tally-ledger, tallyd, or the ledger's feature level"
 
 
 class ForkedError(TallyError):

@@ -2,11 +2,13 @@
 
 vLLM loads this by itself. It takes adapters from VLLM_LORA_RESOLVER_CACHE_DIR, as vLLM's own
 resolver does. Those that are approved for TALLY_ENVIRONMENT are served, from a copy that nobody
-else changes.
+else changes. TALLY_BASE names the folder or manifest root of the base that vLLM has loaded;
+adapters that were approved on another base are then refused.
 """
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import tempfile
 from typing import TYPE_CHECKING
@@ -17,6 +19,8 @@ from vllm.plugins.lora_resolvers.filesystem_resolver import FilesystemResolver
 
 from . import aio
 from ._calls import setting
+from ._folder import manifest_root
+from ._present import is_root
 from .errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
@@ -32,6 +36,13 @@ class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
         super().__init__(folder)
         self._ledger, self._environment = aio.connect(), environment
         self._copies = tempfile.TemporaryDirectory(prefix="tally-adapters-")
+        self._base = setting("TALLY_BASE")
+
+    async def _base_root(self) -> str | None:
+        """The base is large and stays loaded, so its folder is read only once."""
+        if self._base is not None and not is_root(self._base):
+            self._base = await asyncio.to_thread(manifest_root, self._base)
+        return self._base
 
     async def resolve_lora(self, base_model_name: str, lora_name: str) -> LoRARequest | None:
         found = await super().resolve_lora(base_model_name, lora_name)
@@ -41,6 +52,7 @@ class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
             found.lora_path = await self._ledger.approved(
                 found.lora_path,
                 environment=self._environment,
+                base=await self._base_root(),
                 copy=tempfile.mkdtemp(dir=self._copies.name),
             )
         except (TallyError, OSError) as refusal:

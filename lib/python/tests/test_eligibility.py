@@ -1,0 +1,114 @@
+"""The complete answer: its base, its warnings, and what ends or changes an approval."""
+
+import contextlib
+import json
+import shutil
+import struct
+from types import SimpleNamespace
+
+import pytest
+
+import tally_ledger
+from tally_ledger import errors
+
+PRODUCTION = {"environment": "production"}
+
+
+@pytest.fixture
+def people(cluster):
+    with contextlib.ExitStack() as stack:
+        yield SimpleNamespace(
+            **{
+                who: stack.enter_context(tally_ledger.connect(key=cluster.key(who)))
+                for who in ("admin", "author", "approver", "deployer")
+            }
+        )
+
+
+def promote(people, version):
+    people.approver.command("approve", version=version, **PRODUCTION)
+    people.deployer.command("promote", version=version, **PRODUCTION)
+
+
+def approved_version(people, model, parent):
+    """The folder of version 1 of a new model, with weights of its own."""
+    folder, data = parent / model, model.encode()
+    header = {"a": {"dtype": "U8", "shape": [len(data)], "data_offsets": [0, len(data)]}}
+    text = json.dumps(header).encode()
+    folder.mkdir()
+    (folder / "adapter_model.safetensors").write_bytes(struct.pack("<Q", len(text)) + text + data)
+    (folder / "adapter_config.json").write_text('{"peft_type": "LORA", "r": 8}')
+    people.author.command("model create", model=model, owner="author", risk_tier="low")
+    people.author.register(folder, model=model, version="1", base="base/tiny-llama")
+    people.author.request(f"{model}/1", **PRODUCTION)
+    promote(people, f"{model}/1")
+    return folder
+
+
+def test_an_adapter_is_approved_on_one_base(adapter, ledger, tmp_path):
+    base = shutil.copytree(adapter.folder.parent / "base", tmp_path / "base")
+    root = tally_ledger.manifest_root(base)
+    answer = ledger.check(adapter.folder, **PRODUCTION, proof=True)
+    assert answer.inputs == (answer.base,) == (tally_ledger.Input("base/tiny-llama", root),)
+    assert (answer.reason, answer.warnings, answer.valid_until) == ("", (), None)
+    assert ledger.approved(adapter.folder, **PRODUCTION, base=root) == adapter.folder
+    ledger.approved(adapter.folder, **PRODUCTION, base=base, copy_base=tmp_path / "copy")
+    assert tally_ledger.manifest_root(tmp_path / "copy") == root
+    assert tally_ledger.check_proof(answer.proof, adapter.folder, **PRODUCTION, base=base).approved
+    with pytest.raises(errors.InvalidError):
+        ledger.approved(adapter.folder, **PRODUCTION, base=root, copy_base=tmp_path / "never")
+
+    (base / "weights").write_text("zeroed")
+    with pytest.raises(errors.NotApprovedError, match="load the base") as refused:
+        ledger.approved(adapter.folder, **PRODUCTION, base=base, copy_base=tmp_path / "never")
+    assert refused.value.answer.reason == "other_base"
+    assert not (tmp_path / "never").exists()
+    proven = tally_ledger.check_proof(answer.proof, adapter.folder, **PRODUCTION, base=base)
+    assert proven.reason == "other_base"
+
+
+def test_an_unknown_folder_with_known_weights_names_the_version(adapter, ledger, tmp_path):
+    folder = shutil.copytree(adapter.folder, tmp_path / "download")
+    (folder / "notes.txt").write_text("added after the registration")
+    with pytest.raises(errors.AbsentError, match=r"model/scorer/version/.*added: notes\.txt"):
+        ledger.approved(folder, **PRODUCTION)
+
+
+@pytest.mark.usefixtures("adapter")
+def test_strict_refuses_a_warning(people, ledger, tmp_path):
+    folder = approved_version(people, "warned", tmp_path)
+    assert ledger.approved(folder, **PRODUCTION, strict=True) == folder
+    people.deployer.command(
+        "incident open", incident="17", severity="serious", kind="harm", about="model/warned"
+    )
+    assert ledger.approved(folder, **PRODUCTION) == folder
+    with pytest.raises(errors.WarningError) as refused:
+        ledger.approved(folder, **PRODUCTION, strict=True)
+    assert [warning.type for warning in refused.value.answer.warnings] == ["incident"]
+
+
+@pytest.mark.usefixtures("adapter")
+def test_an_approval_is_renewed_and_withdrawn(people, ledger, tmp_path):
+    folder = approved_version(people, "renewed", tmp_path)
+    first = ledger.check(folder, **PRODUCTION).index
+    people.author.renew("renewed/1", **PRODUCTION)
+    assert ledger.check(folder, **PRODUCTION).index == first
+    promote(people, "renewed/1")
+    assert ledger.check(folder, **PRODUCTION).index > first
+    people.approver.withdraw_approval("renewed/1", **PRODUCTION)
+    assert ledger.check(folder, **PRODUCTION).reason == "not_approved"
+
+
+@pytest.mark.usefixtures("adapter")
+def test_versions_are_added_to_an_endpoint_and_removed(people, ledger, tmp_path):
+    people.admin.command("endpoint register", endpoint="shared", kind="online", **PRODUCTION)
+    folders = {name: approved_version(people, name, tmp_path) for name in ("left", "right")}
+
+    def deployed():
+        return [ledger.check(folder, endpoint="shared").model for folder in folders.values()]
+
+    for name, folder in folders.items():
+        people.deployer.add_version(f"{name}/1", endpoint="shared", root=folder)
+    assert deployed() == ["model/left", "model/right"]
+    people.deployer.remove_version("left/1", endpoint="shared")
+    assert deployed() == ["", "model/right"]
