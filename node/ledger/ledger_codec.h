@@ -7,7 +7,7 @@
  *   RECORDS  index u64                leaf hash (tree node of level 0), struct locator
  *            index u64, 0 u8          those of the page that begins there: locators.h
  *   NODES    level u8, index u64      hash of a complete subtree
- *   STATE    lib/governance/state                of who may do what; entry.h has the keys
+ *   STATE    any                      the entries of lib/governance/state (entry.h)
  *   INDEX    list u64, chunk u64      LIST_CHUNK entries: record index u64, type u16
  *   META     "applied"                struct applied
  *            "level"                  u32: the feature level that a program must know
