@@ -67,6 +67,16 @@ def test_a_draft_is_one_event_however_often_it_is_recorded(ledger):
     assert (again.index, again.event_hash) == (first.index, first.event_hash)
 
 
+@pytest.mark.parametrize("sources", [{"merges": ["scorer/1"]}, {"quantises": "scorer/1"}])
+def test_a_version_names_its_sources(ledger, adapter, tmp_path, sources):
+    [name] = sources
+    (tmp_path / "weights.bin").write_text(name)
+    ledger.record(model(name))
+    receipt = ledger.register(tmp_path, model=name, version="1", base="base/tiny-llama", **sources)
+    refs = {ref["rel"]: ref["event_hash"] for ref in receipt.record["event"]["event"]["refs"]}
+    assert refs["REL_MERGES"] == adapter.receipt.record["event"]["event_hash"]
+
+
 def test_a_person_signs_for_what_another_one_does(cluster):
     keys = [cluster.key("author"), (cluster.key("approver"), "responsibility")]
     with tally_ledger.connect(key=keys) as ledger:
