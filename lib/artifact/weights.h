@@ -14,7 +14,7 @@
 
 enum { WEIGHTS_DIGESTS_MAX = 64 };
 
-struct weights {
+struct weight_digests {
     struct tally_hash name; /* the alias "weights", see weights_name(); zeros: there is none */
     struct tally_hash digests[WEIGHTS_DIGESTS_MAX]; /* distinct; the primary ones come first */
     uint32_t primary_count, count;                  /* 1 <= primary_count <= count */
@@ -28,18 +28,18 @@ struct weights {
 TALLY_NODISCARD enum tally_err weights_read(const char *directory,
                                             const struct tally_manifest *manifest,
                                             tally_manifest_progress *progress, void *context,
-                                            struct weights *ret_weights,
+                                            struct weight_digests *ret_weights,
                                             struct tally_diag *diag);
 /* The same without a second pass over the tensors: `tensors` was filled while the manifest was
  * read (manifest_read_with()). Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err weights_of_model(const char *directory,
                                                 const struct tally_manifest *manifest,
                                                 struct tensors *tensors,
-                                                struct weights *ret_weights,
+                                                struct weight_digests *ret_weights,
                                                 struct tally_diag *diag);
 /* Compute the digest of a data set. No file is read. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err weights_of_data(const struct tally_manifest *manifest,
-                                               struct weights *ret_weights);
+                                               struct weight_digests *ret_weights);
 
 /* The alias "weights", which feature levels 1 to 3 use. Its value must never change:
  * H("tally/weights/v1" || 0x00 || the ascending SHA-256 digests of the files with a weight

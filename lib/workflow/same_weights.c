@@ -17,7 +17,7 @@ enum tally_err same_weights_find(struct cluster cluster, const char *environment
         .check = {.manifest_root = manifest->root.bytes, .environment = environment},
         .weights = digests};
     const struct tally_answer *answer = NULL;
-    struct weights weights;
+    struct weight_digests weights;
     enum tally_err err = weights_read(directory, manifest, NULL, NULL, &weights, diag);
 
     if (err != TALLY_OK) return err;

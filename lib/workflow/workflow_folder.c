@@ -18,7 +18,7 @@ static bool add_alias(json_t *aliases, const char *kind, const struct tally_hash
 
 /* The event's list of artifacts; NULL without memory. */
 static json_t *artifacts_of(const struct workflow_run *run, const char *role,
-                            const struct weights *weights)
+                            const struct weight_digests *weights)
 {
     const struct tally_manifest *manifest = &run->manifest;
     json_t *aliases = json_array();
@@ -70,7 +70,7 @@ static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
                                     struct tensors *tensors)
 {
     struct tally_diag diag = {""};
-    struct weights weights = {0};
+    struct weight_digests weights = {0};
     enum tally_err err = TALLY_OK;
 
     if (tensors != NULL)

@@ -91,7 +91,7 @@ static int compare_hash_then_importance(const void *a, const void *b)
     return order != 0 ? order : compare_importance(a, b);
 }
 
-static void choose(struct digest *items, size_t all, struct weights *weights)
+static void choose(struct digest *items, size_t all, struct weight_digests *weights)
 {
     size_t count = 1;
 
@@ -107,7 +107,7 @@ static void choose(struct digest *items, size_t all, struct weights *weights)
     }
 }
 
-enum tally_err digests_finish(struct digests *digests, struct weights *weights)
+enum tally_err digests_finish(struct digests *digests, struct weight_digests *weights)
 {
     if (!digests->failed && digests->count > 0) choose(digests->items, digests->count, weights);
     free(digests->items);

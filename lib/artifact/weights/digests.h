@@ -43,6 +43,7 @@ void digests_add(struct digests *digests, const struct tally_manifest_file *file
 /* Give the open set its digest, unless it is empty. */
 void digests_close_set(struct digests *digests);
 /* Write the chosen digests to `weights`, and free all memory. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err digests_finish(struct digests *digests, struct weights *weights);
+TALLY_NODISCARD enum tally_err digests_finish(struct digests *digests,
+                                              struct weight_digests *weights);
 
 #endif

@@ -262,9 +262,9 @@ static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
 }
 
 static enum tally_err finish(struct digests *digests, const struct tally_manifest *manifest,
-                             struct weights *ret_weights)
+                             struct weight_digests *ret_weights)
 {
-    *ret_weights = (struct weights){0};
+    *ret_weights = (struct weight_digests){0};
     (void)weights_name(manifest, &ret_weights->name);
     return digests_finish(digests, ret_weights);
 }
@@ -272,7 +272,7 @@ static enum tally_err finish(struct digests *digests, const struct tally_manifes
 /* `second_pass`: how to fill `tensors`; NULL if that has been done. */
 static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
                                  const struct manifest_hash *second_pass,
-                                 struct weights *ret_weights)
+                                 struct weight_digests *ret_weights)
 {
     folder->root = open(folder->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder->root < 0) {
@@ -291,7 +291,7 @@ static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
 }
 
 enum tally_err weights_of_model(const char *directory, const struct tally_manifest *manifest,
-                                struct tensors *tensors, struct weights *ret_weights,
+                                struct tensors *tensors, struct weight_digests *ret_weights,
                                 struct tally_diag *diag)
 {
     struct folder folder = {.directory = directory, .manifest = manifest, .diag = diag};
@@ -301,7 +301,7 @@ enum tally_err weights_of_model(const char *directory, const struct tally_manife
 
 enum tally_err weights_read(const char *directory, const struct tally_manifest *manifest,
                             tally_manifest_progress *progress, void *context,
-                            struct weights *ret_weights, struct tally_diag *diag)
+                            struct weight_digests *ret_weights, struct tally_diag *diag)
 {
     struct folder folder = {.directory = directory, .manifest = manifest, .diag = diag};
     struct tensors *tensors = NULL;
@@ -317,7 +317,7 @@ enum tally_err weights_read(const char *directory, const struct tally_manifest *
 }
 
 enum tally_err weights_of_data(const struct tally_manifest *manifest,
-                               struct weights *ret_weights)
+                               struct weight_digests *ret_weights)
 {
     struct digests digests = {0};
 

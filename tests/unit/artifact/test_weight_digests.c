@@ -15,11 +15,11 @@
 enum { SEEDS = 60 };
 
 /* The digests of the folder. One pass and two passes must agree. */
-static struct weights digests(void)
+static struct weight_digests digests(void)
 {
     struct tally_manifest manifest;
     struct tensors *tensors = NULL;
-    struct weights once, again;
+    struct weight_digests once, again;
 
     ck_assert_int_eq(tensors_open(&tensors), 0);
     ck_assert_int_eq(manifest_read_with(model_path(""), tensors_reader(tensors), NULL, NULL,
@@ -35,7 +35,7 @@ static struct weights digests(void)
 }
 
 /* Does a finding about `a` reach `b`? */
-static bool reaches(const struct weights *a, const struct weights *b)
+static bool reaches(const struct weight_digests *a, const struct weight_digests *b)
 {
     for (uint32_t i = 0; i < a->primary_count; i++)
         for (uint32_t j = 0; j < b->count; j++)
@@ -61,7 +61,7 @@ static void put_randomly(struct model model, const char *directory, enum naming 
     model_put_shards(&model, directory, counts[model_pick(4)], naming);
 }
 
-static struct weights repackaged(const struct model *model, enum naming naming)
+static struct weight_digests repackaged(const struct model *model, enum naming naming)
 {
     put_randomly(*model, model_pick(2) == 0 ? "" : "peft/", naming);
     if (model_pick(2) == 0) model_put_text("README.md", "A model.");
@@ -78,11 +78,11 @@ START_TEST(repackaging)
     const struct model model = model_random();
 
     model_put_safetensors("model.safetensors", model.tensors, TENSORS);
-    const struct weights plain = digests();
+    const struct weight_digests plain = digests();
 
     ck_assert_uint_eq(plain.count, 1);
     for (enum naming naming = 0; naming < NAMINGS; naming++) {
-        const struct weights other = repackaged(&model, naming);
+        const struct weight_digests other = repackaged(&model, naming);
 
         ck_assert_msg(reaches(&plain, &other) && reaches(&other, &plain), "naming %d", naming);
         if (naming == RENAMED) continue;
@@ -100,14 +100,14 @@ START_TEST(other_weights)
     struct tensor *changed = &model.tensors[model_pick(TENSORS)];
 
     model_put_shards(&model, "", 3, (enum naming)model_pick(RENAMED));
-    const struct weights before = digests();
+    const struct weight_digests before = digests();
 
     if (model_pick(4) == 0)
         changed->name[1] = 'o';
     else
         changed->data[model_pick(8 * changed->rows)] ^= (uint8_t)(1U << model_pick(8));
     model_put_shards(&model, "", 3, (enum naming)model_pick(NAMINGS));
-    const struct weights after = digests();
+    const struct weight_digests after = digests();
 
     ck_assert(!reaches(&before, &after) && !reaches(&after, &before));
 }
@@ -115,7 +115,7 @@ END_TEST
 
 /* ---- tensor files -------------------------------------------------------------------- */
 
-static struct weights of_header(const char *tensor, size_t size)
+static struct weight_digests of_header(const char *tensor, size_t size)
 {
     char header[256];
 
@@ -127,9 +127,9 @@ static struct weights of_header(const char *tensor, size_t size)
 
 START_TEST(documented_value)
 {
-    const struct weights weights = of_header("\"dtype\":\"F32\",\"shape\":[1,2]", 8);
-    const struct weights shape = of_header("\"dtype\":\"F32\",\"shape\":[2,1]", 8);
-    const struct weights dtype = of_header("\"dtype\":\"I32\",\"shape\":[1,2]", 8);
+    const struct weight_digests weights = of_header("\"dtype\":\"F32\",\"shape\":[1,2]", 8);
+    const struct weight_digests shape = of_header("\"dtype\":\"F32\",\"shape\":[2,1]", 8);
+    const struct weight_digests dtype = of_header("\"dtype\":\"I32\",\"shape\":[1,2]", 8);
     char hex[65];
 
     bytes_hex(weights.digests[0].bytes, TALLY_HASH_BYTES, hex);
@@ -143,15 +143,15 @@ START_TEST(unknown_gguf_type)
     struct model model = model_random();
 
     model_put_gguf("a.gguf", model.tensors, TENSORS, 1000);
-    const struct weights first = digests();
+    const struct weight_digests first = digests();
 
     model_shuffle(&model);
     model_put_gguf("b.gguf", model.tensors, TENSORS, 1000);
-    const struct weights second = digests();
+    const struct weight_digests second = digests();
 
     model.tensors[0].data[7] ^= 1;
     model_put_gguf("b.gguf", model.tensors, TENSORS, 1000);
-    const struct weights third = digests();
+    const struct weight_digests third = digests();
 
     ck_assert(reaches(&first, &second) && !reaches(&first, &third));
 }
@@ -164,8 +164,9 @@ START_TEST(changed_after_manifest)
     struct tally_diag diag = {""};
     static const char header[] =
         "{\"w\":{\"dtype\":\"U8\",\"shape\":[3000000],\"data_offsets\":[0,3000000]}}";
-    const struct weights before = of_header("\"dtype\":\"U8\",\"shape\":[3000000]", 3000000);
-    struct weights after;
+    const struct weight_digests before =
+        of_header("\"dtype\":\"U8\",\"shape\":[3000000]", 3000000);
+    struct weight_digests after;
 
     weights_write(model_path("model.safetensors"), header, 3000000);
     ck_assert_int_eq(tally_manifest_read_model(model_path(""), NULL, NULL, &manifest, NULL), 0);
@@ -184,28 +185,28 @@ START_TEST(added_files_hide_nothing)
     const struct model model = model_random(), junk = model_random();
 
     model_put_safetensors("model.safetensors", model.tensors, TENSORS);
-    const struct weights plain = digests();
+    const struct weight_digests plain = digests();
 
     model_put_shards(&model, "", 2, RENAMED);
     model_put_gguf("vocabulary.gguf", NULL, 0, 0);
     model_put_text("more.bin", "other weights");
-    const struct weights renamed = digests();
+    const struct weight_digests renamed = digests();
 
     model_put_safetensors("m-1-of-2", model.tensors, 3);
     model_put_safetensors("m-2-of-2", model.tensors + 3, 3);
     model_put_safetensors("m-0-of-2", junk.tensors, 1);
     model_put_safetensors("m-3-of-2", junk.tensors + 1, 1);
-    const struct weights numbered = digests();
+    const struct weight_digests numbered = digests();
 
     model_put_safetensors("adapter_model.safetensors", model.tensors, TENSORS);
     model_put_safetensors("junk", junk.tensors, 1);
     model_put_text("a.index.json",
                    "{\"weight_map\": {\"a\": \"adapter_model.safetensors\", \"b\": \"junk\"}}");
-    const struct weights indexed = digests();
+    const struct weight_digests indexed = digests();
 
     model_put_safetensors("checkpoint-1/optimizer.pt", model.tensors, TENSORS);
     model_put_safetensors("model.safetensors", junk.tensors, TENSORS);
-    const struct weights disguised = digests();
+    const struct weight_digests disguised = digests();
 
     ck_assert(reaches(&plain, &renamed) && reaches(&plain, &numbered));
     ck_assert(reaches(&plain, &indexed));
@@ -238,7 +239,7 @@ START_TEST(model_file)
     model_put_text(model_files[_i].name, model_files[_i].content);
     model_put_text("config.json", "{}");
     model_put_text("label_encoder.pkl", "\x80\x04labels");
-    const struct weights weights = digests();
+    const struct weight_digests weights = digests();
 
     ck_assert(weights.primary_count == 1 && weights.count == 2);
     ck_assert(is_hash_of(&weights.digests[0], model_files[_i].content));
@@ -247,7 +248,7 @@ END_TEST
 
 START_TEST(shared_files_do_not_match)
 {
-    struct weights both[2];
+    struct weight_digests both[2];
 
     for (int i = 0; i < 2; i++) {
         model_put_text("pytorch_model-00001-of-00002.bin", "frozen");
@@ -272,17 +273,17 @@ static void put_binary(const char *name, const char *start)
 START_TEST(unrecognised_binary)
 {
     put_binary("model.onnx", "weights");
-    const struct weights named = digests();
+    const struct weight_digests named = digests();
 
     put_binary("blob", "weights");
     put_binary("logo.png", "\x89PNG");
     put_binary("tokenizer.model", "\n\x0e\n\x05<unk>");
     model_put_text("model.pkl", "other weights");
-    const struct weights beside = digests();
+    const struct weight_digests beside = digests();
 
     put_binary("blob", "weights");
     model_put_text("training_args.bin", "arguments");
-    const struct weights alone = digests();
+    const struct weight_digests alone = digests();
 
     ck_assert(reaches(&named, &beside) && !reaches(&beside, &named));
     ck_assert_uint_eq(beside.count, 2);
@@ -295,19 +296,19 @@ START_TEST(promotion)
 {
     model_put_text("checkpoint-9/model.pt", "weights");
     model_put_text("training_args.bin", "arguments");
-    const struct weights checkpoint = digests();
+    const struct weight_digests checkpoint = digests();
 
     model_put_text("scaler.pkl", "weights");
     model_put_text("MLmodel", "flavors");
-    const struct weights auxiliary = digests();
+    const struct weight_digests auxiliary = digests();
 
     model_put_text("rules.txt", "weights");
     model_put_text("README.md", "A model.");
-    const struct weights text = digests();
+    const struct weight_digests text = digests();
 
     model_put_text("renamed.txt", "weights");
     model_put_text("added.txt", "more");
-    const struct weights added = digests();
+    const struct weight_digests added = digests();
 
     ck_assert(checkpoint.primary_count == 1 && is_hash_of(&checkpoint.digests[0], "weights"));
     ck_assert(auxiliary.count == 1 && is_hash_of(&auxiliary.digests[0], "weights"));
@@ -325,7 +326,7 @@ START_TEST(limit)
         (void)snprintf(name, sizeof name, "folder%d/large.bin", i);
         model_put_text(name, name);
     }
-    const struct weights weights = digests();
+    const struct weight_digests weights = digests();
 
     ck_assert_uint_eq(weights.count, WEIGHTS_DIGESTS_MAX);
     ck_assert_uint_eq(weights.omitted, 101 - WEIGHTS_DIGESTS_MAX);
@@ -336,7 +337,7 @@ END_TEST
 static struct tally_hash data_digest(void)
 {
     struct tally_manifest manifest;
-    struct weights weights;
+    struct weight_digests weights;
 
     ck_assert_int_eq(tally_manifest_read_model(model_path(""), NULL, NULL, &manifest, NULL), 0);
     ck_assert_int_eq(weights_of_data(&manifest, &weights), 0);
