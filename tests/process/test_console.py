@@ -33,7 +33,7 @@ def make_ledger(cluster: Cluster) -> None:
         pathlib.Path(cluster.path("v%d/README.md" % number)).write_text("<b>version %d</b>\n" % number)
         tally("author", "register", "--model=scorer", "--version=%d" % number, "--base=base/tiny", "v%d" % number)
         tally("evaluator", "evaluate", "--version=scorer/%d" % number, "--category=quality", "--suite=s", "--tests=base", "--result=passed",
-              "--metrics=accuracy=0.93")
+              "--metrics=accuracy=0.93,<i>x</i>=1,ROUGE_L=0.0016243636028391095")
         tally("author", "request", "--version=scorer/%d" % number, "--environment=production")
 
     os.mkdir(cluster.path("base"))
@@ -131,6 +131,9 @@ def read_pages(reader: Reader) -> None:
     reader.open("live", "All that is live may run", "north", "scorer 1")
     browser.wait("document.querySelectorAll('main .mark.proven').length === 2")
     reader.open("", "scorer 2", "tally approve --key=approver --version=scorer/2 --environment=production", "accuracy 0.93", "0 of 1 found")
+    reader.open("", "<i>x</i> 1", "ROUGE_L 0.0016243636028391095")
+    found = good("tally", "log", "--json", "--type=evaluation.recorded").text.splitlines()[0]
+    reader.open("event/" + json.loads(found)["event"]["event_hash"], "<i>x</i>", "ROUGE_L", "0.0016243636028391095")
     reader.open("models", "scorer")
     reader.open("model/scorer", "live at north", "version registered", "base/tiny")
     reader.open("ledger", "n1", "cosigned by", "approval granted", "denied")
@@ -225,7 +228,7 @@ def main() -> None:
         sys.exit(77)
     pictures = sys.argv[1] if len(sys.argv) > 1 else None
     address = "127.%d.%d.9:%d" % (random.randint(20, 219), random.randint(2, 251), PORT)
-    options = ["--feature-level=3", "--policy=small", "--people=" + PEOPLE]
+    options = ["--policy=small", "--people=" + PEOPLE]
     with Cluster(options=options) as cluster:
         os.environ.update(cluster.env)
         make_ledger(cluster)

@@ -9,7 +9,7 @@ import { artifactRoot, typeOf } from './proof.js';
 import { checkReceipt } from './receipt.js';
 import { readSchema } from './schema.js';
 import { chainOf, checkStory } from './story.js';
-import { decimal, word } from './words.js';
+import { decimal, metricsOf, word } from './words.js';
 
 const KEPT = 'tally.trust'; // where the browser keeps the trust file, or ...
 export const LOCAL = 'local'; // ... that it is the one of this machine
@@ -147,9 +147,14 @@ function agrees(proven, told) {
 // A value of a payload as nodes tell it in words.
 function plain(value) {
   if (value instanceof Uint8Array) return hex(value);
-  if (Array.isArray(value))
-    return value.map((one) => plain(one.name ? `${one.name} ${decimal(one.value)}` : one)).join(', ');
+  if (Array.isArray(value)) return value.map((one) => plain(one)).join(', ');
   return word(String(value).replaceAll('-', '_'));
+}
+
+// Metrics are compared exactly: their names can differ in case or punctuation alone.
+function sameValue(name, proven, told) {
+  if (name !== 'metrics') return plain(proven ?? '') === plain(told);
+  return metricsOf(Object.fromEntries((proven ?? []).map((one) => [one.name, decimal(one.value)]))) === told;
 }
 
 // What the page shows and the record does not say; null: they agree. `said` may have: type, subject, actor, allowed,
@@ -166,7 +171,7 @@ function difference(result, { event: told, payload = {}, mentions, ...said }) {
   if (mentions && !Object.values(values).some((value) => plain(value) === mentions))
     return `the record is not about ${mentions}`;
   for (const [name, value] of Object.entries(payload))
-    if (plain(values[name] ?? '') !== plain(value)) return `a node said ${name} ${value}, and the record does not`;
+    if (!sameValue(name, values[name], value)) return `a node said ${name} ${value}, and the record does not`;
   for (const [name, value] of Object.entries(said))
     if (value !== undefined && found[name] !== value)
       return `a node said ${name} ${value}, and the record says ${found[name]}`;

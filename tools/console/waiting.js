@@ -3,7 +3,7 @@ import { askJson, people } from './api.js';
 import { copyButton, h } from './dom.js';
 import { mark } from './receipts.js';
 import { subjectAddress } from './records.js';
-import { ago, hash, moment, person, said, versionName, word } from './words.js';
+import { ago, hash, metricsOf, moment, person, said, versionName, word } from './words.js';
 
 const ME = 'tally.me';
 
@@ -36,10 +36,6 @@ function payloadOf({ kind, suite, result, metrics }) {
   if (kind === 'risk') return { tier: result };
   return suite ? { category: kind, suite, result, metrics: metricsOf(metrics) } : {};
 }
-const metricsOf = (metrics = {}) =>
-  Object.entries(metrics)
-    .map(([name, value]) => `${name} ${value}`)
-    .join(', ');
 
 function result(found) {
   const metrics = metricsOf(found.metrics);

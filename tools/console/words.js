@@ -50,6 +50,12 @@ export function decimal({ value = 0, exponent = 0 }) {
   return `${value < 0 ? '-' : ''}${digits.slice(0, exponent)}.${digits.slice(exponent)}`;
 }
 
+// {"F1": "0.8", "loss": "1.25"} as "F1 0.8, loss 1.25".
+export const metricsOf = (metrics = {}) =>
+  Object.entries(metrics)
+    .map(([name, value]) => `${name} ${value}`)
+    .join(', ');
+
 const isDecimal = (value) => Object.keys(value).every((key) => key === 'value' || key === 'exponent');
 
 // What a node says. The hashes in it are cut short, and lead to what has them.
