@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Goal: users of a release go on with what they have: data directory, keys, configuration, policy, trust file, receipts, exported
 log. Method: each release left a ledger of one node in a folder here, as docs/story.md ends. Today's programs open it, answer the
-same questions with all that the release answered, record what users type, and audit it.
+same questions with all that the release answered, record what users type, and audit it. Then they upgrade the ledger to
+the newest feature level, check its artifacts again and audit all of it.
 
 test_ledger.py DIR     write the answers of these programs about the ledger in DIR there (tests/released/make)"""
 import contextlib
@@ -18,8 +19,11 @@ import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "process"))
+import history
 from support import check, good, run, until
 
+ADMINS = ["--key=keys/bank-admin", "--with=keys/authority-admin"]
+GRACE_OVER = {"in-grace": history.WITHDRAWN}  # the ledgers were written more than a grace period ago
 VERSION = "--subject=model/scorer/version/2"
 QUESTIONS = [
     "tallyd config --config=every_key.yaml",
@@ -35,9 +39,9 @@ TYPED = {
     "tally verify --proof=later.tlog-proof": 0,
     "tally verify --proof=model-scorer-version-2.version.registered.tlog-proof --adapter=v2": 0,
     "tally evaluate --key=keys/evaluator --version=scorer/2 --category=safety --suite=later --tests=tests --result=passed": 0,
-    "tally request --key=keys/author --version=scorer/1 --environment=production": 0,
-    "tally approve --key=keys/author --version=scorer/1": 16,
-    "tally deploy retire --key=keys/deployer --endpoint=north": 0,
+    "tally request --key=keys/author --version={version} --environment=production": 0,
+    "tally approve --key=keys/author --version={version}": 16,
+    "tally deploy retire --key=keys/deployer --endpoint={endpoint}": 0,
     "tally export log": 0,
     "tally audit --from-log=log": 0,
 }
@@ -93,11 +97,17 @@ def editions():
         name = pathlib.Path(file).stem
         if "." in name:
             continue
-        publish = "tally policy publish --key=keys/bank-admin --with=keys/authority-admin --policy=" + name
-        good(*publish.split(), "--file=" + file)
+        publish = ["tally", "policy", "publish", *ADMINS, "--policy=" + name]
+        good(*publish, "--file=" + file)
         told = "policy/%s is an earlier edition" % name in run("tally", "status").err
-        same = "unchanged" in good(*publish.split()).out
+        same = "unchanged" in good(*publish).out
         check(told != same, "nobody is told that policy/%s has a newer edition" % name)
+
+
+def upgrade():
+    """Raise the feature level until it is the newest."""
+    while not good("tally", "cluster", "upgrade", *ADMINS, "--json").json()["already"]:
+        pass
 
 
 def go_on(archive):
@@ -110,12 +120,33 @@ def go_on(archive):
             for question, old in json.loads(pathlib.Path("answers.json").read_text()).items():
                 faults = list(changed(old, answer(question)))
                 check(not faults, "another answer than that of %s: %s\n%s" % (archive.parent.name, question, "\n".join(faults[:9])))
+            has_history = os.path.isdir("fine")  # a release with status proofs
+            if has_history:
+                history.check_answers("tally", history.RELEASED_ANSWERS | GRACE_OVER)
+            names = {"version": "unapproved/1", "endpoint": "east"} if has_history else {"version": "scorer/1", "endpoint": "north"}
             for command, status in TYPED.items():
-                result = run(*command.split())
+                result = run(*command.format(**names).split())
                 check(result.status == status, "%s: exit status %d, not %d\n%s" % (command, result.status, status, result.text))
             editions()
+            upgrade()
+            if has_history:
+                history.check_answers("tally", history.LEVEL_4_ANSWERS | GRACE_OVER)
+                history.check_proofs("tally", "tally", history.LEVEL_4_ANSWERS | GRACE_OVER)
+            editions()
+            good("tally", "export", "upgraded-log")
+            good("tally", "audit", "--from-log=upgraded-log")
         good("tallyd", "check", "--data=n1.data")
         os.chdir(HERE)
+
+
+def record_history():
+    """Add findings, overrides and deployments to the ledger of the story, and keep a status proof of each artifact."""
+    people = {"admin": "bank-admin", "admin2": "authority-admin", "approver": "risk-officer", "reviewer": "validator",
+              "reviewer2": "loan-officer"}
+    for who in "validator", "loan-officer":
+        good("tally", "role", "grant", *ADMINS, "--principal=" + who, "--role=reviewer")
+    history.record(lambda line: good("tally", *line), lambda role: "keys/" + people.get(role, role))
+    history.check_proofs("tally", "tally", history.RELEASED_ANSWERS)
 
 
 def main():
@@ -123,7 +154,10 @@ def main():
         os.chdir(sys.argv[1])
         receipts = ["tally verify --proof=%s --json" % receipt for receipt in sorted(glob.glob("*.tlog-proof"))]
         receipts += ["tally verify %s --json" % os.path.dirname(page) for page in glob.glob("*/evidence.html")]
+        receipts += ["tally verify --environment=production --max-age=36500d %s.status %s --json" % (folder, folder)
+                     for folder in history.RELEASED_ANSWERS if folder not in GRACE_OVER]
         with node():
+            record_history()
             answers = {question: answer(question) for question in QUESTIONS + receipts}
         pathlib.Path("answers.json").write_text(json.dumps(answers, indent=1))
         return

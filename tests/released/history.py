@@ -1,0 +1,134 @@
+"""A history with findings, overrides, deployments and aliases, in commands that every release with status proofs has.
+
+It needs a ledger with the default policy and the environment production. Each artifact is a folder in the current directory, and the
+tables give the exit status of `tally check` for it."""
+import hashlib
+import json
+import pathlib
+import struct
+
+from support import check, run
+
+YES, NOT_APPROVED, REVOKED, QUARANTINED, WITHDRAWN, FAILED = 0, 20, 21, 22, 27, 28  # lib/include/tally/err.h
+RELEASED_ANSWERS = {
+    "fine": YES,
+    "overridden": YES,
+    "released": YES,
+    "in-grace": YES,
+    "unapproved": NOT_APPROVED,
+    "failed": FAILED,
+    "revoked": REVOKED,
+    "quarantined": QUARANTINED,
+    "on-revoked-base": QUARANTINED,
+}
+# At level 4, a revocation by reviewers of every model also ends the approval of the same artifact under another model.
+LEVEL_4_ANSWERS = {**RELEASED_ANSWERS, "twin": REVOKED}
+
+
+def write_weights(folder, file, config, names):
+    """A folder with a configuration and a safetensors file whose values depend on the folder's name."""
+    header = {name: {"dtype": "F32", "shape": [2, 2], "data_offsets": [16 * i, 16 * i + 16]} for i, name in enumerate(names)}
+    text = json.dumps(header).encode()
+    text += b" " * (-len(text) % 8)
+    values = b"".join(struct.pack("<f", byte / 256) for byte in hashlib.shake_128(folder.encode()).digest(4 * len(names)))
+    pathlib.Path(folder).mkdir()
+    pathlib.Path(folder, file + "model.safetensors").write_bytes(struct.pack("<Q", len(text)) + text + values)
+    pathlib.Path(folder, file + "config.json").write_text(json.dumps(config))
+
+
+class Recorder:
+    """Records events. `tally` runs a command that must succeed, and `key` gives the key file for a role."""
+
+    def __init__(self, tally, key):
+        self.tally, self.key = tally, key
+
+    def by(self, roles, line):
+        first, *others = roles.split("+")
+        self.tally([*line.split(), "--key=" + self.key(first), *["--with=" + self.key(other) for other in others], "--ack=committed"])
+
+    def base(self, name):
+        write_weights(name, "", {"model_type": "llama"}, ["model.embed_tokens.weight", "lm_head.weight"])
+        self.by("steward", "base register --base=%s %s" % (name, name))
+
+    def dataset(self, name):
+        pathlib.Path(name).mkdir()
+        pathlib.Path(name, "rows.csv").write_text("name\n%s\n" % name)
+        self.by("steward", "dataset register --dataset=%s %s" % (name, name))
+
+    def register(self, model, folder=None, base="sound-base", data="sound-data"):
+        if folder is None:
+            write_weights(model, "adapter_", {"peft_type": "LORA", "r": 2}, ["q.lora_A.weight", "q.lora_B.weight"])
+        self.by("author", "model create --model=%s --owner=author --risk-tier=low" % model)
+        self.by("author", "register --model=%s --version=1 --base=base/%s --trained-on=%s %s" % (model, base, data, folder or model))
+
+    def approve(self, model, **inputs):
+        self.register(model, **inputs)
+        self.by("author", "request --version=%s/1 --environment=production" % model)
+        self.by("approver", "approve --version=%s/1" % model)
+        self.by("deployer", "promote --version=%s/1 --environment=production" % model)
+
+    def deploy(self, model, endpoint):
+        self.by("deployer", "deploy start --endpoint=%s --version=%s/1" % (endpoint, model))
+        self.by("deployer", "deploy activate --endpoint=%s --root=%s" % (endpoint, model))
+
+
+def record(tally, key):
+    """Record the history. The roles are admin, author, steward, evaluator, approver, deployer, reviewer and reviewer2."""
+    ledger = Recorder(tally, key)
+    by = ledger.by
+    for name in "sound-base", "poisoned-base":
+        ledger.base(name)
+    for name in "sound-data", "withdrawn-data":
+        ledger.dataset(name)
+    for name in "east", "west", "edge":
+        by("admin", "endpoint register --endpoint=%s --environment=production --kind=online" % name)
+    for name in "fine", "overridden", "released", "revoked", "quarantined", "twin":
+        ledger.approve(name)
+    ledger.approve("twin-copy", folder="twin")
+    ledger.approve("in-grace", data="withdrawn-data")
+    ledger.approve("on-revoked-base", base="poisoned-base")
+    ledger.register("unapproved")
+    ledger.register("failed")
+
+    for model, endpoint in ("fine", "east"), ("revoked", "east"), ("twin", "west"), ("in-grace", "edge"):
+        ledger.deploy(model, endpoint)
+    by("deployer", "deploy rollback --endpoint=east --cause=safety")
+    by("deployer", "observe --endpoint=east --method=files --root=fine")
+    by("deployer", "alias set --model=fine --alias=production --version=fine/1 --environment=production")
+
+    for model in "revoked", "twin-copy":
+        by("reviewer+reviewer2", "revoke --version=%s/1 --cause=safety" % model)
+    for model in "quarantined", "released", "overridden":
+        by("reviewer", "quarantine --version=%s/1 --cause=security" % model)
+    by("reviewer+reviewer2", "release --version=released/1 --report=sound-data/rows.csv")
+    by("reviewer+reviewer2", "set aside --subject=model/overridden/version/1 --file=sound-data/rows.csv")
+    by("evaluator", "evaluate --version=failed/1 --category=safety --suite=refusal --tests=sound-data --result=failed")
+    by("steward+admin", "base status --base=poisoned-base --status=revoked")
+    by("steward", "dataset withdraw --dataset=withdrawn-data --scope=part --records-count=1")
+
+
+def check_answers(tally, answers):
+    for folder, status in answers.items():
+        result = run(tally, "check", "--environment=production", folder)
+        check(result.status == status, "%s check %s: exit status %d, not %d\n%s" % (tally, folder, result.status, status, result.text))
+
+
+def write_proof(tally, folder, *options):
+    """Write FOLDER.status, and return the exit status of `tally check`."""
+    proof = pathlib.Path(folder + ".status")
+    proof.unlink(missing_ok=True)
+    result = run(tally, "check", "--environment=production", "--out=%s" % proof, *options, folder)
+    check(proof.exists(), "%s wrote no status proof of %s:\n%s" % (tally, folder, result.text))
+    return result.status
+
+
+def verify_proof(tally, folder):
+    return run(tally, "verify", "--environment=production", folder + ".status", folder)
+
+
+def check_proofs(writer, verifier, answers, *options):
+    """One program writes a status proof of each artifact, and another one verifies it with the same result."""
+    for folder, status in answers.items():
+        written, verified = write_proof(writer, folder, *options), verify_proof(verifier, folder)
+        check(written == verified.status == status, "status proof of %s: %s says %d and %s says %d, not %d\n%s" %
+              (folder, writer, written, verifier, verified.status, status, verified.text))
