@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "artifact/file_list.h"
 #include "artifact/manifest.h"
 #include "base/disk.h"
-#include "artifact/file_list.h"
 #include "config/config.h"
 #include "config/node_config.h"
 #include "crypto/keyfile.h"
@@ -21,7 +21,7 @@
 #include "support/command/cli_run.h"
 #include "support/ledger/paper_ledger.h"
 #include "workflow/commitment.h"
-#include "workflow/workflow.h"
+#include "workflow/metrics.h"
 
 enum { TEXT_SIZE = 64 * 1024 };
 
@@ -432,10 +432,10 @@ START_TEST(numbers)
     } rows[] = {{"0.93", 93, -2},    {"1.2e21", 12, 20}, {"1.2e-3", 12, -4},
                 {"1.2E-03", 12, -4}, {"-5e+00", -5, 0},  {"7e-0", 7, 0}};
     static const char *const wrong[] = {"1.2e",   "1e-", "1e--3", "1e+-3",
-                                        "1e-101", "e-3", "1 e3"};
+                                        "1e-401", "e-3", "1 e3"};
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        json_t *number = workflow_decimal(rows[i].text);
+        json_t *number = metrics_decimal(rows[i].text);
 
         ck_assert_msg(number != NULL, "%s", rows[i].text);
         ck_assert_int_eq(json_integer_value(json_object_get(number, "value")), rows[i].value);
@@ -444,7 +444,7 @@ START_TEST(numbers)
         json_decref(number);
     }
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-        ck_assert_msg(workflow_decimal(wrong[i]) == NULL, "%s", wrong[i]);
+        ck_assert_msg(metrics_decimal(wrong[i]) == NULL, "%s", wrong[i]);
 }
 END_TEST
 
