@@ -68,7 +68,7 @@ START_TEST(a_slip)
     ck_assert_str_eq(cli_run_out, "");
     cli_must_say("not recorded, as it would be denied (subject_exists: the subject is "
                  "registered already)");
-    cli_must_say("subject_exists: choose another name; 'tally log --subject' shows what has");
+    cli_must_say("subject_exists: choose another name; 'tally log --subject' shows the");
     ck_assert(!cli_run_exists("model-m.model.created.tlog-proof.pending"));
     denied("author", 0, CREATE " --json");
     cli_must_print("\"sent\": false");
@@ -81,7 +81,7 @@ END_TEST
 START_TEST(a_missing_signature)
 {
     denied("approver", 0, "revoke --version=m/1 --cause=safety");
-    cli_must_say("two_persons: let another person sign, too: --with=FILE.pub");
+    cli_must_say("two_persons: add the signature of a second person with --with=FILE.pub");
     cli_as("approver", 0, "revoke --version=m/1 --cause=safety --with=everyone");
 }
 END_TEST

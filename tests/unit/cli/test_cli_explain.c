@@ -189,7 +189,7 @@ START_TEST(ledger_rules)
     explain(other_head, "");
     ck_assert(printed("failed     head_mismatch: expected_head is not the newest change"));
     ck_assert(printed("  found    it names ") && printed("; the newest change is "));
-    ck_assert(printed("  remedy   somebody changed it meanwhile"));
+    ck_assert(printed("  remedy   the subject has changed; review the change"));
     explain(other_head, "--json");
     ck_assert(printed("\"name\": \"head_mismatch\"") && printed("\"found\": \"it names "));
     explain(large, "");

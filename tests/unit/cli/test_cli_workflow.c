@@ -279,9 +279,9 @@ START_TEST(denied)
 {
     cli_as("author", TALLY_E_DENIED, "organisation register --organisation=acme");
     ck_assert_msg(printed("denied (role_missing: ") && !printed("next"), "%s", cli_run_out);
-    cli_must_say("role_missing: 'tally events' says which role may");
+    cli_must_say("role_missing: run 'tally events' to see the roles");
     cli_as("author", TALLY_E_DENIED, "organisation register --organisation=acme --json");
-    ck_assert_msg(printed("\"remedy\": \"'tally events' says") &&
+    ck_assert_msg(printed("\"remedy\": \"run 'tally events' to") &&
                       printed("\"event\": \"organisation.registered\""),
                   "%s", cli_run_out);
 }
