@@ -59,7 +59,8 @@ static enum tally_err ask(struct check *check)
 
     if (err != TALLY_OK) {
         check->answer = NULL;
-        return cluster_fail(check->cli, err, &diag);
+        (void)cluster_fail(check->cli, err, &diag);
+        return err;
     }
     if (is_unknown(check->answer))
         question_with_leftovers(&question->artifact, retry_artifact, check);
