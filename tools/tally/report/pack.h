@@ -27,7 +27,7 @@ struct json_t;
 enum {
     /* What a page and its pictures are made by. A page says it; whoever changes what is written
      * for the same records adds an edition, and keeps the others: packs are kept for years. */
-    PACK_EDITION = 1,
+    PACK_EDITION = 2,
     PACK_RECORDS_MAX = 5000,
     PACK_SUBJECTS_MAX = 64, /* that one file proves to be complete */
     PACK_TEXT_SIZE = 160,
@@ -53,6 +53,7 @@ struct pack_subject {
 };
 
 struct pack {
+    uint32_t edition; /* of its page, from 1 to PACK_EDITION */
     struct pack_question question;
     uint32_t count;
     const struct pack_record *records; /* events, by index */
@@ -77,7 +78,7 @@ uint32_t pack_count_complete(const struct pack *pack);
 const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE]);
 
 /* Read the receipts of a folder, and believe those that the trust file lets prove something.
- * All but pack->question is written; it lives in the arena.
+ * All but its question and edition is written; it lives in the arena.
  *   faults  gets {file, error, message} for each thing that is wrong; the first one's error is
  *           returned
  * Errors: those of tally_receipt_verify(), TALLY_E_MISMATCH (a file does not belong there, or

@@ -46,7 +46,7 @@ static bool take_limit(const char **at, bool *ret_has, uint64_t *ret_time_ms)
            decimal_parse((const char *)word.data, word.size, INT64_MAX, ret_time_ms);
 }
 
-/* The second line: "<!-- tally-pack v1 SUBJECT FROM TO -->". */
+/* The second line: "<!-- tally-pack vEDITION SUBJECT FROM TO -->". */
 static enum tally_err take_question(struct check *check)
 {
     static const char begin[] = "<!doctype html>\n<!-- tally-pack v";
@@ -69,8 +69,8 @@ static enum tally_err take_question(struct check *check)
                           "a newer tally wrote it (edition %llu): check it with that one",
                           (unsigned long long)edition);
     if (whole) memcpy(question->subject, subject.data, subject.size);
-    if (whole && edition == PACK_EDITION &&
-        event_subject_kind(question->subject, NULL) != SUBJECT_NONE)
+    check->pack.edition = (uint32_t)edition;
+    if (whole && edition > 0 && event_subject_kind(question->subject, NULL) != SUBJECT_NONE)
         return TALLY_OK;
     return pack_fault(check->faults, PACK_PAGE, TALLY_E_MALFORMED,
                       "its second line does not say what was asked");

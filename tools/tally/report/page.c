@@ -90,6 +90,8 @@ static enum tally_err learn(struct page *page, uint32_t place)
         if (event->subject == NULL || learn_hashes(page, place, item) != 0)
             err = TALLY_E_NO_MEMORY;
     }
+    if (err == TALLY_OK && page->pack->edition >= 2)
+        err = page_learn_meaning(page, &item->event, event);
     free(item);
     return err;
 }
@@ -140,7 +142,7 @@ static void put_head(struct page *page)
 {
     const struct pack_question *question = &page->pack->question;
 
-    (void)fprintf(page->to, "<!doctype html>\n<!-- tally-pack v%d %s", PACK_EDITION,
+    (void)fprintf(page->to, "<!doctype html>\n<!-- tally-pack v%u %s", page->pack->edition,
                   question->subject);
     put_limit(page->to, question->has_from, question->from_ms);
     put_limit(page->to, question->has_to, question->to_ms);
@@ -349,6 +351,13 @@ static void put_complete(struct page *page)
         }
         (void)fputs("</ul>\n", page->to);
     }
+    if (pack->edition >= 2)
+        (void)fputs("<p>A finding follows weights and lineage, so it may have been recorded "
+                    "under another subject. "
+                    "The program that wrote this folder added the records on which the answer "
+                    "of <code>tally check</code> depended. "
+                    "The receipts cannot prove that none of those is missing.</p>\n",
+                    page->to);
     (void)fputs("<p>Everything else is a selection. Whether it lacks something, this folder "
                 "cannot show: ask a copy of the log, with <code>tally report pack</code>. And "
                 "what nobody told the ledger is in no record.</p>\n</section>\n",

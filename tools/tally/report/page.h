@@ -1,7 +1,7 @@
 /* page - what the records of a pack say, written as HTML: for the files page_*.c.
  *
  * Everything is made of struct pack alone, and the same each time. All that comes from the
- * ledger goes through html.h. What these files write is fixed by PACK_EDITION. One thread. */
+ * ledger goes through html.h. What these files write is fixed by pack->edition. One thread. */
 #ifndef REPORT_PAGE_H
 #define REPORT_PAGE_H
 
@@ -21,6 +21,15 @@ enum page_group {
     PAGE_GROUPS,
 };
 
+/* The sentence about a record: `did` of what was allowed, "wanted to `wanted`" of what was
+ * denied. In `what`, {name} is a field of the payload, "subject" or "named"; a part in [] is
+ * left out when its field is absent. */
+struct page_words {
+    enum event_type type;
+    enum page_group group;
+    const char *did, *wanted, *what;
+};
+
 struct page_event {
     uint64_t index, time_ms;
     enum event_type type; /* 0: it was cut */
@@ -28,6 +37,14 @@ struct page_event {
     bool allowed;
     const char *subject;
     uint64_t stolen_since; /* of a key.revoked: the first record that a thief may have signed */
+
+    /* From edition 2 on; zeros before. */
+    const struct page_words *words;        /* NULL: the sentence of its type */
+    const char *named;                     /* what `words` say for {named} */
+    const char *environment;               /* of a stage.transitioned */
+    const struct event_artifact *artifact; /* of a version.registered that was allowed */
+    bool withdrawn; /* of a stage.transitioned: a later record withdrew this approval */
+    bool decides;   /* it is a decision, although not every event of its type is */
 };
 
 struct page {
@@ -40,6 +57,7 @@ struct page {
     struct json_t *roots; /* manifest root -> the version, base or data set with these bytes */
     struct json_t *policies; /* digest -> record that published it */
     struct json_t *stolen;   /* key id -> place of the event that says so */
+    uint32_t level;          /* feature level of the record that is being learnt */
 };
 
 /* ---- page_words.c ---- */
@@ -52,6 +70,14 @@ void page_sentence(struct page *page, const struct replay_item *item);
 /* The rest of what it says: names and values, in a paragraph; nothing when there is no more. */
 void page_details(struct page *page, const struct replay_item *item,
                   const struct json_t *details);
+
+/* ---- page_meaning.c ---- */
+
+/* Fill the fields of edition 2, for each record in order. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err page_learn_meaning(struct page *page, const struct event *event,
+                                                  struct page_event *to);
+/* Is it another version, whose weights the version that the pack is about contains? */
+bool page_shares_weights(const struct page *page, const char *subject);
 
 /* ---- page.c ---- */
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "report/html.h"
 #include "report/page.h"
 
 static bool decides(enum event_type type)
@@ -91,6 +92,18 @@ static enum tally_err put_transition(struct page *page, struct replay_item *item
     return err;
 }
 
+/* The record that an override, a retraction or a withdrawal is about. */
+static enum tally_err put_ended(struct page *page, struct replay_item *item)
+{
+    const struct event_ref *ref = event_ref(&item->event, REL_CORRECTS);
+    const bool withdraws = item->event.type == EVENT_APPROVAL_WITHDRAWN;
+
+    if (!withdraws && ref == NULL) return TALLY_OK;
+    const struct tally_hash ended =
+        withdraws ? item->event.transition.request : ref->event_hash;
+    return put_grounds(page, "About", &ended, 1, item);
+}
+
 static enum tally_err put_denial(struct page *page, const struct replay_item *item)
 {
     json_t *row = report_event(&page->names, item);
@@ -115,8 +128,15 @@ static enum tally_err put_decision(struct page *page, uint32_t place, struct rep
     page_mark(page, event->index);
     (void)fputs("</p>\n<dl>\n", page->to);
     if (!event->allowed) err = put_denial(page, item);
+    if (page_shares_weights(page, event->subject)) {
+        (void)fputs("<dt>Weights</dt><dd>", page->to);
+        html_word(page->to, page->pack->question.subject);
+        (void)fputs(" contains weights of this version.</dd>\n", page->to);
+    }
     if (err == TALLY_OK && event->type == EVENT_STAGE_TRANSITIONED)
         err = put_transition(page, item);
+    else if (err == TALLY_OK && event->decides)
+        err = put_ended(page, item);
     (void)fputs("</dl></li>\n", page->to);
     return err;
 }
@@ -130,7 +150,7 @@ enum tally_err page_decisions(struct page *page)
     (void)fputs("<section>\n<h2>Decisions, and their grounds</h2>\n<ol class=decisions>\n",
                 page->to);
     for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++) {
-        if (!decides(page->events[i].type)) continue;
+        if (!decides(page->events[i].type) && !page->events[i].decides) continue;
         count++;
         err = put_decision(page, i, item);
     }

@@ -10,15 +10,7 @@
 
 enum { VALUES_MAX = 32, NAME_SIZE = 64, TEXT_MAX = 512 };
 
-/* `did` of what was allowed, "wanted to `do`" of what was denied. In `what`, {name} is a field
- * of the payload or "subject"; a part in [] is left out when its field is absent. */
-struct words {
-    enum event_type type;
-    enum page_group group;
-    const char *did, *wanted, *what;
-};
-
-static const struct words table[] = {
+static const struct page_words table[] = {
     {EVENT_BASE_MODEL_REGISTERED, PAGE_MADE, "registered", "register",
      "the base model {subject}"},
     {EVENT_DATASET_REGISTERED, PAGE_MADE, "registered", "register", "the data set {subject}"},
@@ -133,16 +125,31 @@ static const struct words table[] = {
     {EVENT_ROLE_REVOKED, PAGE_PEOPLE, "took", "take", "the role {role} from {subject}"},
 };
 
-static const struct words *words_of(enum event_type type)
+static const struct page_words *words_of(enum event_type type)
 {
     for (size_t i = 0; i < CLI_COUNT(table); i++)
         if (table[i].type == type) return &table[i];
     return NULL;
 }
 
+/* What the page has learnt about an event; NULL if it has not learnt it. */
+static const struct page_event *learnt(const struct page *page, const struct event *event)
+{
+    const uint32_t place = page_find(page, &event->hash);
+
+    return place == UINT32_MAX ? NULL : &page->events[place];
+}
+
+static const struct page_words *words_for(const struct page *page, const struct event *event)
+{
+    const struct page_event *known = learnt(page, event);
+
+    return known != NULL && known->words != NULL ? known->words : words_of(event->type);
+}
+
 enum page_group page_group_of(const struct event *event)
 {
-    const struct words *words = words_of(event->type);
+    const struct page_words *words = words_of(event->type);
 
     if (words != NULL) return words->group;
     return event->type == 0 ? PAGE_TROUBLE : PAGE_PEOPLE;
@@ -229,6 +236,10 @@ static void read_values(struct page *page, const struct event *event, struct val
     if (event->type != 0 && event_values(event->bytes, page->scratch, ret_values->items,
                                          VALUES_MAX, &ret_values->count) != TALLY_OK)
         ret_values->count = 0;
+    const struct page_event *known = learnt(page, event);
+    if (known != NULL && known->named != NULL && ret_values->count < VALUES_MAX)
+        ret_values->items[ret_values->count++] =
+            (struct event_value){.name = "named", .text = known->named};
 }
 
 void page_actor(FILE *to, const char *actor)
@@ -246,7 +257,7 @@ void page_sentence(struct page *page, const struct replay_item *item)
 {
     const struct event *event = &item->event;
     const struct event_type_info *info = event_type_info(event->type);
-    const struct words *words = words_of(event->type);
+    const struct page_words *words = words_for(page, event);
     const bool allowed = item->record.event.decision.allowed;
     struct values values;
 
@@ -267,7 +278,7 @@ void page_sentence(struct page *page, const struct replay_item *item)
 /* ---- the rest ---- */
 
 /* Was the field told by the sentence? */
-static bool is_told(const struct words *words, const char *name)
+static bool is_told(const struct page_words *words, const char *name)
 {
     char field[NAME_SIZE];
 
@@ -440,7 +451,7 @@ static void put_founders(struct page *page, const struct event_genesis *genesis)
 
 void page_details(struct page *page, const struct replay_item *item, const json_t *details)
 {
-    const struct words *words = words_of(item->event.type);
+    const struct page_words *words = words_for(page, &item->event);
     struct values values;
     const char *key;
     json_t *value;

@@ -7,8 +7,6 @@
 #include "crypto/hash.h"
 #include "report/report.h"
 
-enum { VERSION_KIND_MERGE = 3 }; /* proto/event.proto */
-
 static bool has(const json_t *map, const char *key)
 {
     return json_object_get(map, key) != NULL;
@@ -61,19 +59,6 @@ static bool run_of(const struct event *event, char to[LIMIT_SUBJECT_SIZE + 1])
                     event->version_registered.run) <= LIMIT_SUBJECT_SIZE;
 }
 
-/* The names of merged versions, as a JSON list of {version, ...}; NULL without memory. */
-static json_t *sources_of(const struct replay_item *item)
-{
-    json_t *payload, *sources;
-
-    if (item->event.version_registered.kind != VERSION_KIND_MERGE) return json_array();
-    payload = report_payload(item);
-    if (payload == NULL) return NULL;
-    sources = json_incref(json_object_get(json_object_get(payload, "merge"), "sources"));
-    json_decref(payload);
-    return sources == NULL ? json_array() : sources;
-}
-
 /* Call `each` for every subject that a run or version comes from. `maps[0]` knows the subjects
  * of events. Errors: TALLY_E_NO_MEMORY, or what `each` gave. */
 static enum tally_err each_origin(struct report *report, const struct replay_item *item,
@@ -83,8 +68,6 @@ static enum tally_err each_origin(struct report *report, const struct replay_ite
     const struct event *event = &item->event;
     char run[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = TALLY_OK;
-    json_t *sources, *source;
-    size_t i;
 
     for (uint32_t r = 0; r < event->refs_count && err == TALLY_OK; r++) {
         const char *subject = at_hash(report->maps[0], &event->refs[r].event_hash);
@@ -95,22 +78,15 @@ static enum tally_err each_origin(struct report *report, const struct replay_ite
     if (err != TALLY_OK || event->type != EVENT_VERSION_REGISTERED) return err;
     err = each(report, event->version_registered.base, "base_model");
     if (err == TALLY_OK && run_of(event, run)) err = each(report, run, "run");
-    if (err != TALLY_OK) return err;
-    sources = sources_of(item);
-    if (sources == NULL) return TALLY_E_NO_MEMORY;
-    json_array_foreach(sources, i, source)
-    {
-        const char *version = json_string_value(json_object_get(source, "version"));
-
-        if (err == TALLY_OK && version != NULL) err = each(report, version, "merge");
-    }
-    json_decref(sources);
+    for (uint32_t i = 0; i < event->version_registered.merged_count && err == TALLY_OK; i++)
+        err = each(report, event->version_registered.merged[i].version, "merge");
     return err;
 }
 
 /* ---- derived ----
  * maps[0]: event hash -> subject, of events about what is derived; maps[1]: those subjects;
- * maps[2]: what the present event comes from. */
+ * maps[2]: what the present event comes from; maps[3]: roots and weights of derived
+ * versions. */
 
 static enum tally_err note_origin(struct report *report, const char *subject, const char *how)
 {
@@ -158,6 +134,41 @@ static enum tally_err derived_state(struct report *report, struct ledger_replay 
     return err;
 }
 
+/* The hashes that identify an artifact: its root, and then its primary weights. NULL behind the
+ * last one. */
+static const struct tally_hash *identity_at(const struct event *event, uint32_t n)
+{
+    const struct event_artifact *artifact =
+        event_artifact(event, event_type_info(event->type)->artifact);
+
+    if (n == 0) return &artifact->manifest_root;
+    if (n <= artifact->primary_count) return &artifact->digests[n - 1];
+    return n == artifact->primary_count + 1 && !hash_is_zero(&artifact->weights)
+               ? &artifact->weights
+               : NULL;
+}
+
+static enum tally_err add_derived(struct report *report, const struct replay_item *item)
+{
+    const struct tally_hash *hash;
+    enum tally_err err = derived_row(report, item);
+
+    for (uint32_t n = 0; err == TALLY_OK && (hash = identity_at(&item->event, n)) != NULL; n++)
+        err = put_hash(report->maps[3], hash, "");
+    return err;
+}
+
+/* A derived version that is registered again as a base passes its lineage on. */
+static bool is_derived_base(const struct report *report, const struct event *event)
+{
+    const struct tally_hash *hash;
+
+    if (event->type != EVENT_BASE_MODEL_REGISTERED) return false;
+    for (uint32_t n = 0; (hash = identity_at(event, n)) != NULL; n++)
+        if (at_hash(report->maps[3], hash) != NULL) return true;
+    return false;
+}
+
 static enum tally_err derived(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
@@ -175,9 +186,11 @@ static enum tally_err derived(struct report *report, const struct replay_item *i
         if (err == TALLY_OK && json_object_size(report->maps[2]) > 0) {
             err = put(report->maps[1], event->subject, "");
             if (err == TALLY_OK && event->type == EVENT_VERSION_REGISTERED)
-                err = derived_row(report, item);
+                err = add_derived(report, item);
         }
     }
+    if (err == TALLY_OK && is_derived_base(report, event))
+        err = put(report->maps[1], event->subject, "");
     if (err == TALLY_OK && has(report->maps[1], event->subject))
         err = put_hash(report->maps[0], &event->hash, event->subject);
     return err;

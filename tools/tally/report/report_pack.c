@@ -389,7 +389,7 @@ static enum tally_err add_rows(struct report *report, const struct pack *pack)
 /* The page comes from the files, as it will when somebody checks them. */
 static enum tally_err write_page(struct report *report, const char *out)
 {
-    struct pack pack = {.count = 0};
+    struct pack pack = {.edition = PACK_EDITION};
     struct bytes trust = {0}, page = {0};
     json_t *faults = json_array();
     char path[PATH_SIZE];
