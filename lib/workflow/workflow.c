@@ -273,4 +273,5 @@ void workflow_end(struct workflow_run *run)
     json_decref(run->earlier);
     tally_manifest_free(&run->manifest);
     if (run->approvals != NULL) run->cluster.calls->free_result(run->approvals);
+    if (run->serving != NULL) run->cluster.calls->free_result(run->serving);
 }

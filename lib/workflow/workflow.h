@@ -91,6 +91,7 @@ struct workflow_run {
     const struct event_message *fields; /* of the payload */
     struct json_t *earlier;             /* `before`, when it is of this type and subject */
     const struct tally_approvals_result *approvals; /* that find asked for, or NULL */
+    const struct tally_serving_result *serving;     /* the same */
 };
 
 /* Take talk and row, and find the subject. Errors, said: TALLY_E_INVALID. */
