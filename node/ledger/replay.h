@@ -25,7 +25,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "governance/eligibility/legacy/standing.h"
+#include "governance/eligibility/eligibility.h"
 #include "governance/rules/decide.h"
 #include "record/batch.h"
 #include "record/record.h"
@@ -128,18 +128,21 @@ TALLY_NODISCARD enum tally_err replay_key_of(struct ledger_replay *replay,
 TALLY_NODISCARD enum tally_err replay_in_doubt(struct ledger_replay *replay, uint64_t index,
                                                bool *ret_in_doubt, struct tally_diag *diag);
 
-/* May these bytes run there, as things stand behind the last leaf? The question's time is that
- * of this leaf. Errors: as standing_find.
- * The answer lives until the replay is used again. Between batches. */
-TALLY_NODISCARD enum tally_err replay_standing(struct ledger_replay *replay,
-                                               const struct standing_question *question,
-                                               struct standing *ret_standing,
-                                               struct tally_diag *diag);
+/* The state behind the last leaf, for reading. What is read from it lives until the replay is
+ * used again. Between batches. */
+const struct entries *replay_entries(struct ledger_replay *replay, struct tally_diag *diag);
 
-/* Did a test of the weights in these bytes fail, and no newer one pass? Between batches. */
-TALLY_NODISCARD enum tally_err replay_failed(struct ledger_replay *replay,
-                                             const struct tally_hash *root, bool *ret_failed,
-                                             struct tally_diag *diag);
+/* eligibility_answer() on that state. A time before the last leaf counts as the time of that
+ * leaf. The result lives until the replay is used again. Between batches. */
+TALLY_NODISCARD enum tally_err replay_eligibility(struct ledger_replay *replay,
+                                                  const struct eligibility_question *question,
+                                                  struct eligibility *ret_eligibility,
+                                                  struct tally_diag *diag);
+
+/* Did an evaluation of a registered version's weights, or of a source, fail without being
+ * cleared? Between batches. */
+TALLY_NODISCARD enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
+                                             bool *ret_failed, struct tally_diag *diag);
 
 /* How many records are about exactly this subject. Between batches. */
 TALLY_NODISCARD enum tally_err replay_story(struct ledger_replay *replay, const char *subject,

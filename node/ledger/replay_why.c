@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "governance/eligibility/verdict.h"
 #include "governance/rules/ingress.h"
 #include "ledger/replay_internal.h"
 
@@ -132,23 +133,33 @@ enum tally_err replay_in_doubt(struct ledger_replay *replay, uint64_t index, boo
     return doubt_record(entries, &doubts, index, ret_in_doubt);
 }
 
-enum tally_err replay_standing(struct ledger_replay *replay,
-                               const struct standing_question *question,
-                               struct standing *ret_standing, struct tally_diag *diag)
+const struct entries *replay_entries(struct ledger_replay *replay, struct tally_diag *diag)
 {
-    struct standing_question now = *question;
-    const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
-    enum tally_err err;
-
     arena_reset(replay->ledger->scratch, 0);
-    now.time_ms = ledger_time_ms(replay->ledger);
-    err = standing_place(entries, now.environment);
-    return err == TALLY_OK ? standing_find(entries, &now, ret_standing) : err;
+    return &ledger_govern(replay->ledger, diag)->entries;
 }
 
-enum tally_err replay_failed(struct ledger_replay *replay, const struct tally_hash *root,
+enum tally_err replay_eligibility(struct ledger_replay *replay,
+                                  const struct eligibility_question *question,
+                                  struct eligibility *ret_eligibility, struct tally_diag *diag)
+{
+    const uint64_t newest_ms = ledger_time_ms(replay->ledger);
+    struct eligibility_question now = *question;
+
+    if (now.time_ms < newest_ms) now.time_ms = newest_ms;
+    return eligibility_answer(replay_entries(replay, diag), &now, ret_eligibility);
+}
+
+enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
                              bool *ret_failed, struct tally_diag *diag)
 {
-    arena_reset(replay->ledger->scratch, 0);
-    return standing_failed(&ledger_govern(replay->ledger, diag)->entries, root, ret_failed);
+    struct inquiry inquiry;
+    struct verdict verdict;
+    enum tally_err err =
+        inquiry_open(replay_entries(replay, diag), ledger_time_ms(replay->ledger), &inquiry);
+
+    if (err == TALLY_OK) err = verdict_find(&inquiry, version, text_bytes(""), &verdict);
+    if (err != TALLY_OK) return err;
+    *ret_failed = (verdict.reasons & REASON(EVALUATION_FAILED)) != 0;
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

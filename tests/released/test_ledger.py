@@ -91,6 +91,19 @@ def changed(old, new, at=""):
         yield "%s was %s, is %s" % (at, json.dumps(old), json.dumps(new))
 
 
+def differences(question, old):
+    """Where today's answer does not say what the release said. Two reports may say more in other ways."""
+    if " report overdue " in question:  # the release listed only the newest of the suites that are too old
+        rows = answer(question)[1][0]["rows"]
+        return ["no row %s" % row for row in old[1][0]["rows"] if all(any(changed(row, new)) for new in rows)]
+    if " report live " in question and "moment" in old[1][0]["covers"]:  # its moment is the clock now, and it has more warnings
+        rows = answer("%s --on=%s" % (question, old[1][0]["covers"]["moment"][:10]))[1][0]["rows"]
+        for before, row in zip(old[1][0]["rows"], rows, strict=True):
+            row["warning"] = row["warning"][:len(before["warning"])]
+        return list(changed(old[1][0]["rows"], rows))
+    return list(changed(old, answer(question)))
+
+
 def editions():
     """A policy that was released, and is not the one of today, is known as an earlier edition: explain/packs.c."""
     for file in glob.glob("policies/*.yaml"):
@@ -118,7 +131,7 @@ def go_on(archive):
         good("tallyd", "check", "--data=n1.data")
         with node():
             for question, old in json.loads(pathlib.Path("answers.json").read_text()).items():
-                faults = list(changed(old, answer(question)))
+                faults = differences(question, old)
                 check(not faults, "another answer than that of %s: %s\n%s" % (archive.parent.name, question, "\n".join(faults[:9])))
             has_history = os.path.isdir("fine")  # a release with status proofs
             if has_history:

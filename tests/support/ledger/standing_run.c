@@ -199,10 +199,12 @@ struct standing standing_run_look(struct stage_run *run, const struct tally_hash
 {
     struct ledger_replay *replay = ledger_run_replay(&run->run);
     const struct standing_question question = {.root = *root,
-                                               .environment = bytes_of("production", 10)};
+                                               .environment = bytes_of("production", 10),
+                                               .time_ms = ledger_time_ms(run->run.ledger)};
     struct standing standing;
 
-    ck_assert_int_eq(replay_standing(replay, &question, &standing, NULL), TALLY_OK);
+    ck_assert_int_eq(standing_find(replay_entries(replay, NULL), &question, &standing),
+                     TALLY_OK);
     if (standing.version != NULL) {
         const struct bytes name = bytes_of(standing.version, strlen(standing.version));
 

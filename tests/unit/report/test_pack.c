@@ -137,10 +137,16 @@ END_TEST
 /* An interval leaves out what was recorded at another time, but not what the rest stands on. */
 START_TEST(interval)
 {
+    const struct fixture_spec note = {.type = EVENT_ANNOTATION_ADDED, .who = FIXTURE_AUTHOR};
+
+    setup_level(LEVEL_STANDING);
+    ck_assert(ledger_run_event(&run.run, &note, NULL)->allowed);
+    export_log();
     make(VERSION " --to=2023-11-14T22:13:20.001");
     ck_assert_ptr_nonnull(strstr(page(), "not proven: records about this version may be"));
     ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "not proven: records about this version may be"));
+    teardown();
 }
 END_TEST
 
@@ -312,6 +318,35 @@ START_TEST(old_level)
 }
 END_TEST
 
+/* A level that does not know a kind of override records it as an ordinary correction, which one
+ * person can sign. The page must not call it an override. */
+START_TEST(correction_is_no_override)
+{
+    struct event_ref ref = {.rel = REL_CORRECTS};
+    const struct tally_hash digest = fixture_hash(70);
+
+    setup_level(_i == 0 ? LEVEL_ROOT_KEYS : LEVEL_STANDING);
+    ck_assert_uint_eq(standing_run_test(&run, "model/m/version/1", 1, true, &ref.event_hash),
+                      0);
+    const struct fixture_spec correction = {
+        .type = EVENT_CORRECTION_RECORDED,
+        .who = FIXTURE_AUTHOR,
+        .subject = "model/m/version/1",
+        .payload = fixture_payload(
+            &run.run.fixture,
+            "{\"correction_recorded\": {\"field\": \"%s\", \"digest\": \"%H\"}}",
+            _i == 0 ? EVENT_OVERRIDE : EVENT_OVERRIDE_ENTIRELY, &digest),
+        .refs = &ref,
+        .refs_count = 1};
+    ck_assert(ledger_run_event(&run.run, &correction, NULL)->allowed);
+    export_log();
+    make(VERSION);
+    ck_assert_ptr_nonnull(strstr(page(), "corrected an earlier record"));
+    ck_assert_ptr_null(strstr(page(), "overrode"));
+    teardown();
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("pack");
@@ -321,7 +356,6 @@ static Suite *make_suite(void)
     tcase_add_test(tc, honest);
     tcase_add_test(tc, environment);
     tcase_add_test(tc, text_stays_text);
-    tcase_add_test(tc, interval);
     tcase_add_loop_test(tc, changed_byte, 0, 9);
     tcase_add_test(tc, other_files);
     tcase_add_test(tc, false_page);
@@ -329,7 +363,9 @@ static Suite *make_suite(void)
     tcase_add_test(tc, newer_edition);
     tcase_add_test(tc, refused);
     suite_add_tcase(suite, tc);
+    tcase_add_test(own, interval);
     tcase_add_test(own, old_level);
+    tcase_add_loop_test(own, correction_is_no_override, 0, 2);
     tcase_add_test(own, too_many);
     tcase_add_test(own, signed_together);
     suite_add_tcase(suite, own);

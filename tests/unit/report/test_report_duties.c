@@ -350,22 +350,23 @@ START_TEST(overdue_evaluations)
     ck_assert_str_eq(cell(1, "subject"), "endpoint/e");
     ck_assert_uint_eq(ask("overdue", 3), 1);
     ck_assert_str_eq(cell(0, "note"), "these bytes have none");
-    ck_assert_uint_eq(ask("overdue", 4), 2);
+    ck_assert_uint_eq(ask("overdue", 4), 3);
     ck_assert_str_eq(cell(0, "note"), "the newest one of the suite 'suite' did not pass");
     ck_assert_str_eq(cell(1, "note"), "the newest report found a breach (FAIRNESS)");
+    ck_assert(has_root(2, "manifest_root", &other)); /* only observed, and never evaluated */
     ck_assert_int_eq(cli_run("report overdue --from-log=log --max-age=old"), TALLY_E_INVALID);
 }
 END_TEST
 
 START_TEST(overdue_duties)
 {
-    ck_assert_uint_eq(ask("overdue", 8), 0);
-    ck_assert_uint_eq(ask("overdue", 0), 2);
-    ck_assert_str_eq(cell(0, "what"), "review");
-    ck_assert_str_eq(cell(0, "subject"), INCIDENT);
-    ck_assert_str_eq(cell(0, "late_by"), "1d");
-    ck_assert_str_eq(cell(1, "what"), "erasure");
-    ck_assert_str_eq(cell(1, "note"), "1 of 1 are not destroyed");
+    ck_assert_uint_eq(ask("overdue", 8), 1); /* what was observed at endpoint/f */
+    ck_assert_uint_eq(ask("overdue --on=2023-11-23", 0), 3);
+    ck_assert_str_eq(cell(1, "what"), "review");
+    ck_assert_str_eq(cell(1, "subject"), INCIDENT);
+    ck_assert_str_eq(cell(1, "late_by"), "1h46m");
+    ck_assert_str_eq(cell(2, "what"), "erasure");
+    ck_assert_str_eq(cell(2, "note"), "1 of 1 are not destroyed");
 }
 END_TEST
 
@@ -409,7 +410,7 @@ START_TEST(end_of_a_day)
     ck_assert_int_eq(cli_run("report live --from-log=log --on=2023-11-15"), 0);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "moment     2023-11-16T00:00:00.000Z\n"));
     ck_assert_int_eq(cli_run("report live --from-log=log"), 0);
-    ck_assert_ptr_nonnull(strstr(cli_run_out, ", that of the newest record\n"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, ", now\n"));
     ck_assert_int_eq(cli_run("report live --from-log=log --on=2023-11-15T12:00"),
                      TALLY_E_INVALID);
     ck_assert_int_eq(cli_run("report live --from-log=log --on=2023-11-15 --at=2023-11-15"),
@@ -420,10 +421,8 @@ END_TEST
 /* People need not scroll past a compiled policy; programs get all of it. */
 START_TEST(brief)
 {
-    const char *policy;
-
     ck_assert_int_eq(cli_run("report changes --from-log=log"), 0);
-    policy = strstr(cli_run_out, "policy=0a0");
+    const char *policy = strstr(cli_run_out, "policy=0a0");
     ck_assert_ptr_nonnull(policy);
     ck_assert_uint_eq(strcspn(policy, " \n"), strlen("policy=") + 32 + strlen("..."));
     ck_assert_int_eq(cli_run("report changes --from-log=log --csv"), 0);
@@ -466,7 +465,7 @@ END_TEST
 
 START_TEST(of_a_model)
 {
-    ck_assert_uint_eq(ask("live --model=m", 4), 1);
+    ck_assert_uint_eq(ask("live --model=m", 4), 2); /* differs, and deployed */
     ck_assert_uint_eq(ask("live --model=m", 0), 0); /* it is retired */
     ck_assert_uint_gt(ask("changes --model=m", 0), 20);
     ck_assert_uint_eq(rows_about("endpoint/e"), 10); /* other bytes were seen there once */

@@ -255,7 +255,7 @@ static enum tally_err run(struct cli *cli)
      .type = CLI_TEXT,                                                                         \
      .argument = "TIME",                                                                       \
      .text = "time in UTC, or a date, which is its first moment; records before it are in "    \
-             "(default: the end)"},                                                            \
+             "(default: now)"},                                                                \
     {                                                                                          \
         .name = "on", .type = CLI_TEXT, .argument = "DATE",                                    \
         .text = "the end of that day in UTC, in the place of --at"                             \
@@ -417,7 +417,8 @@ REPORT(command_report_derived, "derived", derived_options,
        "every version derived from a base or a data set",
        "A version is derived when it names the base, the run, the data set or a merged version "
        "that is, or leads to, what was asked for; over any number of steps. Each row names the "
-       "steps before it. The interval is about its registration." INTERVAL,
+       "steps before it. A derived version that is registered again as a base counts as a "
+       "step. The interval is about its registration." INTERVAL,
        " --base=base/llama-3");
 REPORT(
     command_report_access, "access", interval_options,
@@ -438,22 +439,22 @@ REPORT(
     "not hold what the base's own training took. A run that starts from several bases counts "
     "for each. The interval is about the ends of runs." INTERVAL,
     " --json");
-REPORT(
-    command_report_live, "live", live_options, "which bytes every endpoint served at a time",
-    "What the deployments of each endpoint come to: activated, rolled back, retired. The "
-    "state is 'deployed'; 'observed' when the newest observation since then saw the same "
-    "bytes; 'differs' when it saw others; 'only observed' when nothing is deployed there; or "
-    "'nothing'. The ledger knows what it was told: bytes that were put there without a word "
-    "show when somebody observes them.",
-    " --on=2026-03-01 --environment=production");
-REPORT(
-    command_report_overdue, "overdue", overdue_options,
-    "live versions without a current evaluation or monitoring, and late duties",
-    "For the bytes that each endpoint serves: the newest evaluation that was not retracted, "
-    "when it did not pass or is older than --max-age, and the newest monitoring report about "
-    "them. Then reviews of emergencies and erasures past their date. Without --at the moment "
-    "is that of the newest record.",
-    " --max-age=30d");
+REPORT(command_report_live, "live", live_options,
+       "everything that was serving at a time, and whether it might run",
+       "One row for each artifact that is live at an endpoint, being rolled out, observed, or "
+       "the target of an environment's alias, with the answer of 'tally check' at that moment. "
+       "The state is 'deployed'; 'observed' if the deployed artifact was also observed; "
+       "'differs' for an observed artifact that is not among the deployed ones; 'only "
+       "observed' if nothing is deployed there; 'rolling out'; 'alias'; or 'nothing'. "
+       "An artifact that was deployed without a record appears only when somebody observes it.",
+       " --on=2026-03-01 --environment=production");
+REPORT(command_report_overdue, "overdue", overdue_options,
+       "late evaluations and monitoring, expired approvals, and other late duties",
+       "For each artifact that is serving: every suite whose newest evaluation did not pass or "
+       "is older than --max-age, and monitoring that reported a breach or is older than "
+       "--max-age. Then approvals that have expired, and reviews of emergencies and erasures "
+       "that are past their date.",
+       " --max-age=30d");
 REPORT(command_report_breakglass, "breakglass", breakglass_options,
        "every emergency: who opened it, what was done, was it reviewed in time",
        "One row for each breakglass.opened of the interval, whatever came of it later. 'done' "

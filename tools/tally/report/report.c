@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
@@ -20,6 +21,7 @@ enum tally_err report_open(struct cli *cli, const struct report_kind *kind,
 
     *report =
         (struct report){.cli = cli, .kind = kind, .rows = json_array(), .keys = json_object()};
+    report->clock_ms = clock_wall_ms();
     report->kept_end = &report->kept;
     for (size_t i = 0; i < CLI_COUNT(report->maps); i++) {
         report->maps[i] = json_object();
@@ -41,6 +43,25 @@ void report_close(struct report *report)
     json_decref(report->keys);
     json_decref(report->rows);
     arena_close(report->arena);
+}
+
+uint64_t report_now(const struct report *report)
+{
+    return report->clock_ms > report->last_ms ? report->clock_ms : report->last_ms;
+}
+
+uint64_t report_moment(const struct report *report)
+{
+    return report->has_to ? report->to_ms : report_now(report);
+}
+
+const char *report_model_of(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
+{
+    const char *end = strchr(subject + strlen("model/"), '/');
+
+    (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%.*s",
+                   end == NULL ? (int)strlen(subject) : (int)(end - subject), subject);
+    return to;
 }
 
 bool report_inside(const struct report *report, uint64_t time_ms)

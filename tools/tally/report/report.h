@@ -13,7 +13,6 @@
 #include "base/arena.h"
 #include "cli/cli.h"
 #include "ledger/replay.h"
-#include "report/deployments.h"
 #include "workflow/history.h"
 
 struct json_t;
@@ -38,12 +37,13 @@ struct report {
     /* Options; those that the kind does not have are zero. */
     bool has_from, has_to;
     uint64_t from_ms, to_ms; /* records with from_ms <= time < to_ms */
-    bool of_moment;          /* --at, --on: that of to_ms, else that of the newest record */
+    bool of_moment;          /* it is about report_moment(), and says so */
     const char *subject;     /* a version, base or data set */
     uint64_t threshold_ms, max_age_ms;
     struct report_scope scopes[REPORT_SCOPES];
 
     uint64_t inside, last_ms; /* records in the interval; time of the newest record */
+    uint64_t clock_ms;        /* wall time when the report was opened */
     struct json_t *maps[4];   /* objects, the kind's own */
     void *state;              /* in the arena; the kind's own */
     struct report_kept *kept, **kept_end;
@@ -103,21 +103,12 @@ TALLY_NODISCARD enum tally_err report_item(const struct report_kept *kept, struc
 TALLY_NODISCARD enum tally_err report_history(struct report *report,
                                               struct history *ret_history);
 
-/* One endpoint, as its events leave it. */
-struct report_endpoint {
-    const char *subject, *environment; /* environment: path segment */
-    struct history history;
-    struct deployments deployments;
-    const struct history_event *seen; /* the newest observation, if nothing changed since */
-};
-/* Keep the record if the state of an endpoint comes of it. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err report_keep_endpoint(struct report *report,
-                                                    const struct replay_item *item);
-/* All endpoints of a history, by name, in the arena. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err report_endpoints(struct report *report,
-                                                const struct history *history,
-                                                struct report_endpoint **ret_endpoints,
-                                                uint32_t *ret_count);
+/* The time that a report is about: that of --at or --on, or else report_now(). */
+uint64_t report_moment(const struct report *report);
+/* The clock when the command began, but never earlier than the newest record. */
+uint64_t report_now(const struct report *report);
+/* model/m of model/m/version/1 or of model/m/run/r. Returns `to`. */
+const char *report_model_of(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1]);
 
 bool report_inside(const struct report *report, uint64_t time_ms);
 bool report_allowed(const struct replay_item *item); /* is it an event that was allowed? */

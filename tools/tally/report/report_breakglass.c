@@ -78,7 +78,7 @@ static const char *review_state(const struct report *report, const struct event 
     const uint64_t due_ms = opening->breakglass.review_due_ms;
 
     if (review != NULL) return review->time_ms < due_ms ? "reviewed in time" : "reviewed late";
-    return report->last_ms < due_ms ? "not reviewed yet" : "review overdue";
+    return report_now(report) < due_ms ? "not reviewed yet" : "review overdue";
 }
 
 static json_t *time_of(const struct history_event *item)

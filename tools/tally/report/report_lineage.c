@@ -39,22 +39,13 @@ static bool is_origin(enum event_rel rel)
            rel == REL_MERGES;
 }
 
-/* model/m of model/m/version/1. */
-static void model_of(const char *version, char to[LIMIT_SUBJECT_SIZE + 1])
-{
-    const char *end = strchr(version + strlen("model/"), '/');
-
-    (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%.*s",
-                   end == NULL ? (int)strlen(version) : (int)(end - version), version);
-}
-
 /* The subject of the run that made a version; false when it names none. */
 static bool run_of(const struct event *event, char to[LIMIT_SUBJECT_SIZE + 1])
 {
     char model[LIMIT_SUBJECT_SIZE + 1];
 
     if (event->version_registered.run[0] == '\0') return false;
-    model_of(event->subject, model);
+    (void)report_model_of(event->subject, model);
     return snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%s/run/%s", model,
                     event->version_registered.run) <= LIMIT_SUBJECT_SIZE;
 }
@@ -123,12 +114,10 @@ static enum tally_err derived_state(struct report *report, struct ledger_replay 
 
     json_array_foreach(report->rows, i, row)
     {
-        const char *hex = json_string_value(json_object_get(row, "manifest_root"));
-        struct tally_hash root = {{0}};
+        const char *version = json_string_value(json_object_get(row, "subject"));
         bool failed = false;
 
-        if (err == TALLY_OK && bytes_unhex(hex, strlen(hex), root.bytes, TALLY_HASH_BYTES))
-            err = replay_failed(replay, &root, &failed, NULL);
+        if (err == TALLY_OK) err = replay_failed(replay, version, &failed, NULL);
         (void)json_object_set_new(row, "tests", json_string(failed ? "failed" : ""));
     }
     return err;
@@ -306,7 +295,7 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
     err = check_about(report, item);
     if (err == TALLY_OK && report_allowed(item)) err = note_bytes(report, event);
     if (err != TALLY_OK) return err;
-    model_of(report->subject, model);
+    (void)report_model_of(report->subject, model);
     if (refers(report, event) || deploys(report, event)) {
         (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
         err = put(report->maps[2], number, "");
@@ -465,7 +454,7 @@ static enum tally_err bundle_end(struct report *report)
     size_t before;
     enum tally_err err;
 
-    model_of(report->subject, model);
+    (void)report_model_of(report->subject, model);
     err = put(report->maps[1], report->subject, "");
     if (err == TALLY_OK) err = put(report->maps[1], model, "");
     do {

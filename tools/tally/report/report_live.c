@@ -1,206 +1,189 @@
-/* What endpoints serve (live): what was deployed there, and what somebody saw. */
+/* report live: one row for everything that is serving, and whether it may run. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/out.h"
-#include "report/report.h"
+#include "report/serving.h"
 
-/* ---- endpoints ---- */
+/* In report->maps: "endpoint root" -> the version that its newest observation claims. */
+enum { CLAIMS = 2, CLAIM_KEY_SIZE = LIMIT_SUBJECT_SIZE + 1 + OUT_HEX_SIZE };
 
-enum tally_err report_keep_endpoint(struct report *report, const struct replay_item *item)
+static const char *claim_key(const char *endpoint, const struct tally_hash *root,
+                             char to[CLAIM_KEY_SIZE])
 {
-    if (!report_allowed(item)) return TALLY_OK;
-    switch (item->event.type) {
-    case EVENT_ENDPOINT_REGISTERED:
-    case EVENT_DEPLOYMENT_STARTED:
-    case EVENT_DEPLOYMENT_ACTIVATED:
-    case EVENT_DEPLOYMENT_FAILED:
-    case EVENT_DEPLOYMENT_ROLLED_BACK:
-    case EVENT_DEPLOYMENT_RETIRED:
-    case EVENT_DEPLOYMENT_OBSERVED:
-        return report_keep(report, item);
-    default:
-        return TALLY_OK;
-    }
+    char hex[OUT_HEX_SIZE];
+
+    (void)snprintf(to, CLAIM_KEY_SIZE, "%s %s", endpoint, out_hex(root->bytes, hex));
+    return to;
 }
-
-static int by_subject(const void *a, const void *b)
-{
-    const struct history_event *left = a, *right = b;
-    const int order = strcmp(left->event.subject, right->event.subject);
-
-    return order != 0 ? order : (left->index > right->index) - (left->index < right->index);
-}
-
-/* What was seen before the last change says nothing of what is there now. */
-static const struct history_event *seen_since(const struct history *endpoint)
-{
-    for (uint32_t i = endpoint->count; i > 0; i--) {
-        const struct history_event *item = &endpoint->events[i - 1];
-
-        if (item->event.type == EVENT_DEPLOYMENT_OBSERVED) return item;
-        if (item->event.type == EVENT_DEPLOYMENT_ACTIVATED ||
-            item->event.type == EVENT_DEPLOYMENT_ROLLED_BACK ||
-            item->event.type == EVENT_DEPLOYMENT_RETIRED)
-            return NULL;
-    }
-    return NULL;
-}
-
-static struct report_endpoint endpoint_of(struct history_event *events, uint32_t count)
-{
-    struct report_endpoint endpoint = {.subject = events[0].event.subject,
-                                       .environment = "",
-                                       .history = {.count = count, .events = events}};
-    const struct history_event *registered =
-        history_newest(&endpoint.history, EVENT_ENDPOINT_REGISTERED);
-
-    if (registered != NULL) endpoint.environment = registered->event.environment;
-    endpoint.deployments = deployments_of(&endpoint.history);
-    endpoint.seen = seen_since(&endpoint.history);
-    return endpoint;
-}
-
-enum tally_err report_endpoints(struct report *report, const struct history *history,
-                                struct report_endpoint **ret_endpoints, uint32_t *ret_count)
-{
-    struct history_event *events =
-        arena_zalloc(report->arena, history->count + 1, sizeof *events);
-    struct report_endpoint *endpoints =
-        arena_zalloc(report->arena, history->count + 1, sizeof *endpoints);
-    uint32_t count = 0, found = 0;
-
-    if (events == NULL || endpoints == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < history->count; i++)
-        if (event_subject_kind(history->events[i].event.subject, NULL) == SUBJECT_ENDPOINT)
-            events[count++] = history->events[i];
-    qsort(events, count, sizeof *events, by_subject);
-    for (uint32_t first = 0, end = 0; first < count; first = end) {
-        while (end < count &&
-               strcmp(events[end].event.subject, events[first].event.subject) == 0)
-            end++;
-        endpoints[found++] = endpoint_of(&events[first], end - first);
-    }
-    *ret_endpoints = endpoints;
-    *ret_count = found;
-    return TALLY_OK;
-}
-
-/* ---- live ---- */
 
 static enum tally_err live_record(struct report *report, const struct replay_item *item)
 {
-    if (!report_inside(report, item->record.time_ms)) return TALLY_OK;
-    return report_keep_endpoint(report, item);
+    const struct event *event = &item->event;
+    char key[CLAIM_KEY_SIZE];
+
+    if (!report_inside(report, item->record.time_ms) || !report_allowed(item)) return TALLY_OK;
+    if (event->type != EVENT_DEPLOYMENT_OBSERVED) return report_serving_learn(report, item);
+    json_t *payload = report_payload(item);
+    if (payload == NULL) return TALLY_E_NO_MEMORY;
+    const char *claimed = json_string_value(json_object_get(payload, "claimed_version"));
+    const int status = json_object_set_new(
+        report->maps[CLAIMS], claim_key(event->subject, &event->deployment.manifest_root, key),
+        json_string(claimed == NULL ? "" : claimed));
+    json_decref(payload);
+    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-static const char *state_of(bool is_deployed, const char *deployed_root, const char *seen_root)
+/* Columns that later releases added come last, because programs may count them. */
+static const char *const live_columns[] = {
+    "endpoint",  "environment",  "state",         "version",          "manifest_root",
+    "since",     "deployment",   "observed_root", "observed_version", "observed",
+    "under_way", "may_run",      "why",           "warning",          "alias",
+    "serving",   "checked_root", "reason",        "valid_until",      "warnings",
+    NULL};
+
+/* What one row shows. Each of the items may be NULL. */
+struct line {
+    const char *state;
+    const struct served *deployed; /* live, being rolled out, or the target of the alias */
+    const struct served *seen;
+    const struct served *checked; /* the one of the two that the answer is about */
+};
+
+/* Returns 0, or -1 without memory. */
+static int set_text(json_t *row, const char *column, const char *text)
 {
-    if (seen_root == NULL) return is_deployed ? "deployed" : "nothing";
-    if (!is_deployed) return "only observed";
-    return strcmp(deployed_root, seen_root) == 0 ? "observed" : "differs";
+    return json_object_set_new(row, column, json_string(text));
 }
 
-static json_t *text_of(const char *text)
+static int set_deployed(json_t *row, const struct served *item)
 {
-    return json_string(text == NULL ? "" : text);
+    return set_text(row, "version", item->version) | set_text(row, "deployment", item->name) |
+           json_object_set_new(row, "manifest_root",
+                               out_json_hex(item->manifest_root.bytes, TALLY_HASH_BYTES)) |
+           json_object_set_new(row, "since", out_json_time(item->time_ms));
 }
 
-/* What is there: what was seen, else what was deployed. False: nothing is, as far as is
- * known. */
-static bool root_there(const struct live_bytes *live, const char *seen_root,
-                       struct tally_hash *ret_root)
+static int set_seen(const struct report *report, json_t *row, const char *endpoint,
+                    const struct served *item)
 {
-    *ret_root = live->manifest_root;
-    if (seen_root == NULL) return live->name != NULL;
-    return bytes_unhex(seen_root, strlen(seen_root), ret_root->bytes, sizeof ret_root->bytes);
+    char key[CLAIM_KEY_SIZE];
+    json_t *claimed =
+        json_object_get(report->maps[CLAIMS], claim_key(endpoint, &item->manifest_root, key));
+
+    return json_object_set(row, "observed_version", claimed) |
+           json_object_set_new(row, "observed_root",
+                               out_json_hex(item->manifest_root.bytes, TALLY_HASH_BYTES)) |
+           json_object_set_new(row, "observed", out_json_time(item->time_ms));
 }
 
-/* May it run there, as a version of the model that was deployed? The words are for people; ""
- * when nothing is there. */
-static enum tally_err add_standing(struct ledger_replay *replay, const char *environment,
-                                   const char *model, const struct tally_hash *root,
-                                   json_t *row)
+static int set_answer(json_t *row, const struct served *item, const struct tally_answer *answer)
 {
-    const struct standing_question question = {
-        .root = *root, .environment = text_bytes(environment), .model = model};
-    struct standing *standing = calloc(1, sizeof *standing);
-    char why[STANDING_TEXT_SIZE] = "";
-    struct tally_diag diag;
-    enum tally_err err = TALLY_E_NO_MEMORY;
+    const enum tally_serving_how hows[] = {[SERVED_LIVE] = TALLY_SERVING_LIVE,
+                                           [SERVED_ROLLOUT] = TALLY_SERVING_ROLLOUT,
+                                           [SERVED_OBSERVED] = TALLY_SERVING_OBSERVED,
+                                           [SERVED_ALIAS] = TALLY_SERVING_ALIAS};
+    int status = set_text(row, "may_run", answer->check.answer == TALLY_OK ? "yes" : "no") |
+                 set_text(row, "why", answer->check.why) |
+                 set_text(row, "warning", answer->check.warning) |
+                 set_text(row, "reason", answer->reason) |
+                 set_text(row, "serving", tally_serving_how_name(hows[item->how])) |
+                 json_object_set_new(row, "checked_root",
+                                     out_json_hex(item->manifest_root.bytes, TALLY_HASH_BYTES));
 
-    if (standing != NULL) err = replay_standing(replay, &question, standing, &diag);
-    if (err == TALLY_OK || err == TALLY_E_NOT_FOUND) {
-        if (err == TALLY_OK)
-            standing_text(standing, why);
-        else
-            (void)snprintf(why, sizeof why, "%s", diag.text); /* the environment */
-        (void)json_object_set_new(
-            row, "may_run",
-            json_string(err == TALLY_OK && standing->answer == STANDING_APPROVED ? "yes"
-                                                                                 : "no"));
-        (void)json_object_set_new(row, "why", json_string(why));
-        (void)json_object_set_new(row, "warning",
-                                  json_string(err == TALLY_OK ? standing->warning : ""));
-        err = TALLY_OK;
+    if (answer->valid_until_ms != 0)
+        status |=
+            json_object_set_new(row, "valid_until", out_json_time(answer->valid_until_ms));
+    for (size_t i = 0; i < answer->warnings_count; i++) {
+        const struct tally_warning *warning = &answer->warnings[i];
+
+        status |= json_array_append_new(json_object_get(row, "warnings"),
+                                        json_pack("{s:s, s:s, s:o}", "type", warning->type,
+                                                  "text", warning->text, "index",
+                                                  out_json_number(warning->index)));
     }
-    free(standing);
-    return err;
+    return status;
 }
 
-static enum tally_err add_endpoint(struct report *report, struct ledger_replay *replay,
-                                   const struct report_endpoint *from)
+static enum tally_err add_line(struct report *report, struct ledger_replay *replay,
+                               const struct report_place *place, struct line line)
 {
-    const struct live_bytes *live = &from->deployments.live, *next = &from->deployments.next;
-    const bool is_deployed = live->name != NULL;
-    json_t *seen =
-        from->seen == NULL ? NULL : history_payload(&from->seen->event, report->arena);
-    const char *seen_root = json_string_value(json_object_get(seen, "manifest_root"));
-    char root[OUT_HEX_SIZE] = "";
-    struct tally_hash there;
-    enum tally_err err = TALLY_OK;
-    json_t *row;
+    const struct served *rollout = endpoint_find(&place->served, SERVED_ROLLOUT, NULL);
+    struct eligibility eligibility;
+    int status = 0;
 
-    if (from->seen != NULL && seen == NULL) return TALLY_E_NO_MEMORY;
-    if (is_deployed) (void)out_hex(live->manifest_root.bytes, root);
-    row = json_pack(
-        "{s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:s, s:s}", "endpoint",
-        from->subject, "environment", from->environment, "state",
-        state_of(is_deployed, root, seen_root), "version", is_deployed ? live->version : "",
-        "manifest_root", root, "since",
-        is_deployed ? out_json_time(live->time_ms) : json_string(""), "deployment",
-        text_of(live->name), "observed_root", text_of(seen_root), "observed_version",
-        text_of(json_string_value(json_object_get(seen, "claimed_version"))), "observed",
-        from->seen == NULL ? json_string("") : out_json_time(from->seen->time_ms), "under_way",
-        text_of(next->name == NULL ? NULL : next->version), "may_run", "", "why", "", "warning",
-        "");
-    if (row != NULL && root_there(live, seen_root, &there))
-        err = add_standing(replay, from->environment, is_deployed ? live->version : NULL,
-                           &there, row);
-    json_decref(seen);
-    if (err == TALLY_OK) return report_add(report, row);
+    if (line.checked != NULL) {
+        const enum tally_err err =
+            report_serving_answer(report, replay, place, line.checked, &eligibility);
+
+        if (err != TALLY_OK) return err;
+    }
+    json_t *row = json_object();
+    for (size_t i = 0; live_columns[i] != NULL; i++)
+        status |= set_text(row, live_columns[i], "");
+    status |=
+        json_object_set_new(row, "warnings", json_array()) |
+        set_text(row, "endpoint", place->endpoint) | set_text(row, "alias", place->alias) |
+        set_text(row, "environment", place->environment) | set_text(row, "state", line.state);
+    if (rollout != NULL) status |= set_text(row, "under_way", rollout->version);
+    if (line.deployed != NULL) status |= set_deployed(row, line.deployed);
+    if (line.seen != NULL) status |= set_seen(report, row, place->endpoint, line.seen);
+    if (line.checked != NULL) status |= set_answer(row, line.checked, &eligibility.answer);
+    if (status == 0) return report_add(report, row);
     json_decref(row);
+    return TALLY_E_NO_MEMORY;
+}
+
+/* The row of an item. Its state is NULL for the observation of a live artifact, which the row
+ * of that artifact shows. */
+static struct line line_of(const struct endpoint *served, const struct served *item)
+{
+    const uint32_t live = endpoint_count(served, SERVED_LIVE);
+    struct line line = {.checked = item};
+
+    if (item->how == SERVED_OBSERVED) {
+        line.seen = item;
+        if (live == 1) line.deployed = endpoint_find(served, SERVED_LIVE, NULL);
+        if (endpoint_find(served, SERVED_LIVE, &item->manifest_root) == NULL)
+            line.state = live == 0 ? "only observed" : "differs";
+        return line;
+    }
+    line.deployed = item;
+    if (item->how == SERVED_LIVE) {
+        line.seen = endpoint_find(served, SERVED_OBSERVED, &item->manifest_root);
+        line.state = line.seen == NULL ? "deployed" : "observed";
+    } else {
+        line.state = item->how == SERVED_ROLLOUT ? "rolling out" : "alias";
+    }
+    return line;
+}
+
+/* What was observed comes first: it is the best evidence of what the endpoint serves. */
+static enum tally_err add_place(struct report *report, struct ledger_replay *replay,
+                                const struct report_place *place)
+{
+    static const enum served_how order[] = {SERVED_OBSERVED, SERVED_LIVE, SERVED_ROLLOUT,
+                                            SERVED_ALIAS};
+    const struct endpoint *served = &place->served;
+    enum tally_err err = TALLY_OK;
+
+    if (served->count == endpoint_count(served, SERVED_ROLLOUT))
+        err = add_line(report, replay, place, (struct line){.state = "nothing"});
+    for (size_t k = 0; k < CLI_COUNT(order); k++) {
+        for (uint32_t i = 0; i < served->count && err == TALLY_OK; i++) {
+            if (served->items[i].how != order[k]) continue;
+            const struct line line = line_of(served, &served->items[i]);
+            if (line.state != NULL) err = add_line(report, replay, place, line);
+        }
+    }
     return err;
 }
 
 static enum tally_err live_state(struct report *report, struct ledger_replay *replay)
 {
-    struct report_endpoint *endpoints = NULL;
-    struct history history;
-    uint32_t count = 0;
-    enum tally_err err = report_history(report, &history);
-
-    if (err == TALLY_OK) err = report_endpoints(report, &history, &endpoints, &count);
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = add_endpoint(report, replay, &endpoints[i]);
-    return err;
+    return report_serving_visit(report, replay, add_place);
 }
 
-static const char *const live_columns[] = {
-    "endpoint",  "environment", "state",         "version",          "manifest_root",
-    "since",     "deployment",  "observed_root", "observed_version", "observed",
-    "under_way", "may_run",     "why",           "warning",          NULL};
 const struct report_kind report_live = {.command = "report live",
                                         .columns = live_columns,
                                         .head = 6,

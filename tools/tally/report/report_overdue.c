@@ -1,4 +1,4 @@
-/* What was due and not done: evaluations, monitoring, reviews, erasures. */
+/* report overdue: evaluations, monitoring, approvals, reviews and erasures that are late. */
 #include <jansson.h>
 #include <string.h>
 
@@ -6,23 +6,21 @@
 #include "base/limits.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
-#include "report/report.h"
+#include "governance/state/terms.h"
+#include "report/serving.h"
 
-enum { RESULT_PASSED = 1, MINUTE_MS = 60 * 1000 }; /* proto/event.proto */
+enum { RESULT_PASSED = 1, OUTCOME_BREACH = 3, MINUTE_MS = 60 * 1000 }; /* proto/event.proto */
+enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 64 };
 
 /* Something that should have been done by then. */
 struct duty {
     const char *what, *subject, *note;
+    const char *suite; /* of an evaluation; or NULL */
     uint64_t due_ms;
-    const struct report_endpoint *endpoint; /* that it is about; NULL: none */
-    const struct tally_hash *event;         /* that asks for it, or was the last of its kind */
+    const struct report_place *place; /* that it is about; NULL: none */
+    const struct tally_hash *root;    /* of the artifact there */
+    const struct tally_hash *event;   /* that asks for it, or was the last of its kind */
 };
-
-/* The moment that the report is about. */
-static uint64_t now_of(const struct report *report)
-{
-    return report->has_to ? report->to_ms : report->last_ms;
-}
 
 static enum tally_err overdue_record(struct report *report, const struct replay_item *item)
 {
@@ -31,35 +29,40 @@ static enum tally_err overdue_record(struct report *report, const struct replay_
     case EVENT_EVALUATION_RECORDED:
     case EVENT_EVALUATION_RETRACTED:
     case EVENT_MONITORING_REPORTED:
+    case EVENT_STAGE_TRANSITIONED:
     case EVENT_BREAKGLASS_OPENED:
     case EVENT_BREAKGLASS_REVIEWED:
     case EVENT_ERASURE_REQUESTED:
     case EVENT_ERASURE_EXECUTED:
         return report_keep(report, item);
     default:
-        return report_keep_endpoint(report, item);
+        return report_serving_learn(report, item);
     }
 }
 
 static enum tally_err add_duty(struct report *report, const struct duty *duty)
 {
-    const struct report_endpoint *endpoint = duty->endpoint;
-    uint64_t late_ms = now_of(report) - duty->due_ms;
+    static const struct report_place nowhere = {.endpoint = "", .alias = "", .environment = ""};
+    const struct report_place *place = duty->place == NULL ? &nowhere : duty->place;
+    uint64_t late_ms = report_moment(report) - duty->due_ms;
     char late[DURATION_TEXT_SIZE], root[OUT_HEX_SIZE] = "", event[OUT_HEX_SIZE] = "";
 
     if (late_ms > MINUTE_MS) late_ms -= late_ms % MINUTE_MS;
-    if (endpoint != NULL) (void)out_hex(endpoint->deployments.live.manifest_root.bytes, root);
+    if (duty->root != NULL) (void)out_hex(duty->root->bytes, root);
     if (duty->event != NULL) (void)out_hex(duty->event->bytes, event);
-    return report_add(
-        report, json_pack("{s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:s, s:s}", "what", duty->what,
-                          "subject", duty->subject, "due", out_json_time(duty->due_ms),
-                          "late_by", duration_format(late_ms, late), "note", duty->note,
-                          "endpoint", endpoint == NULL ? "" : endpoint->subject, "environment",
-                          endpoint == NULL ? "" : endpoint->environment, "manifest_root", root,
-                          "event_hash", event));
+    return report_add(report,
+                      json_pack("{s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}",
+                                "what", duty->what, "subject", duty->subject, "due",
+                                out_json_time(duty->due_ms), "late_by",
+                                duration_format(late_ms, late), "note", duty->note, "endpoint",
+                                place->endpoint, "environment", place->environment,
+                                "manifest_root", root, "event_hash", event, "alias",
+                                place->alias, "suite", duty->suite == NULL ? "" : duty->suite));
 }
 
-/* Is it an evaluation of these bytes that stands? */
+/* ---- what is serving ---- */
+
+/* Is it an evaluation of this artifact that was not retracted? */
 static bool is_of(const struct history *all, const struct history_event *item,
                   const struct tally_hash *root)
 {
@@ -68,7 +71,7 @@ static bool is_of(const struct history *all, const struct history_event *item,
            !history_is_retracted(all, &item->event.hash);
 }
 
-/* Did the same suite judge the same bytes again? */
+/* Did the same suite evaluate the same artifact again? */
 static bool is_repeated(const struct history *all, uint32_t at)
 {
     const struct event *event = &all->events[at].event;
@@ -84,108 +87,163 @@ static bool is_repeated(const struct history *all, uint32_t at)
     return false;
 }
 
-/* Each suite whose newest result is not good, else the age of the newest result. */
-static enum tally_err check_evaluations(struct report *report, const struct history *all,
-                                        const struct report_endpoint *endpoint)
+/* Each suite whose newest result did not pass or is too old. A failure that the artifact's own
+ * results do not show, such as one of its source, comes from the answer. */
+static enum tally_err check_evaluations(struct report *report, const struct report_place *place,
+                                        const struct served *served,
+                                        const struct tally_answer *answer)
 {
-    const struct live_bytes *live = &endpoint->deployments.live;
+    const struct history *all = report->state;
+    const char *version = served->version[0] != '\0' ? served->version : answer->check.version;
+    char note[NOTE_SIZE];
     struct duty duty = {.what = "evaluation",
-                        .subject = live->version,
-                        .note = "these bytes have none",
-                        .due_ms = live->time_ms,
-                        .endpoint = endpoint};
-    bool good = true;
+                        .subject = version[0] != '\0' ? version : place->endpoint,
+                        .place = place,
+                        .root = &served->manifest_root};
+    bool all_passed = true;
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < all->count && err == TALLY_OK; i++) {
         const struct history_event *item = &all->events[i];
-        char note[LIMIT_SUBJECT_SIZE + 64];
 
-        if (!is_of(all, item, &live->manifest_root)) continue;
+        if (!is_of(all, item, duty.root) || is_repeated(all, i)) continue;
+        const bool passed = item->event.judged.verdict == RESULT_PASSED;
+        all_passed = all_passed && passed;
         duty.event = &item->event.hash;
-        duty.due_ms = item->time_ms;
-        if (item->event.judged.verdict == RESULT_PASSED || is_repeated(all, i)) continue;
+        duty.due_ms = item->time_ms + (passed ? report->max_age_ms : 0);
+        duty.suite = item->event.judged.suite;
         (void)snprintf(note, sizeof note, "the newest one of the suite '%s' did not pass",
-                       item->event.judged.suite);
-        duty.note = note;
-        good = false;
-        err = add_duty(report, &duty);
+                       duty.suite);
+        duty.note = passed ? "the newest one is too old" : note;
+        if (!passed || report_moment(report) > duty.due_ms) err = add_duty(report, &duty);
     }
-    if (err != TALLY_OK || !good) return err;
-    if (duty.event == NULL) return add_duty(report, &duty);
-    duty.note = "the newest one is too old";
-    duty.due_ms += report->max_age_ms;
-    return now_of(report) > duty.due_ms ? add_duty(report, &duty) : TALLY_OK;
-}
-
-/* What a report about these bytes says; NULL: it is about others. */
-static json_t *report_about(struct report *report, const struct history_event *item,
-                            const char *live)
-{
-    json_t *payload = item->event.type == EVENT_MONITORING_REPORTED
-                          ? history_payload(&item->event, report->arena)
-                          : NULL;
-    const char *root = json_string_value(json_object_get(payload, "manifest_root"));
-
-    if (root != NULL && strcmp(root, live) == 0) return payload;
-    json_decref(payload);
-    return NULL;
-}
-
-/* A breach counts until a newer report of the same kind is better. */
-static enum tally_err check_report(struct report *report,
-                                   const struct report_endpoint *endpoint,
-                                   const struct history_event *item, const json_t *said,
-                                   json_t *seen)
-{
-    const char *kind = json_string_value(json_object_get(said, "kind"));
-    const char *outcome = json_string_value(json_object_get(said, "outcome"));
-    const char *name = strrchr(kind, '_');
-    char note[96];
-    const struct duty duty = {.what = "monitoring",
-                              .subject = endpoint->subject,
-                              .note = note,
-                              .due_ms = item->time_ms,
-                              .endpoint = endpoint,
-                              .event = &item->event.hash};
-
-    if (json_object_get(seen, kind) != NULL) return TALLY_OK;
-    (void)json_object_set_new(seen, kind, json_true());
-    if (strcmp(outcome, "MONITORING_OUTCOME_BREACH") != 0) return TALLY_OK;
-    (void)snprintf(note, sizeof note, "the newest report found a breach (%s)",
-                   name == NULL ? kind : name + 1);
+    const bool failed_elsewhere =
+        all_passed && strcmp(answer->reason, "evaluation_failed") == 0;
+    if (err != TALLY_OK || (duty.event != NULL && !failed_elsewhere)) return err;
+    duty.note = failed_elsewhere ? answer->check.why : "these bytes have none";
+    duty.due_ms = served->time_ms;
+    duty.event = NULL;
+    duty.suite = NULL;
     return add_duty(report, &duty);
 }
 
-static enum tally_err check_monitoring(struct report *report,
-                                       const struct report_endpoint *endpoint)
+static enum tally_err add_breach(struct report *report, struct duty duty,
+                                 const struct history_event *item)
 {
+    json_t *payload = history_payload(&item->event, report->arena);
+    const char *kind = json_string_value(json_object_get(payload, "kind"));
+    char note[NOTE_SIZE];
+
+    if (kind != NULL)
+        (void)snprintf(note, sizeof note, "the newest report found a breach (%s)",
+                       strrchr(kind, '_') + 1);
+    json_decref(payload);
+    if (kind == NULL) return TALLY_E_NO_MEMORY;
+    duty.note = note;
+    duty.due_ms = item->time_ms;
+    duty.event = &item->event.hash;
+    return add_duty(report, &duty);
+}
+
+/* A breach counts until a newer report of the same kind is better. */
+static enum tally_err check_monitoring(struct report *report, const struct report_place *place,
+                                       const struct served *served)
+{
+    const struct history *all = report->state;
     struct duty duty = {.what = "monitoring",
-                        .subject = endpoint->subject,
+                        .subject = place->endpoint,
                         .note = "no report is about these bytes",
-                        .due_ms = endpoint->deployments.live.time_ms + report->max_age_ms,
-                        .endpoint = endpoint};
-    json_t *seen = json_object();
-    char live[OUT_HEX_SIZE];
+                        .due_ms = served->time_ms + report->max_age_ms,
+                        .place = place,
+                        .root = &served->manifest_root};
+    uint64_t kinds = 0; /* of which a newer report was seen */
     enum tally_err err = TALLY_OK;
 
-    (void)out_hex(endpoint->deployments.live.manifest_root.bytes, live);
-    for (uint32_t i = endpoint->history.count; i > 0 && err == TALLY_OK; i--) {
-        const struct history_event *item = &endpoint->history.events[i - 1];
-        json_t *said = report_about(report, item, live);
+    for (uint32_t i = all->count; i > 0 && err == TALLY_OK; i--) {
+        const struct history_event *item = &all->events[i - 1];
+        const struct event *event = &item->event;
 
-        if (said == NULL) continue;
-        if (duty.event == NULL) {
+        if (event->type != EVENT_MONITORING_REPORTED ||
+            !hash_equal(&event->monitoring.manifest_root, duty.root) ||
+            strcmp(event->subject, place->endpoint) != 0)
+            continue;
+        if (kinds == 0) {
             duty.note = "the newest report is too old";
             duty.due_ms = item->time_ms + report->max_age_ms;
-            duty.event = &item->event.hash;
+            duty.event = &event->hash;
         }
-        err = check_report(report, endpoint, item, said, seen);
-        json_decref(said);
+        const uint64_t kind = UINT64_C(1) << event->monitoring.kind % 64;
+        if ((kinds & kind) == 0 && event->monitoring.outcome == OUTCOME_BREACH)
+            err = add_breach(report, duty, item);
+        kinds |= kind;
     }
-    json_decref(seen);
-    return err == TALLY_OK && now_of(report) > duty.due_ms ? add_duty(report, &duty) : err;
+    return err == TALLY_OK && report_moment(report) > duty.due_ms ? add_duty(report, &duty)
+                                                                  : err;
 }
+
+/* An artifact that is serving at a place in several ways is checked once: as the first of live,
+ * rollout and observed. */
+static bool is_checked_otherwise(const struct endpoint *served, const struct served *item)
+{
+    const struct tally_hash *root = &item->manifest_root;
+
+    return (item->how != SERVED_LIVE && endpoint_find(served, SERVED_LIVE, root) != NULL) ||
+           (item->how == SERVED_OBSERVED &&
+            endpoint_find(served, SERVED_ROLLOUT, root) != NULL);
+}
+
+static enum tally_err check_place(struct report *report, struct ledger_replay *replay,
+                                  const struct report_place *place)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < place->served.count && err == TALLY_OK; i++) {
+        const struct served *item = &place->served.items[i];
+        struct eligibility eligibility;
+
+        if (is_checked_otherwise(&place->served, item)) continue;
+        err = report_serving_answer(report, replay, place, item, &eligibility);
+        if (err == TALLY_OK) err = check_evaluations(report, place, item, &eligibility.answer);
+        if (err == TALLY_OK && item->how != SERVED_ALIAS)
+            err = check_monitoring(report, place, item);
+    }
+    return err;
+}
+
+/* ---- approvals ---- */
+
+/* An expired approval is listed until it is renewed or withdrawn, or the version has ended. */
+static enum tally_err check_approval(struct report *report, struct ledger_replay *replay,
+                                     const struct history_event *item)
+{
+    const struct event *event = &item->event;
+    const struct eligibility_question question = {.root = event->transition.manifest_root,
+                                                  .environment = text_bytes(event->environment),
+                                                  .version = event->subject,
+                                                  .time_ms = report_moment(report)};
+    const struct report_place place = {
+        .endpoint = "", .alias = "", .environment = event->environment};
+    struct eligibility eligibility;
+    struct terms terms;
+    enum tally_err err = terms_get(replay_entries(replay, &report->refusal), event->subject,
+                                   question.environment, &terms);
+
+    if (err != TALLY_OK || terms.changed_index != item->index || terms.expires_ms == 0)
+        return err;
+    const struct duty duty = {.what = "approval",
+                              .subject = event->subject,
+                              .note = "the approval expired: renew or withdraw it",
+                              .due_ms = terms.expires_ms,
+                              .place = &place,
+                              .root = &question.root,
+                              .event = &event->hash};
+    err = replay_eligibility(replay, &question, &eligibility, &report->refusal);
+    if (err != TALLY_OK || strcmp(eligibility.answer.reason, "approval_expired") != 0)
+        return err;
+    return add_duty(report, &duty);
+}
+
+/* ---- erasures and reviews ---- */
 
 /* Was this destroyed, whichever request asked for it? */
 static bool is_erased(const struct history *all, const struct tally_hash *commitment)
@@ -213,7 +271,7 @@ static enum tally_err check_erasure(struct report *report, const struct history 
 
     for (uint32_t i = 0; i < count; i++)
         left += is_erased(all, &request->erasure.commitments[i]) ? 0 : 1;
-    if (left == 0 || now_of(report) < duty.due_ms) return TALLY_OK;
+    if (left == 0 || report_moment(report) < duty.due_ms) return TALLY_OK;
     (void)snprintf(note, sizeof note, "%u of %u are not destroyed", left, count);
     duty.note = note;
     return add_duty(report, &duty);
@@ -228,39 +286,36 @@ static enum tally_err check_review(struct report *report, const struct history *
                               .due_ms = opening->breakglass.review_due_ms,
                               .event = &opening->hash};
 
-    if (now_of(report) < duty.due_ms ||
+    if (report_moment(report) < duty.due_ms ||
         history_is_answered(all, &opening->hash, EVENT_BREAKGLASS_REVIEWED))
         return TALLY_OK;
     return add_duty(report, &duty);
 }
 
-static enum tally_err overdue_end(struct report *report)
+static enum tally_err overdue_state(struct report *report, struct ledger_replay *replay)
 {
-    struct report_endpoint *endpoints = NULL;
-    struct history all = {0};
-    uint32_t count = 0;
-    enum tally_err err = report_history(report, &all);
+    struct history *all = arena_alloc(report->arena, sizeof *all);
+    enum tally_err err = all == NULL ? TALLY_E_NO_MEMORY : report_history(report, all);
 
-    if (err == TALLY_OK) err = report_endpoints(report, &all, &endpoints, &count);
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        if (endpoints[i].deployments.live.name == NULL) continue;
-        err = check_evaluations(report, &all, &endpoints[i]);
-        if (err == TALLY_OK) err = check_monitoring(report, &endpoints[i]);
-    }
-    for (uint32_t i = 0; i < all.count && err == TALLY_OK; i++) {
-        const struct event *event = &all.events[i].event;
+    report->state = all;
+    if (err == TALLY_OK) err = report_serving_visit(report, replay, check_place);
+    for (uint32_t i = 0; err == TALLY_OK && i < all->count; i++) {
+        const struct event *event = &all->events[i].event;
 
-        if (event->type == EVENT_BREAKGLASS_OPENED) err = check_review(report, &all, event);
-        if (event->type == EVENT_ERASURE_REQUESTED) err = check_erasure(report, &all, event);
+        if (event->type == EVENT_STAGE_TRANSITIONED)
+            err = check_approval(report, replay, &all->events[i]);
+        if (event->type == EVENT_BREAKGLASS_OPENED) err = check_review(report, all, event);
+        if (event->type == EVENT_ERASURE_REQUESTED) err = check_erasure(report, all, event);
     }
     return err;
 }
 
 static const char *const overdue_columns[] = {
-    "what",     "subject",     "due",           "late_by",    "note",
-    "endpoint", "environment", "manifest_root", "event_hash", NULL};
+    "what",        "subject",       "due",        "late_by", "note",  "endpoint",
+    "environment", "manifest_root", "event_hash", "alias",   "suite", NULL};
 const struct report_kind report_overdue = {.command = "report overdue",
                                            .columns = overdue_columns,
                                            .head = 5,
                                            .record = overdue_record,
-                                           .end = overdue_end};
+                                           .state = overdue_state,
+                                           .state_of_moment = true};

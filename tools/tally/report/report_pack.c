@@ -2,7 +2,8 @@
  * evidence.
  *
  * First what was asked for: for a version what `bundle` has, for an environment what
- * --environment leaves. Then what these records name (events, subjects, keys, policies), and
+ * --environment leaves. Then the records on which the answers of `tally check` depend, under
+ * whatever subject. Then what all these records name (events, subjects, keys, policies), and
  * what those name. */
 #include <errno.h>
 #include <jansson.h>
@@ -15,24 +16,10 @@
 #include "base/file.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
-#include "log/prover.h"
-#include "record/proof_extra.h"
-#include "report/pack.h"
-#include "report/report.h"
+#include "report/pack_work.h"
+#include "report/serving.h"
 
 enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
-
-struct pack_work {
-    struct report *report;
-    struct prover *prover;
-    uint64_t records[PACK_RECORDS_MAX]; /* in the order in which they were found */
-    uint32_t count;
-    json_t *chosen;   /* their numbers */
-    json_t *subjects; /* subject -> how many of them are about it */
-    struct arena *item, *other;
-    struct proof_extra extra; /* of the newest record: what is complete */
-    struct tally_diag diag;
-};
 
 static enum tally_err work_open(struct report *report)
 {
@@ -44,10 +31,15 @@ static enum tally_err work_open(struct report *report)
     work->report = report;
     work->chosen = json_object();
     work->subjects = json_object();
+    work->environments = json_array();
+    work->upgrades = json_pack("[i]", 0);
     err = prover_open(report->source, &work->prover);
     if (err == TALLY_OK) err = arena_open(0, &work->item);
     if (err == TALLY_OK) err = arena_open(0, &work->other);
-    return work->chosen == NULL || work->subjects == NULL ? TALLY_E_NO_MEMORY : err;
+    return work->chosen == NULL || work->subjects == NULL || work->environments == NULL ||
+                   work->upgrades == NULL
+               ? TALLY_E_NO_MEMORY
+               : err;
 }
 
 static void pack_close(struct report *report)
@@ -58,6 +50,8 @@ static void pack_close(struct report *report)
     prover_close(work->prover);
     json_decref(work->chosen);
     json_decref(work->subjects);
+    json_decref(work->environments);
+    json_decref(work->upgrades);
     arena_close(work->item);
     arena_close(work->other);
     free(work);
@@ -74,7 +68,7 @@ static bool is_chosen(const struct pack_work *work, uint64_t index)
     return json_object_get(work->chosen, number) != NULL;
 }
 
-static enum tally_err choose(struct pack_work *work, uint64_t index)
+enum tally_err pack_choose(struct pack_work *work, uint64_t index)
 {
     char number[24];
 
@@ -92,6 +86,19 @@ static enum tally_err choose(struct pack_work *work, uint64_t index)
                                                                        : TALLY_E_NO_MEMORY;
 }
 
+static enum tally_err learn(struct pack_work *work, const struct replay_item *item)
+{
+    int status = 0;
+
+    if (!report_allowed(item)) return TALLY_OK;
+    if (item->event.type == EVENT_ENVIRONMENT_REGISTERED)
+        status = json_array_append_new(work->environments,
+                                       json_string(strchr(item->event.subject, '/') + 1));
+    if (item->event.type == EVENT_LEDGER_UPGRADED)
+        status = json_array_append_new(work->upgrades, out_json_number(item->record.index));
+    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
 static enum tally_err pack_record(struct report *report, const struct replay_item *item)
 {
     const struct report_scope *scope = &report->scopes[REPORT_ENVIRONMENT];
@@ -99,12 +106,14 @@ static enum tally_err pack_record(struct report *report, const struct replay_ite
     char hex[OUT_HEX_SIZE];
 
     if (err == TALLY_OK) err = prover_take(report->work->prover, item);
+    if (err == TALLY_OK) err = learn(report->work, item);
+    if (err == TALLY_OK && report->subject == NULL) err = report_serving_learn(report, item);
     if (err != TALLY_OK) return err;
     if (report->subject != NULL) return report_bundle.record(report, item);
     if (item->record.kind != RECORD_EVENT || !report_inside(report, item->record.time_ms) ||
         json_object_get(scope->known, out_hex(item->event.hash.bytes, hex)) == NULL)
         return TALLY_OK;
-    return choose(report->work, item->record.index);
+    return pack_choose(report->work, item->record.index);
 }
 
 static enum tally_err choose_bundle(struct report *report)
@@ -117,7 +126,7 @@ static enum tally_err choose_bundle(struct report *report)
     json_array_foreach(report->rows, i, row)
     {
         if (err == TALLY_OK)
-            err = choose(report->work, report_number(json_object_get(row, "index")));
+            err = pack_choose(report->work, report_number(json_object_get(row, "index")));
     }
     (void)json_array_clear(report->rows);
     return err;
@@ -142,7 +151,7 @@ static enum tally_err choose_named(struct pack_work *work, const struct tally_ha
         err = prover_record(work->prover, index, work->other, item, &work->diag);
         if (err == TALLY_OK && (subject == NULL ? hash_equal(&item->event.hash, hash)
                                                 : strcmp(item->event.subject, subject) == 0))
-            err = choose(work, index);
+            err = pack_choose(work, index);
     }
     return err;
 }
@@ -196,12 +205,12 @@ static enum tally_err choose_authority(struct pack_work *work, const struct repl
         const json_t *whose = json_object_get(work->report->keys, out_hex(key_id->bytes, hex));
 
         err = prover_key(work->prover, key_id, &index);
-        if (err == TALLY_OK) err = choose(work, index);
+        if (err == TALLY_OK) err = pack_choose(work, index);
         if (err == TALLY_OK && whose != NULL)
             err = choose_subject(work, json_string_value(whose));
     }
     return err == TALLY_OK && report_policy_record(work->report, policy, &index)
-               ? choose(work, index)
+               ? pack_choose(work, index)
                : err;
 }
 
@@ -285,6 +294,7 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
         tally_diag_set(&report->refusal, "there is no record of it in this time");
         return TALLY_E_NOT_FOUND;
     }
+    if (err == TALLY_OK) err = pack_choose_answers(work, replay);
     /* It comes first among those that can be proven to be complete. */
     (void)json_object_set_new(work->subjects, subject_of(report), json_integer(0));
     for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++)

@@ -64,8 +64,13 @@ static char *cell_text(const json_t *value, bool brief)
     } else if (json_is_object(value)) {
         put_flat(to, "", value, brief, &first);
     } else {
-        json_array_foreach((json_t *)value, i, member) /* of names */
-            (void) fprintf(to, "%s%s", i == 0 ? "" : " ", json_string_value(member));
+        json_array_foreach((json_t *)value, i, member) /* of names, or of typed warnings */
+        {
+            const json_t *name =
+                json_is_object(member) ? json_object_get(member, "type") : member;
+
+            (void)fprintf(to, "%s%s", i == 0 ? "" : " ", json_string_value(name));
+        }
     }
     if (fclose(to) != 0) {
         free(text);
@@ -164,6 +169,7 @@ static void put_clean(FILE *out, const char *text)
 static enum tally_err print_row(const struct report *report, const json_t *row)
 {
     FILE *out = report->cli->out;
+    bool begun = false;
 
     for (uint32_t c = 0; report->kind->columns[c] != NULL; c++) {
         const char *name = report->kind->columns[c];
@@ -171,7 +177,8 @@ static enum tally_err print_row(const struct report *report, const json_t *row)
 
         if (text == NULL) return cli_fail(report->cli, TALLY_E_NO_MEMORY, NULL);
         if (text[0] != '\0' && c < report->kind->head) {
-            (void)fprintf(out, "%s", c == 0 ? "" : "  ");
+            (void)fputs(begun ? "  " : "", out);
+            begun = true;
             put_clean(out, text);
         } else if (text[0] != '\0') {
             (void)fprintf(out, "    %-13s ", name);
@@ -234,12 +241,6 @@ static json_t *json_cosigners(const struct source *source)
     return list;
 }
 
-/* What a report of a moment is about. */
-static uint64_t moment_of(const struct report *report)
-{
-    return report->has_to ? report->to_ms : report->last_ms;
-}
-
 static json_t *json_covers(const struct report *report, const struct source *source,
                            const struct audit_result *result)
 {
@@ -258,7 +259,7 @@ static json_t *json_covers(const struct report *report, const struct source *sou
         "trust_file", trust, "cosigners", json_cosigners(source), "from",
         report->has_from ? out_json_time(report->from_ms) : json_null(), "to",
         report->has_to ? out_json_time(report->to_ms) : json_null(), "moment",
-        report->of_moment ? out_json_time(moment_of(report)) : json_null(), "model",
+        report->of_moment ? out_json_time(report_moment(report)) : json_null(), "model",
         json_scope(&report->scopes[REPORT_MODEL]), "environment",
         json_scope(&report->scopes[REPORT_ENVIRONMENT]), "complete", why == NULL, "reason", why,
         "proven_by", why == NULL ? proof_of(report, result, proof) : NULL);
@@ -276,8 +277,8 @@ static void print_covers(const struct report *report, const struct source *sourc
         if (report->scopes[i].subject[0] != '\0')
             (void)fprintf(to, "only       %s\n", report->scopes[i].subject);
     if (report->of_moment)
-        (void)fprintf(to, "moment     %s%s\n", out_time_ms(moment_of(report), until),
-                      report->has_to ? "" : ", that of the newest record");
+        (void)fprintf(to, "moment     %s%s\n", out_time_ms(report_moment(report), until),
+                      report->has_to ? "" : ", now");
     if (report->has_from || report->has_to)
         (void)fprintf(to, "interval   from %s to before %s: %llu records\n",
                       report->has_from ? out_time_ms(report->from_ms, from) : "genesis",

@@ -94,9 +94,13 @@ enum tally_err report_scope_learn(struct report *report, const struct replay_ite
 /* Only by its own columns: details name what others have, too. */
 static bool is_row_about(const struct report_scope *scope, const json_t *row)
 {
+    const char *environment = json_string_value(json_object_get(row, "environment"));
     const char *key;
     json_t *member;
 
+    if (environment != NULL && is_below(scope->subject, "environment") &&
+        strcmp(environment, strchr(scope->subject, '/') + 1) == 0)
+        return true;
     json_object_foreach((json_t *)row, key, member)
     {
         if (json_is_string(member) && names(scope, member)) return true;

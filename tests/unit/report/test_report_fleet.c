@@ -1,0 +1,236 @@
+/* Goal: reports and evidence packs cover everything that is serving, and agree with
+ * `tally check`. Method: commands against a real ledger in memory, then reports on its
+ * export. */
+#include <check.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "support/check_main.h"
+#include "support/command/cli_fleet.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+
+#define AS       cli_fleet_as
+#define EVALUATE "evaluate --version=a/1 --tests=report --result=passed "
+#define OVERRIDE "set aside --file=report --with=approver --subject="
+#define WITHDRAW "dataset withdraw --dataset=d --scope=all --records-count=1 --effective="
+
+static json_t *report;
+
+static void teardown(void)
+{
+    json_decref(report);
+    report = NULL;
+    cli_people_close();
+}
+
+static void go_live(const char *version, uint32_t seed, const char *options)
+{
+    cli_fleet_register(version, seed, "--trained-on=d");
+    cli_fleet_approve(version);
+    cli_fleet_deploy(version, options);
+}
+
+/* Returns the number of rows. */
+static size_t ask(const char *words)
+{
+    const int status = cli_run("report %s --from-log=log --trust=trust --jobs=1 --json", words);
+
+    ck_assert_msg(status == 0, "%s: %d: %s", words, status, cli_run_err);
+    json_decref(report);
+    report = json_loads(cli_run_out, 0, NULL);
+    return json_array_size(json_object_get(report, "rows"));
+}
+
+static void expect(size_t row, const char *column, const char *want)
+{
+    const char *text = json_string_value(
+        json_object_get(json_array_get(json_object_get(report, "rows"), row), column));
+
+    ck_assert_msg(text != NULL && strcmp(text, want) == 0, "row %zu has no %s '%s':\n%.3000s",
+                  row, column, want, cli_run_out);
+}
+
+START_TEST(live_has_everything_that_is_serving)
+{
+    static const char *const rows[][3] = {
+        {"differs", "", "unknown"},
+        {"observed", "model/a/version/1", ""},
+        {"deployed", "model/c/version/1", "revoked"},
+        {"rolling out", "model/a/version/2", ""},
+        {"alias", "model/c/version/1", "revoked"},
+    };
+
+    go_live("a/1", 1, "");
+    go_live("c/1", 2, "--add");
+    cli_fleet_register("a/2", 3, "");
+    cli_fleet_approve("a/2");
+    AS("everyone", 0, "deploy start --endpoint=e --version=a/2");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=a1 --claimed-version=a/1");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=bytes --add");
+    AS("everyone", 0,
+       "alias set --model=c --alias=best --environment=production --version=c/1");
+    AS("everyone", 0,
+       "alias set --model=a --alias=gone --environment=production --version=a/1");
+    AS("everyone", 0, "alias remove --model=a --alias=gone --environment=production");
+    AS("everyone", 0, "revoke --version=c/1 --cause=safety --with=approver");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("live --on=2023-11-14 --environment=production"), 5);
+    for (size_t i = 0; i < 5; i++) {
+        expect(i, "state", rows[i][0]);
+        expect(i, "version", rows[i][1]);
+        expect(i, "reason", rows[i][2]);
+        expect(i, "may_run", rows[i][2][0] == '\0' ? "yes" : "no");
+    }
+    expect(1, "observed_version", "model/a/version/1");
+    expect(4, "alias", "model/c@best");
+    ck_assert_uint_eq(ask("live --environment=staging"), 0);
+    ck_assert_uint_eq(ask("overdue --on=2023-11-14"), 5); /* none of them was evaluated */
+}
+END_TEST
+
+START_TEST(deadlines_pass_without_a_record)
+{
+    go_live("a/1", 1, "");
+    AS("author", 0, WITHDRAW "2023-12-01");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("live --at=2023-12-30"), 1);
+    expect(0, "may_run", "yes");
+    expect(0, "valid_until", "2023-12-31T00:00:00.000Z");
+    cli_must_print("\"type\": \"data_withdrawal\"");
+    ck_assert_int_eq(cli_run("report live --at=2023-12-30 --from-log=log --csv"), 0);
+    cli_must_print(",\"data_withdrawal\"\r\n");
+    ck_assert_uint_eq(ask("live --at=2023-12-31"), 1);
+    expect(0, "reason", "data_withdrawn");
+    ck_assert_uint_eq(ask("live"), 1); /* by the clock */
+    expect(0, "reason", "data_withdrawn");
+}
+END_TEST
+
+START_TEST(overdue_ages_each_suite)
+{
+    go_live("a/1", 1, "");
+    AS("evaluator", 0, EVALUATE "--category=fairness --suite=groups");
+    cli_fleet_wait(10);
+    AS("evaluator", 0, EVALUATE "--category=quality --suite=accuracy");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("overdue --max-age=5d --on=2023-11-25"), 2);
+    expect(0, "suite", "groups");
+    expect(0, "late_by", "6d1h46m");
+    expect(1, "what", "monitoring");
+}
+END_TEST
+
+START_TEST(overdue_lists_expired_approvals)
+{
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_register("a/2", 2, "");
+    cli_fleet_approve("a/1");
+    cli_fleet_approve("a/2");
+    cli_fleet_wait(50);
+    cli_fleet_approve("a/2");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("overdue --on=2024-02-01"), 0);
+    ck_assert_uint_eq(ask("overdue --on=2024-03-01 --environment=production"), 1);
+    expect(0, "what", "approval");
+    expect(0, "subject", "model/a/version/1");
+    ck_assert_uint_eq(ask("overdue"), 2);
+}
+END_TEST
+
+START_TEST(derived_follows_merges)
+{
+    cli_fleet_register("a/1", 1, "--trained-on=d");
+    cli_fleet_register("a/2", 2, "--merges=a/1");
+    AS("author", 0, "base register --base=merged a2");
+    cli_fleet_register("c/1", 3, "");
+    AS("author", 0, "register --model=c --version=2 --base=base/merged c1");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("derived --dataset=dataset/d"), 3);
+    expect(1, "subject", "model/a/version/2");
+    expect(2, "subject", "model/c/version/2");
+}
+END_TEST
+
+/* ---- evidence packs ---- */
+
+/* The page of a new pack, which must verify, without its markup. */
+static const char *pack_text(const char *what)
+{
+    static char text[256 * 1024];
+    char words[128];
+    size_t size = 0;
+
+    (void)snprintf(words, sizeof words, "pack --out=pack %s", what);
+    cli_fleet_export();
+    (void)ask(words);
+    ck_assert_msg(cli_run("verify --trust=trust pack") == 0, "%s", cli_run_err);
+    for (const char *at = (const char *)cli_run_read("pack/evidence.html").data; *at != '\0';
+         at++) {
+        if (*at == '<') at = strchr(at, '>');
+        if (*at != '>' && size + 1 < sizeof text) text[size++] = *at;
+    }
+    text[size] = '\0';
+    return text;
+}
+
+static void expect_text(const char *page, const char *text)
+{
+    ck_assert_msg(strstr(page, text) != NULL, "the page lacks '%s'", text);
+}
+
+START_TEST(pack_has_findings_under_other_names)
+{
+    go_live("a/1", 1, "");
+    cli_fleet_register("c/1", 1, "");
+    AS("everyone", 0, "revoke --version=c/1 --cause=safety --with=approver");
+    const char *page =
+        pack_text(_i == 0 ? "--subject=model/a/version/1" : "--environment=production");
+    expect_text(page, "everyone revoked model/c/version/1");
+    if (_i == 0) expect_text(page, "model/a/version/1 contains weights of this version");
+}
+END_TEST
+
+START_TEST(pack_tells_what_records_mean)
+{
+    go_live("a/1", 1, "--add");
+    cli_fleet_approve("a/1");
+    AS("approver", 0, "withdraw --version=a/1 --approval --environment=production");
+    cli_fleet_approve("a/1");
+    AS("author", 0, WITHDRAW "2023-01-01");
+    AS("everyone", 0, OVERRIDE "dataset/d");
+    AS("everyone", 0, OVERRIDE "dataset/d --for=a/1");
+    AS("everyone", 0, OVERRIDE "dataset/d --entirely");
+    const char *page = pack_text("--subject=model/a/version/1");
+    const char *withdrawal =
+        strstr(page, "approver withdrew the approval of model/a/version/1 in production.");
+
+    ck_assert_ptr_nonnull(withdrawal);
+    ck_assert(strstr(page, "renewed the approval of model/a/version/1 in production") <
+              withdrawal);
+    expect_text(page, "renewed the approval");
+    expect_text(page, "live at endpoint/e, beside what was live there");
+    expect_text(page,
+                "overrode the withdrawal of dataset/d for artifacts that had already served");
+    expect_text(page, "overrode a record about dataset/d, only for model/a/version/1.");
+    expect_text(page, "overrode a record about dataset/d entirely.");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("report_fleet");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, cli_fleet_open, teardown);
+    tcase_add_test(all, live_has_everything_that_is_serving);
+    tcase_add_test(all, deadlines_pass_without_a_record);
+    tcase_add_test(all, overdue_ages_each_suite);
+    tcase_add_test(all, overdue_lists_expired_approvals);
+    tcase_add_test(all, derived_follows_merges);
+    tcase_add_loop_test(all, pack_has_findings_under_other_names, 0, 2);
+    tcase_add_test(all, pack_tells_what_records_mean);
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}

@@ -1,0 +1,39 @@
+/* serving - everything that is serving at a report's moment, each with its eligibility.
+ *
+ * The records of the audit supply the names of endpoints and aliases, and the replayed state
+ * says what they serve. The questions are those of `tally status`. One thread. */
+#ifndef REPORT_SERVING_H
+#define REPORT_SERVING_H
+
+#include "governance/state/serving.h"
+#include "report/report.h"
+
+/* An endpoint or an alias of an environment, and what it serves. */
+struct report_place {
+    const char *endpoint;    /* endpoint/<name>; "" for an alias */
+    const char *alias;       /* model/<name>@<alias>; "" for an endpoint */
+    const char *environment; /* its name */
+    struct endpoint served;  /* an alias has one item; an endpoint may have none */
+};
+
+/* Learn the names in a record. It uses report->maps[0] and [1]. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err report_serving_learn(struct report *report,
+                                                    const struct replay_item *item);
+
+typedef enum tally_err report_place_visitor(struct report *report, struct ledger_replay *replay,
+                                            const struct report_place *place);
+/* Visit the endpoints and then the aliases, each by name. A place lives in report->arena.
+ * Errors: TALLY_E_NO_MEMORY, or those of `visit`. */
+TALLY_NODISCARD enum tally_err report_serving_visit(struct report *report,
+                                                    struct ledger_replay *replay,
+                                                    report_place_visitor *visit);
+
+/* May this item of the place run there at the report's moment? The result lives until the
+ * replay is used again. Errors: as replay_eligibility. */
+TALLY_NODISCARD enum tally_err report_serving_answer(struct report *report,
+                                                     struct ledger_replay *replay,
+                                                     const struct report_place *place,
+                                                     const struct served *item,
+                                                     struct eligibility *ret_eligibility);
+
+#endif
