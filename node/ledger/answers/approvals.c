@@ -3,6 +3,9 @@
 #include <tally/client.h>
 
 #include "crypto/hash.h"
+#include "event/level.h"
+#include "governance/eligibility/eligibility.h"
+#include "governance/state/terms.h"
 #include "ledger/answers/gate.h"
 #include "ledger/ledger_internal.h"
 
@@ -22,7 +25,6 @@ struct asking {
     const struct tally_approvals_query *query;
     struct gate gate;
     struct arena *scratch; /* of one leaf */
-    struct inputs inputs;  /* of one version */
     struct tally_approval rows[PAGE + 1];
     size_t count;
 };
@@ -36,29 +38,47 @@ struct subject {
     struct request request;
 };
 
-/* Why can nothing complete the request any more? Asking anew helps when the version itself is
+/* From feature level 4 on, an approval or its withdrawal ends every older request. */
+static enum tally_err is_superseded(const struct entries *entries,
+                                    const struct tally_hash *name,
+                                    const struct tally_approval *row, bool *ret_superseded)
+{
+    struct event_place place = {.index = 0};
+    struct terms terms = {.changed_index = 0};
+    bool found;
+    enum tally_err err = event_place_get(entries, name, &found, &place);
+
+    if (err == TALLY_OK)
+        err = terms_get(entries, row->version, text_bytes(row->environment), &terms);
+    *ret_superseded = place.index < terms.changed_index;
+    return err;
+}
+
+/* Why can nothing complete the request any more? A new request helps if the version itself is
  * fine. */
-static enum tally_err find_end(struct asking *asking, const struct subject *subject,
-                               struct tally_approval *row)
+static enum tally_err find_end(struct asking *asking, const struct tally_hash *name,
+                               const struct subject *subject, struct tally_approval *row)
 {
     const struct entries *entries = &asking->gate.govern.entries;
-    const struct tally_hash *root = &subject->topic.manifest_root;
-    const enum reach reach = reach_at(asking->gate.governance.level, REACH_ANYWHERE);
-    struct home about;
-    enum tally_err err = words_about(entries, root, reach, 0, &about);
+    const bool renewable = asking->gate.governance.level >= LEVEL_ELIGIBILITY;
+    const char *obstacle = NULL;
+    bool final = false, superseded = false;
+    enum tally_err err = eligibility_obstacle(entries, row->version,
+                                              asking->gate.govern.time_ms, &obstacle, &final);
 
-    if (err == TALLY_OK) err = inputs_of(entries, root, reach, 0, &asking->inputs);
+    if (err == TALLY_OK && renewable) err = is_superseded(entries, name, row, &superseded);
     if (err != TALLY_OK) return err;
-    if (about.mark.status == MARK_REVOKED)
-        row->stuck = "the bytes are revoked";
-    else if (inputs_tainted(&asking->inputs))
-        row->stuck = "it is built on something that is revoked";
+    if (final)
+        row->stuck = obstacle;
     else if (subject->topic.ended)
         row->stuck = "the version is retired";
-    else if (subject->stage.approved)
+    else if (subject->stage.approved && !renewable)
         row->stuck = "the version is approved there already";
     row->again = row->stuck[0] == '\0';
-    if (row->again && row->expires_ms != 0 && asking->gate.govern.time_ms >= row->expires_ms)
+    if (row->again && superseded)
+        row->stuck = "it is older than the last approval or withdrawal";
+    else if (row->again && row->expires_ms != 0 &&
+             asking->gate.govern.time_ms >= row->expires_ms)
         row->stuck = "it expired";
     else if (row->again && !hash_equal(&subject->request.policy_digest, &asking->gate.digest))
         row->stuck = "another policy is in force";
@@ -105,7 +125,7 @@ static enum tally_err put_request(struct asking *asking, const struct tally_hash
     row->time_ms = request->time_ms;
     row->expires_ms = request->expires_ms;
     if (row->by == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = find_end(asking, subject, row);
+    const enum tally_err err = find_end(asking, name, subject, row);
     return err == TALLY_OK ? put_votes(asking, name, request->approvals_count, row, votes)
                            : err;
 }
@@ -128,6 +148,8 @@ static enum tally_err add_row(struct asking *asking, const char *version,
     memcpy(row->transition, subject->stage.transition.bytes, sizeof row->transition);
     if (err == TALLY_OK && name != NULL) err = put_request(asking, name, subject, row, votes);
     if (err == TALLY_OK && row->stuck[0] == '\0') err = gate_try(&asking->gate, row, votes);
+    if (err == TALLY_OK && row->stuck[0] == '\0' && name != NULL)
+        err = gate_add_notices(&asking->gate, row);
     if (err == TALLY_OK) asking->count++;
     return err;
 }
@@ -161,11 +183,12 @@ static enum tally_err add_request(struct asking *asking, const char *version,
 
 /* ---- every open request ---- */
 
-/* The newest request for each version in each environment where it is not approved. */
+/* The newest request for each version in each environment where it can be approved. */
 struct scan {
     char versions[PAGE][LIMIT_SUBJECT_SIZE + 1];
     struct tally_hash requests[PAGE];
     uint32_t count, seen;
+    bool renewable; /* a version that is approved can be approved again */
     bool damaged;
     char next[LIMIT_SUBJECT_SIZE + 1]; /* version/environment to go on with; "": it is done */
 };
@@ -184,7 +207,7 @@ static bool look_at(void *context, struct bytes key, struct bytes value)
                        (const char *)environment.data);
         return false;
     }
-    if (stage.approved || hash_is_zero(&stage.request)) return true;
+    if ((stage.approved && !scan->renewable) || hash_is_zero(&stage.request)) return true;
     memcpy(scan->versions[scan->count], version.data, version.size); /* the rest is zeros */
     scan->requests[scan->count++] = stage.request;
     return true;
@@ -201,6 +224,7 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
     enum tally_err err;
 
     if (scan == NULL) return TALLY_E_NO_MEMORY;
+    scan->renewable = asking->gate.governance.level >= LEVEL_ELIGIBILITY;
     entry_key_make('x', every, strlen(every), &first);
     from = first;
     if (is_named(after)) { /* a key has a zero before the environment */

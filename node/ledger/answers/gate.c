@@ -1,9 +1,13 @@
 #include "ledger/answers/gate.h"
 
+#include <stdio.h>
+
 #include "governance/authority/person.h"
-#include "governance/eligibility/legacy/standing.h"
+#include "governance/eligibility/eligibility.h"
+#include "governance/eligibility/notice.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rules/release/stages.h"
+#include "governance/rules/view.h"
 
 enum tally_err gate_open(const struct entries *entries, uint64_t index, uint64_t now_ms,
                          const char *person, struct gate *ret_gate)
@@ -142,24 +146,20 @@ static bool counts(const struct gate *gate, const struct policy_approval *approv
     return false;
 }
 
-/* The ledger's own: what was said against the bytes. */
+/* The ledger's own demand, listed only while it is not met. */
 static enum tally_err put_obstacle(struct gate *gate, struct tally_approval *approval,
                                    struct tally_demand *demand)
 {
-    const struct entries *entries = &gate->govern.entries;
-    struct standing *standing = arena_alloc(entries->arena, sizeof *standing);
-    char text[STANDING_TEXT_SIZE];
-    struct tally_hash root;
-    enum tally_err err = TALLY_E_NO_MEMORY;
+    const char *obstacle = NULL;
+    bool final = false;
+    const enum tally_err err = eligibility_obstacle(&gate->govern.entries, approval->version,
+                                                    gate->govern.time_ms, &obstacle, &final);
 
-    memcpy(root.bytes, approval->manifest_root, sizeof root.bytes);
-    if (standing != NULL) err = standing_obstacle(entries, &root, standing);
-    if (err != TALLY_OK || standing->answer == STANDING_APPROVED) return err;
-    standing_text(standing, text);
-    demand->text = "weights against which nothing is said, under whatever name";
-    demand->lacks = keep(gate, text_bytes(text), &err);
+    if (err != TALLY_OK || obstacle == NULL) return err;
+    demand->text = "no finding against its weights or inputs, under any name";
+    demand->lacks = obstacle;
     approval->demands_count++;
-    return err;
+    return TALLY_OK;
 }
 
 static enum tally_err put_demands(struct gate *gate, struct tally_approval *approval)
@@ -211,8 +211,9 @@ static enum tally_err is_sound(const struct gate *gate, uint32_t i, bool *ret_so
 }
 
 /* Which votes do not count any more, and did the person vote? `given` is what the policy was
- * asked with for each of them. A sound one is stale only because a result fell that all judge
- * by: no other vote would count either. */
+ * asked with for each of them. A sound one is stale for one of two reasons: a result that the
+ * request lists has fallen, so that no other vote would count either; or the voter lost the
+ * authority for a while, and may vote again. */
 static enum tally_err judge_votes(struct gate *gate, const struct policy_approval *given,
                                   struct tally_approval *approval, struct tally_vote *votes,
                                   bool *ret_voted)
@@ -226,13 +227,15 @@ static enum tally_err judge_votes(struct gate *gate, const struct policy_approva
         bool sound = false;
 
         err = is_sound(gate, i, &sound);
-        if (sound && gate->person != NULL && strcmp(votes[i].by, gate->person) == 0)
+        const bool lapsed = sound && given[i].stale && view_evidence_stands(gate->facts);
+        if (sound && !lapsed && gate->person != NULL && strcmp(votes[i].by, gate->person) == 0)
             *ret_voted = true;
-        if (sound && given[i].stale)
+        if (sound && given[i].stale && !lapsed)
             approval->stuck = "a result that it lists failed since, or was taken back";
         if (err != TALLY_OK || counts(gate, &given[i], &clause) || clause == NULL) continue;
         (void)policy_text_approval(clause, &gate->facts->view.view, &given[i], text);
-        votes[i].lost = keep(gate, text_bytes(text), &err);
+        votes[i].lost = lapsed ? "the voter lost the role or was suspended after voting"
+                               : keep(gate, text_bytes(text), &err);
     }
     return err;
 }
@@ -282,34 +285,34 @@ enum tally_err gate_try(struct gate *gate, struct tally_approval *approval,
     return err;
 }
 
-enum tally_err gate_outdated(struct gate *gate, const char *version, const char *environment,
-                             const struct tally_hash *root, const char **ret_text)
+enum tally_err gate_add_notices(struct gate *gate, struct tally_approval *approval)
 {
-    const struct policy *policy = &gate->govern.policy.policy;
-    struct policy_view *view = &gate->facts->view.view;
-    struct tally_approval approval = {.version = version, .environment = environment};
-    struct policy_decision decision;
-    char text[POLICY_TEXT_SIZE + 32] = "the policy asks today for ";
-    enum tally_err err;
+    const struct decide_governed *governed = &gate->facts->facts.governed;
+    const enum policy_tier tier = gate->facts->view.view.tier;
+    const struct tally_warning *warnings = NULL;
+    char text[1024];
+    size_t count = 0;
+    enum tally_err err = eligibility_review(&gate->govern.entries, approval->version,
+                                            text_bytes(approval->environment),
+                                            gate->govern.time_ms, &warnings, &count);
 
-    *ret_text = NULL;
-    memcpy(approval.manifest_root, root->bytes, sizeof approval.manifest_root);
-    err = gather(gate, &approval);
-    if (err != TALLY_OK || gate->facts->facts.governed.policy == NULL ||
-        gate->facts->facts.governed.too_many)
-        return err;
-    add_anybody(&gate->facts->view);
-    policy_decide(policy, view, &decision, gate->misses);
-    for (uint32_t i = 0; i < gate->misses->count && err == TALLY_OK; i++) {
-        const struct policy_miss *miss = &gate->misses->items[i];
-        const struct policy_rule *rule = &policy->rules[miss->rule];
-        const struct policy_clause *clause = &rule->clauses[miss->clause];
-
-        if (rule->effect != POLICY_EFFECT_REQUIRE || clause->type != POLICY_CLAUSE_EVIDENCE)
-            continue;
-        (void)policy_text_clause(policy, clause, text + strlen(text));
-        *ret_text = keep(gate, text_bytes(text), &err);
-        break;
+    if (err != TALLY_OK) return err;
+    struct tally_demand *demands = arena_zalloc(
+        gate->govern.entries.arena, approval->demands_count + 1 + count, sizeof *demands);
+    if (demands == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < approval->demands_count; i++) demands[i] = approval->demands[i];
+    approval->demands = demands;
+    if (governed->policy != NULL && !governed->too_many && tier != 0) {
+        (void)snprintf(text, sizeof text, NOTICE_TIER "%s",
+                       policy_word_text(POLICY_WORD_TIER, tier));
+        demands[approval->demands_count++] =
+            (struct tally_demand){keep(gate, text_bytes(text), &err), ""};
+    }
+    for (size_t i = 0; i < count; i++) {
+        (void)snprintf(text, sizeof text, NOTICE_WARNING "%s: %s", warnings[i].type,
+                       warnings[i].text);
+        demands[approval->demands_count++] =
+            (struct tally_demand){keep(gate, text_bytes(text), &err), ""};
     }
     return err;
 }

@@ -32,12 +32,9 @@ void gate_close(struct gate *gate);
 TALLY_NODISCARD enum tally_err gate_try(struct gate *gate, struct tally_approval *approval,
                                         struct tally_vote *votes);
 
-/* Which result would the policy in force ask for if the version were to be approved there
- * today? *ret_text is NULL when it has all: tests grow old, and a newer policy may ask for
- * more. An approval stands without them. */
-TALLY_NODISCARD enum tally_err gate_outdated(struct gate *gate, const char *version,
-                                             const char *environment,
-                                             const struct tally_hash *root,
-                                             const char **ret_text);
+/* After gate_try(), append the tier that chooses the gate and the warnings for approvers to the
+ * demands (governance/eligibility/notice.h). */
+TALLY_NODISCARD enum tally_err gate_add_notices(struct gate *gate,
+                                                struct tally_approval *approval);
 
 #endif

@@ -7,11 +7,13 @@
 #include "command/commands.h"
 #include "crypto/keyfile.h"
 #include "event/event_types.h"
+#include "governance/eligibility/notice.h"
 #include "log/cluster.h"
 #include "report/dossier.h"
+#include "report/request_print.h"
 #include "workflow/workflow.h"
 
-enum { ARENA_SIZE_MAX = 256 * 1024 * 1024, LINE_SIZE = 1024 };
+enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 
 struct inbox {
     struct cli *cli;
@@ -58,12 +60,36 @@ static json_t *approvals_of(const struct tally_approval *request)
     return list;
 }
 
+/* The rest of a text behind this prefix; NULL if it begins otherwise. */
+static const char *behind(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+/* If the demand is a notice, put it into the row and return true. */
+static bool add_notice(const struct tally_demand *demand, json_t *row)
+{
+    const char *tier = behind(demand->text, NOTICE_TIER);
+    const char *warning = behind(demand->text, NOTICE_WARNING);
+    const char *text = warning == NULL ? NULL : strstr(warning, ": ");
+
+    if (tier != NULL) (void)json_object_set_new(row, "tier", json_string(tier));
+    if (text != NULL)
+        (void)json_array_append_new(json_object_get(row, "warnings"),
+                                    json_pack("{s:s%, s:s}", "type", warning,
+                                              (size_t)(text - warning), "text",
+                                              text + strlen(": ")));
+    return tier != NULL || text != NULL;
+}
+
 /* What the policy asks for, and what each of that still lacks: "" if nothing. */
 static void add_demands(const struct tally_approval *request, json_t *row)
 {
     json_t *asks = json_array(), *lacks = json_array();
 
+    (void)json_object_set_new(row, "warnings", json_array());
     for (size_t i = 0; i < request->demands_count; i++) {
+        if (add_notice(&request->demands[i], row)) continue;
         (void)json_array_append_new(asks, json_string(request->demands[i].text));
         (void)json_array_append_new(lacks, json_string(request->demands[i].lacks));
     }
@@ -127,6 +153,7 @@ static void insert(json_t *list, json_t *row)
 
 static enum tally_err add_request(struct inbox *inbox, const struct tally_approval *request)
 {
+    static const uint8_t none[TALLY_HASH_BYTES];
     const char *why = not_for_me(inbox, request);
     const bool is_mine = strcmp(request->by, inbox->me) == 0;
     const bool is_stuck = request->stuck[0] != '\0';
@@ -149,6 +176,8 @@ static enum tally_err add_request(struct inbox *inbox, const struct tally_approv
     }
     if (why != NULL) (void)json_object_set_new(row, "not_for_you", json_string(why));
     if (is_ready) (void)json_object_set_new(row, "ready", json_true());
+    if (memcmp(request->transition, none, sizeof none) != 0)
+        (void)json_object_set_new(row, "renewal", json_true());
     add_demands(request, row);
     err =
         say(inbox, dossier_read(inbox->client, request->version, inbox->arena, &dossier, &diag),
@@ -206,124 +235,6 @@ static const char *text_in(const json_t *object, const char *key)
     return text == NULL ? "" : text;
 }
 
-static void print_result(struct cli *cli, const json_t *result)
-{
-    const json_t *metrics = json_object_get(result, "metrics"), *value = NULL;
-    const char *name = NULL;
-    char line[LINE_SIZE];
-    size_t at = (size_t)snprintf(
-        line, sizeof line, "%s%s%s: %s, by %s at %s", text_in(result, "kind"),
-        text_in(result, "suite")[0] == '\0' ? "" : " ", text_in(result, "suite"),
-        text_in(result, "result"), text_in(result, "by"), text_in(result, "time"));
-
-    json_object_foreach((json_t *)metrics, name, value)
-    {
-        if (at < sizeof line)
-            at += (size_t)snprintf(line + at, sizeof line - at, "; %s %s", name,
-                                   json_string_value(value));
-    }
-    out_line(cli, "  result", "%s", line);
-}
-
-static void print_facts(struct cli *cli, const json_t *facts)
-{
-    const json_t *item = NULL, *base = json_object_get(facts, "base");
-    const json_t *config = json_object_get(facts, "config");
-    size_t i = 0;
-
-    out_line(cli, "  bytes", "%s, %s%s%s%s", text_in(facts, "manifest_root"),
-             text_in(facts, "kind"), config == NULL ? "" : " ", text_in(config, "method"),
-             json_is_true(json_object_get(facts, "pickle"))
-                 ? "; some file can run code when it is loaded"
-                 : "");
-    out_line(cli, "  author", "%s at %s", text_in(facts, "registered_by"),
-             text_in(facts, "registered"));
-    out_line(cli, "  base", "%s, %s", text_in(base, "subject"), text_in(base, "state"));
-    if (json_array_size(json_object_get(facts, "data")) == 0)
-        out_line(cli, "  data", "no data set is named");
-    json_array_foreach(json_object_get(facts, "data"), i, item)
-    {
-        out_line(cli, "  data", "%s, %s", text_in(item, "subject"), text_in(item, "state"));
-    }
-    if (json_array_size(json_object_get(facts, "results")) == 0)
-        out_line(cli, "  result", "there is none");
-    json_array_foreach(json_object_get(facts, "results"), i, item)
-    {
-        print_result(cli, item);
-    }
-}
-
-static void print_active(struct cli *cli, const json_t *active)
-{
-    const json_t *change = NULL;
-    size_t i = 0;
-
-    if (active == NULL) {
-        out_line(cli, "  in use", "no other version");
-        return;
-    }
-    out_line(cli, "  in use", "%s%s%s", text_in(active, "version"),
-             text_in(active, "endpoint")[0] == '\0' ? "" : " at ", text_in(active, "endpoint"));
-    json_array_foreach(json_object_get(active, "changes"), i, change)
-    {
-        out_line(cli, "  changes", "%s", json_string_value(change));
-    }
-}
-
-/* What there is to know of it without a look at the version. */
-static void print_asked(struct cli *cli, const json_t *row)
-{
-    out_line(cli, "request", "%s for %s", text_in(row, "version"), text_in(row, "environment"));
-    out_line(cli, "  asked", "by %s at %s%s%s", text_in(row, "by"), text_in(row, "time"),
-             text_in(row, "expires")[0] == '\0' ? "" : ", until ", text_in(row, "expires"));
-}
-
-static void print_request(struct cli *cli, const json_t *row)
-{
-    const json_t *item = NULL;
-    bool lacks_more = false;
-    size_t i = 0;
-
-    print_asked(cli, row);
-    print_facts(cli, json_object_get(row, "facts"));
-    print_active(cli, json_object_get(row, "active"));
-    json_array_foreach(json_object_get(row, "approvals"), i, item)
-    {
-        out_line(cli, "  approved", "by %s at %s", text_in(item, "by"), text_in(item, "time"));
-        if (text_in(item, "lost")[0] != '\0')
-            out_line(cli, "  lost", "%s", text_in(item, "lost"));
-    }
-    json_array_foreach(json_object_get(row, "policy_asks"), i, item)
-    {
-        const char *lacks =
-            json_string_value(json_array_get(json_object_get(row, "policy_lacks"), i));
-
-        out_line(cli, "  policy", "asks for %s%s%s", json_string_value(item),
-                 lacks[0] == '\0' ? "" : ": ", lacks);
-        lacks_more |= lacks[0] != '\0';
-    }
-    if (json_is_true(json_object_get(row, "ready")))
-        out_line(cli, "  next", "no approval is missing%s: tally promote %s",
-                 lacks_more ? "; when the rest is there" : "", text_in(row, "options"));
-    if (text_in(row, "not_for_you")[0] != '\0') {
-        out_line(cli, "  note", "%s", text_in(row, "not_for_you"));
-        return;
-    }
-    out_line(cli, "  answer", "tally approve %s", text_in(row, "options"));
-    out_line(cli, "  or", "tally reject %s --cause=CAUSE", text_in(row, "options"));
-}
-
-static void print_stuck(struct cli *cli, const json_t *row)
-{
-    print_asked(cli, row);
-    out_line(cli, "  stuck", "%s: nothing can complete it any more", text_in(row, "why"));
-    if (json_is_true(json_object_get(row, "again")))
-        out_line(cli, "  next", "ask anew: tally request %s", text_in(row, "options"));
-    else
-        out_line(cli, "  next", "whoever asked can take it back: tally withdraw %s",
-                 text_in(row, "options"));
-}
-
 static enum tally_err print_inbox(struct inbox *inbox)
 {
     struct cli *cli = inbox->cli;
@@ -336,7 +247,7 @@ static enum tally_err print_inbox(struct inbox *inbox)
                                        (int)inbox->hidden));
     json_array_foreach(inbox->requests, i, item)
     {
-        print_request(cli, item);
+        request_print(cli, item);
     }
     json_array_foreach(inbox->others, i, item)
     {
@@ -349,7 +260,7 @@ static enum tally_err print_inbox(struct inbox *inbox)
                  inbox->me[0] == '\0' ? "anybody" : inbox->me);
     json_array_foreach(inbox->stuck, i, item)
     {
-        print_stuck(cli, item);
+        request_print_stuck(cli, item);
     }
     if (inbox->hidden > 0)
         out_line(cli, NULL, "%u more that do not wait for you: --all shows them",
@@ -432,15 +343,14 @@ const struct cli_command command_pending = {
     .options_count = CLI_COUNT(options),
     .summary = "show what waits for your answer, with the facts to judge it by",
     .description =
-        "Open requests for approval: the version's bytes, its base model and data sets and "
-        "what "
-        "was last said of them, the newest results, what the policy asks for, who has "
-        "approved, "
-        "and what is different from the version that is in use there. Then emergencies that "
-        "nobody has reviewed, and erasures that are due.\n\n"
-        "Requests of yours that nothing can complete any more stand apart: the policy was "
-        "replaced, "
-        "they expired, or the bytes were revoked.\n\n"
+        "For each open request it shows the version's artifact, its base, data sets and source "
+        "versions, the newest results, the risk tier that chooses the gate, what the policy "
+        "asks for, who has approved, and what differs from the version in use there. It warns "
+        "of earlier rejections, open incidents, monitoring breaches and rollbacks of the same "
+        "weights. Then it lists emergencies that nobody has reviewed, and erasures that are "
+        "due.\n\n"
+        "Your requests that can no longer be completed are listed separately: the policy was "
+        "replaced, they expired, or the weights were revoked.\n\n"
         "It is the word of the leader; 'tally report bundle' proves the same from the whole "
         "log.",
     .examples = "tally pending --key=alice",

@@ -63,20 +63,25 @@ static void decimal_text(const json_t *decimal, char to[TEXT_SIZE])
 
 /* ---- inputs -------------------------------------------------------------------------- */
 
-/* What was last said of a base model or a data set. */
+/* What was last said of a base model, a data set or a source version, under this name. */
 static const char *state_of(const struct history *history, struct arena *arena)
 {
     const char *state = "fine";
+    bool in_quarantine = false;
 
     for (uint32_t i = 0; i < history->count; i++) {
         const struct event *event = &history->events[i].event;
 
         if (event->type == EVENT_BASE_MODEL_STATUS) state = word_of(event, "status", arena);
-        if (event->type == EVENT_DATASET_QUARANTINED) state = "in quarantine";
-        if (event->type == EVENT_DATASET_RELEASED) state = "fine";
+        if (event->type == EVENT_VERSION_REVOKED) state = "revoked";
         if (event->type == EVENT_DATASET_CONSENT_WITHDRAWN) state = "consent withdrawn";
+        if (event->type == EVENT_DATASET_QUARANTINED ||
+            event->type == EVENT_VERSION_QUARANTINED)
+            in_quarantine = true;
+        if (event->type == EVENT_DATASET_RELEASED || event->type == EVENT_VERSION_RELEASED)
+            in_quarantine = false;
     }
-    return state;
+    return in_quarantine ? "in quarantine" : state;
 }
 
 /* {subject, state} of an input. */
@@ -92,21 +97,43 @@ static enum tally_err read_input(struct work *work, const char *subject, json_t 
     return *ret_input == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* Add the data sets that an event was trained on. */
-static enum tally_err add_data(struct work *work, const struct event *event, json_t *list)
+/* Add an input to a list, unless it is there. */
+static enum tally_err add_input(struct work *work, const char *subject, json_t *list)
+{
+    json_t *input = NULL;
+
+    if (dossier_has_input(list, subject)) return TALLY_OK;
+    const enum tally_err err = read_input(work, subject, &input);
+    return err == TALLY_OK && json_array_append_new(list, input) != 0 ? TALLY_E_NO_MEMORY : err;
+}
+
+/* Add the inputs that an event refers to in this way. */
+static enum tally_err add_referred(struct work *work, const struct event *event,
+                                   enum event_rel rel, json_t *list)
 {
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++) {
         struct history_event named;
-        json_t *input = NULL;
 
-        if (event->refs[i].rel != REL_TRAINED_ON) continue;
+        if (event->refs[i].rel != rel) continue;
         err = history_event(cluster_of(work->client), &event->refs[i].event_hash, work->arena,
                             &named, work->diag);
-        if (err == TALLY_OK) err = read_input(work, named.event.subject, &input);
-        if (err == TALLY_OK && json_array_append_new(list, input) != 0) err = TALLY_E_NO_MEMORY;
+        if (err == TALLY_OK) err = add_input(work, named.event.subject, list);
     }
+    return err;
+}
+
+/* The versions that a merge or a quantised copy was made from. */
+static enum tally_err read_sources(struct work *work, const struct event *registered)
+{
+    json_t *sources = json_array();
+    enum tally_err err = add_referred(work, registered, REL_MERGES, sources);
+
+    for (uint32_t i = 0; i < registered->version_registered.merged_count && err == TALLY_OK;
+         i++)
+        err = add_input(work, registered->version_registered.merged[i].version, sources);
+    (void)json_object_set_new(work->dossier, "sources", sources);
     return err;
 }
 
@@ -122,14 +149,14 @@ static enum tally_err read_inputs(struct work *work, const struct event *registe
     enum tally_err err = read_input(work, registered->version_registered.base, &base);
 
     if (err == TALLY_OK) (void)json_object_set_new(work->dossier, "base", base);
-    if (err == TALLY_OK) err = add_data(work, registered, data);
+    if (err == TALLY_OK) err = add_referred(work, registered, REL_TRAINED_ON, data);
     if (err == TALLY_OK && run[0] != '\0') {
         (void)snprintf(subject, sizeof subject, "%.*s/run/%s", (int)(end - registered->subject),
                        registered->subject, run);
         err = history_read(cluster_of(work->client), subject, EVENT_RUN_STARTED, work->arena,
                            &history, work->diag);
         if (err == TALLY_OK) started = history_newest(&history, EVENT_RUN_STARTED);
-        if (started != NULL) err = add_data(work, &started->event, data);
+        if (started != NULL) err = add_referred(work, &started->event, REL_TRAINED_ON, data);
     }
     if (err == TALLY_OK) (void)json_object_set(work->dossier, "data", data);
     json_decref(data);
@@ -235,6 +262,23 @@ static void read_results(struct work *work, const struct history *history,
     (void)json_object_set_new(work->dossier, "results", list);
 }
 
+static void read_rejections(struct work *work, const struct history *history)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct history_event *item = &history->events[i];
+
+        if (item->event.type != EVENT_APPROVAL_REJECTED) continue;
+        (void)json_array_append_new(
+            list, json_pack("{s:s, s:o, s:o, s:s*}", "by", item->event.actor, "time",
+                            out_json_time(item->time_ms), "event",
+                            out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES), "cause",
+                            word_of(&item->event, "cause", work->arena)));
+    }
+    (void)json_object_set_new(work->dossier, "rejections", list);
+}
+
 /* ---- the dossier --------------------------------------------------------------------- */
 
 static enum tally_err read_version(struct work *work, const struct history *history)
@@ -262,7 +306,9 @@ static enum tally_err read_version(struct work *work, const struct history *hist
     json_decref(payload);
     if (work->dossier == NULL) return TALLY_E_NO_MEMORY;
     read_results(work, history, artifact);
-    return read_inputs(work, &item->event);
+    read_rejections(work, history);
+    const enum tally_err err = read_sources(work, &item->event);
+    return err == TALLY_OK ? read_inputs(work, &item->event) : err;
 }
 
 enum tally_err dossier_read(struct tally_client *client, const char *version,
@@ -291,27 +337,36 @@ static bool is_sibling(const char *subject, const char *version)
     return strncmp(subject, version, model) == 0 && strcmp(subject, version) != 0;
 }
 
-/* The version that is live there; *ret_size: records of the ledger. */
+/* The version that became live there last; *ret_size: records of the ledger. */
 static enum tally_err find_live(struct tally_client *client, const char *version,
                                 const char *environment, uint64_t *ret_size,
                                 json_t **ret_active, struct tally_diag *diag)
 {
-    char after[LIMIT_SUBJECT_SIZE + 1] = "";
-    const struct tally_live_query query = {.environment = environment, .after = after};
+    char after[2 * LIMIT_SUBJECT_SIZE] = "";
+    const struct tally_serving_query query = {
+        .environment = environment, .after = after, .without_answers = true};
+    uint64_t newest = 0;
 
     do {
-        const struct tally_live_result *result = NULL;
-        const enum tally_err err = cluster_calls->live(client, &query, &result, diag);
+        const struct tally_serving_result *result = NULL;
+        const enum tally_err err = cluster_calls->serving(client, &query, &result, diag);
 
         if (err != TALLY_OK) return err;
-        for (size_t i = 0; i < result->endpoints_count && *ret_active == NULL; i++)
-            if (is_sibling(result->endpoints[i].version, version))
-                *ret_active = json_pack("{s:s, s:s}", "version", result->endpoints[i].version,
-                                        "endpoint", result->endpoints[i].endpoint);
+        for (size_t i = 0; i < result->items_count; i++) {
+            const struct tally_serving *item = &result->items[i];
+
+            if (item->how != TALLY_SERVING_LIVE || !is_sibling(item->version, version) ||
+                (*ret_active != NULL && item->index <= newest))
+                continue;
+            newest = item->index;
+            json_decref(*ret_active);
+            *ret_active =
+                json_pack("{s:s, s:s}", "version", item->version, "endpoint", item->subject);
+        }
         (void)snprintf(after, sizeof after, "%s", result->next);
         *ret_size = result->size;
         cluster_calls->free_result(result);
-    } while (*ret_active == NULL && after[0] != '\0');
+    } while (after[0] != '\0');
     return TALLY_OK;
 }
 

@@ -54,7 +54,7 @@ static const char *subject_of(const json_t *input)
     return json_string_value(json_object_get(input, "subject"));
 }
 
-static bool has_input(const json_t *list, const char *subject)
+bool dossier_has_input(const json_t *list, const char *subject)
 {
     const json_t *input = NULL;
     size_t i = 0;
@@ -75,7 +75,7 @@ static void add_inputs(json_t *changes, const char *what, const json_t *list,
 
     json_array_foreach(list, i, input)
     {
-        if (!has_input(other, subject_of(input)))
+        if (!dossier_has_input(other, subject_of(input)))
             (void)json_array_append_new(changes,
                                         json_sprintf("%s %s", what, subject_of(input)));
     }
@@ -140,6 +140,8 @@ struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t
                json_object_get(json_object_get(dossier, "base"), "subject"));
     add_inputs(changes, "trained on", data, old_data);
     add_inputs(changes, "no longer trained on", old_data, data);
+    add_inputs(changes, "made from", json_object_get(dossier, "sources"),
+               json_object_get(other, "sources"));
     compare_config(changes, json_object_get(other, "config"),
                    json_object_get(dossier, "config"));
     compare_results(changes, json_object_get(other, "results"),
