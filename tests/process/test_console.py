@@ -128,7 +128,7 @@ def read_pages(reader: Reader) -> None:
     browser.wait("[...document.getElementById('me').options].some((option) => option.value === 'approver')")
     browser.ask("const me = document.getElementById('me'); me.value = 'approver'; me.dispatchEvent(new Event('change'))")
     browser.wait("document.querySelector('h1').textContent.includes('for approver')")
-    reader.open("live", "All that is live may run", "north", "scorer 1")
+    reader.open("live", "Everything that is serving may run", "north", "scorer 1")
     browser.wait("document.querySelectorAll('main .mark.proven').length === 2")
     reader.open("", "scorer 2", "tally approve --key=approver --version=scorer/2 --environment=production", "accuracy 0.93", "0 of 1 found")
     reader.open("", "<i>x</i> 1", "ROUGE_L 0.0016243636028391095")
@@ -198,6 +198,25 @@ def later_visit(browser: Browser, cluster: Cluster) -> None:
     browser.wait("document.body?.innerText.includes('The history of this ledger was changed')")
 
 
+def everything_serving(reader: Reader, cluster: Cluster) -> None:
+    """The pages list what `tally status` lists, with the warnings, and an event with the field `mode` is proven."""
+    def tally(who: str, *words: str) -> None:
+        good("tally", *words, "--key=" + cluster.key(who), cwd=cluster.dir)
+
+    tally("approver", "reject", "--version=scorer/2", "--cause=fairness")
+    tally("author", "request", "--version=scorer/1", "--environment=production")
+    tally("deployer", "alias", "set", "--model=scorer", "--alias=champion", "--environment=production", "--version=scorer/1")
+    tally("deployer", "observe", "--endpoint=north", "--method=files", "--root=base", "--add")
+    tally("deployer", "monitor", "--endpoint=north", "--kind=drift", "--outcome=breach", "--from=-1d", "--report=base")
+    cluster.wait()
+    reader.browser.call("Page.reload")
+    reader.open("live", "1 of 3 must not run", "alias champion", "never registered", "monitoring breach:")
+    reader.browser.wait("document.querySelectorAll('main .mark.proven').length === 5")
+    reader.open("", "asked for a renewal", "monitoring breach:", "rejected:", "for low risk")
+    reader.open("model/scorer", "live at north, alias champion", "monitoring breach:")
+    reader.open("subject/endpoint%2Fnorth", "beside the others")
+
+
 def keep_verifier(browser: Browser, cluster: Cluster) -> None:
     """The saved page checks a receipt from the disk, and asks nobody for anything."""
     page, receipt = cluster.path("verifier.html"), cluster.path("model-scorer-version-1.version.registered.tlog-proof")
@@ -241,6 +260,8 @@ def main() -> None:
             drop_folder(reader, cluster.path("v1"))
             check(not browser.complaints, "the browser complains: %s" % browser.complaints)
             bad_answers(reader)
+            reader.pictures = pictures
+            everything_serving(reader, cluster)
             later_visit(browser, cluster)
             asked = {url for url in browser.requests if not url.startswith(("http://%s/" % address, "blob:"))}
             check(not asked, "the pages ask elsewhere: %s" % asked)

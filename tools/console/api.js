@@ -77,10 +77,10 @@ export async function every(filter) {
   return all;
 }
 
-// The newest allowed record, or null.
-export async function newest(filter) {
+// The newest allowed record that `keep` accepts, or null.
+export async function newest(filter, keep = () => true) {
   for await (const { rows } of backwards(filter)) {
-    const found = rows.find((row) => row.allowed);
+    const found = rows.find((row) => row.allowed && keep(row));
     if (found) return found;
   }
   return null;

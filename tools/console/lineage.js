@@ -26,7 +26,8 @@ async function inputsOf(row, runs) {
   const found = await Promise.all(
     [...inputRefs(row), ...inputRefs(run)].map(({ event_hash: event }) => subjectOf(event)),
   );
-  return [...new Set(found)];
+  const merged = (row.payload.merge?.sources ?? []).map(({ version }) => version);
+  return [...new Set([...found, ...merged])];
 }
 
 const short = (text) => (text.length > 30 ? `${text.slice(0, 29)}\u2026` : text);
@@ -39,7 +40,7 @@ function box(subject, text, x, y, kind) {
   );
 }
 
-function picture(made, live) {
+function picture(made, serving) {
   const inputs = [...new Set(made.flatMap(({ inputs }) => inputs))].sort();
   const height = Math.max(inputs.length, made.length) * ROW;
   const top = (count) => (height - count * ROW) / 2;
@@ -56,7 +57,7 @@ function picture(made, live) {
     lines,
     inputs.map((input) => box(input, input, 0, place.get(input), 'input')),
     made.map(({ row }, i) => {
-      const isLive = live.some((one) => one.version === row.subject);
+      const isLive = serving.some((one) => one.how === 'live' && one.version === row.subject);
       return box(
         row.subject,
         `version ${row.subject.split('/').at(-1)}${isLive ? ', live' : ''}`,
@@ -68,13 +69,13 @@ function picture(made, live) {
   );
 }
 
-export function lineage(model, versions, live) {
+export function lineage(model, versions, serving) {
   const place = h.section(h.h2('Made of'), h.p({ class: 'quiet' }, 'Looking \u2026'));
   every({ subject: model, type: 'run.started' })
     .then((runs) => Promise.all(versions.map(async (row) => ({ row, inputs: await inputsOf(row, runs) }))))
     .then((made) =>
       place.lastChild.replaceWith(
-        picture(made, live),
+        picture(made, serving),
         h.ul(
           { class: 'in-words' },
           made.map(({ row, inputs }) => h.li(`version ${row.subject.split('/').at(-1)}: ${inputs.join(', ')}`)),

@@ -1,17 +1,29 @@
-// What is live in each environment, and whether it may be. What should not be comes first.
+// What is serving in each environment, and whether it may run: the answers of `tally status`. Every no comes first.
 import { askJson, newest } from './api.js';
 import { h, longTable } from './dom.js';
 import { mark, whenSeen } from './receipts.js';
 import { subjectAddress } from './records.js';
-import { ago, hash, said, versionName, word } from './words.js';
+import { ago, answerDetails, hash, placeName, versionName, word } from './words.js';
 
 const PAGE = 50; // rows at once
 
-// The newest record that brought something to an endpoint.
-async function deployed(subject) {
-  const found = await Promise.all(
-    ['deployment.activated', 'deployment.rolled_back'].map((type) => newest({ subject, type })),
-  );
+// For each way of serving: the word for its record, and the types of such records.
+const WAYS = {
+  live: ['deployed', 'deployment.activated', 'deployment.rolled_back'],
+  rollout: ['started', 'deployment.started'],
+  observed: ['observed', 'deployment.observed'],
+  alias: ['set', 'alias.set'],
+};
+
+const modelOf = (version) => version.split('/').slice(0, 2).join('/');
+const subjectOf = (row) => row.endpoint || modelOf(row.version);
+
+// The newest record that made the row's artifact serve there.
+async function origin(row, types) {
+  const keep = ({ payload }) =>
+    (payload.manifest_root ?? payload.to_root ?? payload.new_root) === row.manifest_root &&
+    (!row.alias || (payload.alias === row.alias && payload.environment === row.environment));
+  const found = await Promise.all(types.map((type) => newest({ subject: subjectOf(row), type }, keep)));
   return found.reduce((a, b) => ((a?.index ?? -1) > (b?.index ?? -1) ? a : b));
 }
 
@@ -20,13 +32,14 @@ function proofs(row) {
   const cell = h.td({ class: 'proof' }, '\u2026');
   return whenSeen(cell, async () => {
     try {
+      const [done, ...types] = WAYS[row.how];
       const [head, approval] = await Promise.all([
-        deployed(row.endpoint),
-        askJson('check', { root: row.manifest_root, environment: row.environment }),
+        origin(row, types),
+        row.version ? askJson('check', { version: row.version, environment: row.environment }) : {},
       ]);
       cell.replaceChildren(
         h.span(
-          'deployed ',
+          `${done} `,
           mark({ index: head.index }, { event: head.event, mentions: row.manifest_root, allowed: true }),
         ),
         approval.index
@@ -57,18 +70,32 @@ const line = (row) =>
       { class: 'when' },
       row.may_run ? h.span({ class: 'yes' }, 'may run') : h.span({ class: 'no' }, 'must not run'),
     ),
-    h.th({ scope: 'row' }, h.a({ href: subjectAddress(row.endpoint) }, row.endpoint.replace('endpoint/', ''))),
-    h.td(h.a({ href: subjectAddress(row.version) }, h.b(versionName(row.version))), ' ', hash(row.manifest_root)),
-    h.td(said(row.may_run ? row.warning && `but ${row.warning}` : row.why)),
+    h.th({ scope: 'row' }, h.a({ href: subjectAddress(subjectOf(row)) }, placeName(row))),
+    h.td(row.how),
+    h.td(
+      row.version && h.a({ href: subjectAddress(row.version) }, h.b(versionName(row.version))),
+      ' ',
+      hash(row.manifest_root),
+    ),
+    h.td(answerDetails(row.may_run, row)),
     proofs(row),
   );
 
 function environment(name, rows) {
   const bad = rows.filter((row) => !row.may_run).length;
+  const count = `${rows.length} serving${bad > 0 ? `, ${bad} of them must not run` : ''}`;
   return h.section(
-    h.h2(name, ' ', h.span({ class: 'quiet' }, `${rows.length} live${bad > 0 ? `, ${bad} of them must not be` : ''}`)),
-    longTable(['answer', 'endpoint', 'version', 'why', 'checked'], rows, line, PAGE),
+    h.h2(name, ' ', h.span({ class: 'quiet' }, count)),
+    longTable(['answer', 'where', 'how', 'version', 'why', 'checked'], rows, line, PAGE),
   );
+}
+
+function headline(serving) {
+  const bad = serving.filter((row) => !row.may_run).length;
+  const warned = serving.filter((row) => row.warnings.length > 0).length;
+  if (serving.length === 0) return 'Nothing is serving';
+  if (bad > 0) return `${bad} of ${serving.length} must not run`;
+  return `Everything that is serving may run${warned > 0 ? `, ${warned} with warnings` : ''}`;
 }
 
 const due = (duty) =>
@@ -88,23 +115,19 @@ function newer(policy) {
 }
 
 export async function livePage() {
-  const { live, due: duties, newer_policy: policy } = await askJson('status');
-  const bad = live.filter((row) => !row.may_run);
-  const names = [...new Set(live.map((row) => row.environment))]; // those with something bad come first, as the rows do
+  const { serving, due: duties, newer_policy: policy } = await askJson('status');
+  const names = [...new Set(serving.map((row) => row.environment))]; // those with a no come first, as the rows do
   return [
-    h.h1(
-      live.length === 0
-        ? 'Nothing is live'
-        : bad.length === 0
-          ? 'All that is live may run'
-          : `${bad.length} of ${live.length} must not run`,
-    ),
-    bad.length > 0 &&
-      h.p('A deployer ends it with ', h.code('tally deploy rollback'), ' or ', h.code('tally deploy retire'), '.'),
+    h.h1(headline(serving)),
+    serving.some((row) => !row.may_run) &&
+      h.p(
+        ['A deployer ends it with ', h.code('tally deploy rollback'), ' or ', h.code('tally deploy retire'), '. '],
+        ['An alias is changed with ', h.code('tally alias set'), '.'],
+      ),
     names.map((name) =>
       environment(
         name,
-        live.filter((row) => row.environment === name),
+        serving.filter((row) => row.environment === name),
       ),
     ),
     duties.length > 0 && [h.h2('Due'), h.ul(duties.map(due))],

@@ -4,7 +4,7 @@ import { h, longTable } from './dom.js';
 import { lineage } from './lineage.js';
 import { whenSeen } from './receipts.js';
 import { recordList, rowMark, subjectAddress } from './records.js';
-import { ago, hash, moment, person, said, word } from './words.js';
+import { ago, answerDetails, hash, moment, person, placeName, word } from './words.js';
 
 const VERSIONS = 12; // shown at once
 const MODELS = 100;
@@ -26,25 +26,26 @@ export async function modelsPage() {
   ];
 }
 
+const HOW = { live: 'live at ', rollout: 'rolling out to ', observed: 'observed at ', alias: '' };
+
 // Where a version stands in an environment.
-export function stand(version, environment, live) {
-  const places = live
+export function stand(version, environment, serving) {
+  const places = serving
     .filter((row) => row.environment === environment && row.version === version)
-    .map((row) => row.endpoint.replace('endpoint/', ''));
+    .map((row) => HOW[row.how] + placeName(row));
   const cell = h.td('\u2026');
   return whenSeen(cell, async () => {
     try {
       const answer = await askJson('check', { version, environment });
       const state =
         places.length > 0
-          ? `live at ${places.join(', ')}${answer.approved ? '' : ', and must not be'}`
+          ? `${places.join(', ')}${answer.approved ? '' : ', and must not run'}`
           : answer.approved
             ? 'approved'
             : 'may not run';
-      const why = answer.approved ? answer.warning && `but ${answer.warning}` : answer.why;
       cell.replaceChildren(
         h.span({ class: answer.approved ? 'yes' : places.length > 0 ? 'no' : 'quiet' }, state),
-        h.span({ class: 'quiet' }, why && ': ', said(why)),
+        h.div({ class: 'quiet' }, answerDetails(answer.approved, answer)),
       );
     } catch (error) {
       cell.textContent = error.message;
@@ -52,11 +53,11 @@ export function stand(version, environment, live) {
   });
 }
 
-function versionTable(rows, environments, live) {
+function versionTable(rows, environments, serving) {
   const line = (row) =>
     h.tr(
       h.th({ scope: 'row' }, h.a({ href: subjectAddress(row.subject) }, row.subject.split('/').at(-1))),
-      environments.map((name) => stand(row.subject, name, live)),
+      environments.map((name) => stand(row.subject, name, serving)),
       h.td({ class: 'when' }, hash(row.root)),
       h.td(moment(row.time), ' by ', person(row.actor)),
       h.td({ class: 'proof' }, rowMark(row)),
@@ -66,7 +67,7 @@ function versionTable(rows, environments, live) {
 
 export async function modelPage(name) {
   const subject = `model/${name}`;
-  const [versions, created, environments, { live }] = await Promise.all([
+  const [versions, created, environments, { serving }] = await Promise.all([
     every({ subject, type: 'version.registered' }),
     every({ subject, type: 'model.created' }),
     every({ type: 'environment.registered' }),
@@ -80,8 +81,8 @@ export async function modelPage(name) {
     h.h1(name),
     h.p(`${word(model.payload.risk_tier ?? '')} risk, owned by ${person(model.payload.owner)}`),
     h.h2('Versions'),
-    allowed.length === 0 ? h.p('None yet.') : versionTable(allowed, names, live),
-    allowed.length > 0 && lineage(subject, allowed.slice(0, 8), live),
+    allowed.length === 0 ? h.p('None yet.') : versionTable(allowed, names, serving),
+    allowed.length > 0 && lineage(subject, allowed.slice(0, 8), serving),
     h.h2('What happened'),
     recordList(backwards({ subject })),
   ];

@@ -3,6 +3,12 @@ import { h, tableOf } from './dom.js';
 import { mark } from './receipts.js';
 import { moment, person, versionName, word } from './words.js';
 
+const OVERRIDES = new Map([
+  ['set_aside', 'override'],
+  ['set_aside_entirely', 'override, entirely'],
+  ['set_aside_for_version', 'override, for one version'],
+]);
+
 // What a record adds to its type, in a few words.
 function detail({ payload = {}, rules = [], allowed, reason }) {
   const words = [
@@ -12,6 +18,8 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
     payload.role,
     payload.status && word(payload.status),
     payload.tier && `${word(payload.tier)} risk`,
+    payload.mode === 'SERVING_MODE_ADD' && 'beside the others',
+    OVERRIDES.get(payload.field),
     payload.environment && `for ${payload.environment}`,
     reason,
   ];

@@ -3,7 +3,7 @@ import { askJson, backwards, every, people } from './api.js';
 import { h, later } from './dom.js';
 import { manifestRoot, readChosen, readDrop, weightsName } from './manifest.js';
 import { recordList, subjectAddress } from './records.js';
-import { hash, said } from './words.js';
+import { hash, said, warningList } from './words.js';
 
 const ABSENT = 23; // the exit status for bytes that were never registered
 
@@ -38,11 +38,11 @@ async function byHash(text) {
   const environments = (await every({ type: 'environment.registered' })).filter((row) => row.allowed);
   const check = (row) => askJson('check', { root: text, environment: row.subject.replace('environment/', '') });
   const [subjects, answers] = await Promise.all([registered(WITH_BYTES, text), Promise.all(environments.map(check))]);
-  const answer = ({ approved, environment, why }) =>
+  const answer = ({ approved, environment, why, warnings }) =>
     h.li(
       { class: approved ? 'done' : 'against' },
       h.span({ class: 'sign', 'aria-hidden': 'true' }, approved ? '\u2713' : '\u2715'),
-      h.span(h.b(environment), approved ? ': may run, ' : ': must not run, ', said(why)),
+      h.span(h.b(environment), approved ? ': may run, ' : ': must not run, ', said(why), warningList(warnings)),
     );
   const known = answers.filter(({ status }) => status !== ABSENT);
   return [

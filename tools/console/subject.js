@@ -44,11 +44,11 @@ async function story(subject) {
 
 // What is more to say of a version.
 async function version(subject, model) {
-  const [environments, { live }] = await Promise.all([every({ type: 'environment.registered' }), askJson('status')]);
+  const [environments, { serving }] = await Promise.all([every({ type: 'environment.registered' }), askJson('status')]);
   const names = environments.filter((row) => row.allowed).map((row) => row.subject.replace('environment/', ''));
   return [
     h.p('A version of ', h.a({ href: subjectAddress(model) }, model.replace('model/', ''))),
-    h.table(h.tbody(names.map((name) => h.tr(h.th({ scope: 'row' }, name), stand(subject, name, live))))),
+    h.table(h.tbody(names.map((name) => h.tr(h.th({ scope: 'row' }, name), stand(subject, name, serving))))),
   ];
 }
 

@@ -3,7 +3,7 @@ import { askJson, people } from './api.js';
 import { copyButton, h } from './dom.js';
 import { mark } from './receipts.js';
 import { subjectAddress } from './records.js';
-import { ago, hash, metricsOf, moment, person, said, versionName, word } from './words.js';
+import { ago, hash, metricsOf, moment, person, said, versionName, warningList, word } from './words.js';
 
 const ME = 'tally.me';
 
@@ -55,7 +55,7 @@ const input = (what, { subject, state }) =>
   item(state === 'fine' ? 'done' : 'against', state === 'fine' ? '\u2713' : '\u2715', [
     what,
     ' ',
-    h.a({ href: subjectAddress(subject) }, subject.split('/').slice(1).join('/')),
+    h.a({ href: subjectAddress(subject) }, versionName(subject).replace(/^(base|dataset)\//, '')),
     ', ',
     state,
   ]);
@@ -81,10 +81,19 @@ function bytes(facts) {
     h.ul(
       { class: 'checks' },
       input('made from', facts.base),
+      facts.sources.map((source) => input('derived from', source)),
       facts.data.map((data) => input('learned from', data)),
       facts.data.length === 0 && item(null, '\u2013', 'no data set is named'),
     ),
   ];
+}
+
+// An older node gives no warnings, so the version's own rejections are shown in their place.
+function concerns({ warnings, facts }) {
+  const rejections = warnings.some(({ type }) => type === 'rejected') ? [] : facts.rejections;
+  const earlier = ({ by, cause }) => ({ type: 'rejected', text: `earlier by ${person(by)}: ${cause}` });
+  const list = warningList([...warnings, ...rejections.map(earlier)]);
+  return list && [h.h3('What speaks against it'), list];
 }
 
 function difference(active) {
@@ -135,7 +144,7 @@ function card(request, me) {
       h.h2(h.a({ href: subjectAddress(request.version) }, versionName(request.version)), ' for ', request.environment),
       h.p(
         person(request.by),
-        ' asked ',
+        request.renewal ? ' asked for a renewal ' : ' asked ',
         ago(request.time),
         request.expires && [', until ', moment(request.expires)],
         ' ',
@@ -160,7 +169,8 @@ function card(request, me) {
         difference(request.active),
       ),
       h.section(
-        h.h3('What the policy wants'),
+        concerns(request),
+        h.h3('What the policy wants', request.tier && ` for ${request.tier} risk`),
         h.ul(
           { class: 'checks' },
           wants.map(({ text, lacks }) =>

@@ -33,7 +33,7 @@ export const versionName = (subject) => subject.replace(/^model\/([^/]+)\/versio
 // "VERSION_KIND_ADAPTER" as "adapter", "approval.granted" as "approval granted".
 export const word = (name) =>
   name
-    .replace(/^(?:VERSION_KIND|RISK_TIER|[A-Z]+)_(?=[A-Z])/, '')
+    .replace(/^(?:VERSION_KIND|RISK_TIER|SERVING_MODE|[A-Z]+)_(?=[A-Z])/, '')
     .replace(/[._]/g, ' ')
     .toLowerCase();
 
@@ -64,6 +64,22 @@ export const said = (text) =>
     .replaceAll('_', ' ')
     .split(/([0-9a-f]{64})/)
     .map((part, i) => (i % 2 ? h.a({ class: 'plain', href: `#/search/${part}` }, hash(part)) : part));
+
+// Typed warnings as a list; false if there is none.
+export function warningList(warnings) {
+  const line = ({ type, text, index }) =>
+    h.li(h.b(word(type)), ': ', said(text), index > 0 && [' ', h.a({ href: `#/record/${index}` }, 'show')]);
+  return warnings.length > 0 && h.ul({ class: 'warnings' }, warnings.map(line));
+}
+
+// What there is to know beside yes or no: the reason of a no, the end of a yes, and all warnings.
+export const answerDetails = (yes, { why, valid_until: until, warnings }) => [
+  yes ? until && h.span({ class: 'quiet' }, 'until ', moment(until)) : said(why),
+  warningList(warnings),
+];
+
+// Where a row of `tally status` serves: "north", or "alias champion".
+export const placeName = (row) => (row.alias ? `alias ${row.alias}` : row.endpoint.replace('endpoint/', ''));
 
 // Fields that name events; the console has a page for each of those.
 const EVENTS = /^(request|approvals|evidence|event_hash|expected_head|transition|deployment_event)$/;
