@@ -48,28 +48,28 @@ class Recorder:
 
     def base(self, name):
         write_weights(name, "", {"model_type": "llama"}, ["model.embed_tokens.weight", "lm_head.weight"])
-        self.by("steward", "base register --base=%s %s" % (name, name))
+        self.by("steward", f"base register --base={name} {name}")
 
     def dataset(self, name):
         pathlib.Path(name).mkdir()
-        pathlib.Path(name, "rows.csv").write_text("name\n%s\n" % name)
-        self.by("steward", "dataset register --dataset=%s %s" % (name, name))
+        pathlib.Path(name, "rows.csv").write_text(f"name\n{name}\n")
+        self.by("steward", f"dataset register --dataset={name} {name}")
 
     def register(self, model, folder=None, base="sound-base", data="sound-data"):
         if folder is None:
             write_weights(model, "adapter_", {"peft_type": "LORA", "r": 2}, ["q.lora_A.weight", "q.lora_B.weight"])
-        self.by("author", "model create --model=%s --owner=author --risk-tier=low" % model)
-        self.by("author", "register --model=%s --version=1 --base=base/%s --trained-on=%s %s" % (model, base, data, folder or model))
+        self.by("author", f"model create --model={model} --owner=author --risk-tier=low")
+        self.by("author", f"register --model={model} --version=1 --base=base/{base} --trained-on={data} {folder or model}")
 
     def approve(self, model, **inputs):
         self.register(model, **inputs)
-        self.by("author", "request --version=%s/1 --environment=production" % model)
-        self.by("approver", "approve --version=%s/1" % model)
-        self.by("deployer", "promote --version=%s/1 --environment=production" % model)
+        self.by("author", f"request --version={model}/1 --environment=production")
+        self.by("approver", f"approve --version={model}/1")
+        self.by("deployer", f"promote --version={model}/1 --environment=production")
 
     def deploy(self, model, endpoint):
-        self.by("deployer", "deploy start --endpoint=%s --version=%s/1" % (endpoint, model))
-        self.by("deployer", "deploy activate --endpoint=%s --root=%s" % (endpoint, model))
+        self.by("deployer", f"deploy start --endpoint={endpoint} --version={model}/1")
+        self.by("deployer", f"deploy activate --endpoint={endpoint} --root={model}")
 
 
 def record(tally, key):
@@ -81,7 +81,7 @@ def record(tally, key):
     for name in "sound-data", "withdrawn-data":
         ledger.dataset(name)
     for name in "east", "west", "edge":
-        by("admin", "endpoint register --endpoint=%s --environment=production --kind=online" % name)
+        by("admin", f"endpoint register --endpoint={name} --environment=production --kind=online")
     for name in "fine", "overridden", "released", "revoked", "quarantined", "twin":
         ledger.approve(name)
     ledger.approve("twin-copy", folder="twin")
@@ -97,9 +97,9 @@ def record(tally, key):
     by("deployer", "alias set --model=fine --alias=production --version=fine/1 --environment=production")
 
     for model in "revoked", "twin-copy":
-        by("reviewer+reviewer2", "revoke --version=%s/1 --cause=safety" % model)
+        by("reviewer+reviewer2", f"revoke --version={model}/1 --cause=safety")
     for model in "quarantined", "released", "overridden":
-        by("reviewer", "quarantine --version=%s/1 --cause=security" % model)
+        by("reviewer", f"quarantine --version={model}/1 --cause=security")
     by("reviewer+reviewer2", "release --version=released/1 --report=sound-data/rows.csv")
     by("reviewer+reviewer2", "set aside --subject=model/overridden/version/1 --file=sound-data/rows.csv")
     by("evaluator", "evaluate --version=failed/1 --category=safety --suite=refusal --tests=sound-data --result=failed")
@@ -110,15 +110,15 @@ def record(tally, key):
 def check_answers(tally, answers):
     for folder, status in answers.items():
         result = run(tally, "check", "--environment=production", folder)
-        check(result.status == status, "%s check %s: exit status %d, not %d\n%s" % (tally, folder, result.status, status, result.text))
+        check(result.status == status, f"{tally} check {folder}: exit status {result.status}, not {status}\n{result.text}")
 
 
-def write_proof(tally, folder, *options):
+def write_proof(tally, folder):
     """Write FOLDER.status, and return the exit status of `tally check`."""
     proof = pathlib.Path(folder + ".status")
     proof.unlink(missing_ok=True)
-    result = run(tally, "check", "--environment=production", "--out=%s" % proof, *options, folder)
-    check(proof.exists(), "%s wrote no status proof of %s:\n%s" % (tally, folder, result.text))
+    result = run(tally, "check", "--environment=production", f"--out={proof}", folder)
+    check(proof.exists(), f"{tally} wrote no status proof of {folder}:\n{result.text}")
     return result.status
 
 
@@ -126,9 +126,9 @@ def verify_proof(tally, folder):
     return run(tally, "verify", "--environment=production", folder + ".status", folder)
 
 
-def check_proofs(writer, verifier, answers, *options):
+def check_proofs(writer, verifier, answers):
     """One program writes a status proof of each artifact, and another one verifies it with the same result."""
     for folder, status in answers.items():
-        written, verified = write_proof(writer, folder, *options), verify_proof(verifier, folder)
-        check(written == verified.status == status, "status proof of %s: %s says %d and %s says %d, not %d\n%s" %
-              (folder, writer, written, verifier, verified.status, status, verified.text))
+        written, verified = write_proof(writer, folder), verify_proof(verifier, folder)
+        check(written == verified.status == status,
+              f"status proof of {folder}: {writer} says {written} and {verifier} says {verified.status}, not {status}\n{verified.text}")

@@ -34,7 +34,8 @@ struct bytes packs_text(const char *name, uint32_t level)
         if (strcmp(packs[i].name, name) != 0 || packs[i].level_max < level) continue;
         if (found == NULL || packs[i].level_max < found->level_max) found = &packs[i];
     }
-    return found == NULL ? (struct bytes){0} : bytes_of(found->text, found->size);
+    if (found == NULL) return (struct bytes){0};
+    return bytes_of(found->text, found->size);
 }
 
 enum tally_err packs_open(struct cli *cli, const char *name, uint32_t level,
