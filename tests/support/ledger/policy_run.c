@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "config/policy_config.h"
+#include "event/level.h"
 #include "governance/rules/rules.h"
 
 static struct bytes compiled(struct arena *arena, struct config *config)
@@ -121,4 +122,26 @@ void policy_run_publish(struct ledger_run *run, uint64_t version, struct bytes p
     static const enum fixture_who both[] = {FIXTURE_EVERYONE, FIXTURE_PEOPLE};
 
     policy_run_expect(run, policy_run_spec(run, version, policy, previous), both, NULL);
+}
+
+void policy_run_upgrade(struct ledger_run *run, uint32_t feature_level)
+{
+    static const enum fixture_who second[] = {FIXTURE_EVERYONE, FIXTURE_PEOPLE};
+    uint8_t message[LEVEL_MESSAGE_BYTES], signature[SIGN_SIGNATURE_BYTES];
+    char hex[2 * SIGN_SIGNATURE_BYTES + 1];
+
+    level_message(&run->fixture.ledger_id, feature_level, message);
+    sign_detached(&run->fixture.members[0].peer, message, sizeof message, signature);
+    bytes_hex(signature, sizeof signature, hex);
+    policy_run_expect(
+        run,
+        (struct fixture_spec){.type = EVENT_LEDGER_UPGRADED,
+                              .subject = "ledger/" FIXTURE_LEDGER_NAME,
+                              .who = FIXTURE_ADMIN,
+                              .payload = fixture_payload(
+                                  &run->fixture,
+                                  "{\"ledger_upgraded\": {\"feature_level\": %u, \"support\": "
+                                  "[{\"member\": 1, \"signature\": \"%s\"}]}}",
+                                  (uint64_t)feature_level, hex)},
+        second, NULL);
 }

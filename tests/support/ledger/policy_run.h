@@ -37,5 +37,7 @@ struct fixture_spec policy_run_spec(struct ledger_run *run, uint64_t version,
 /* Publish it, signed by both admins, without delay; it must be allowed. */
 void policy_run_publish(struct ledger_run *run, uint64_t version, struct bytes policy,
                         const struct bytes *previous);
+/* Raise the feature level of a ledger of one member, signed by both admins. */
+void policy_run_upgrade(struct ledger_run *run, uint32_t feature_level);
 
 #endif

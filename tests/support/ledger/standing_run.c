@@ -217,21 +217,5 @@ struct standing standing_run_look(struct stage_run *run, const struct tally_hash
 
 void standing_run_upgrade(struct stage_run *run)
 {
-    uint8_t message[LEVEL_MESSAGE_BYTES], signature[SIGN_SIGNATURE_BYTES];
-    char hex[2 * SIGN_SIGNATURE_BYTES + 1];
-
-    level_message(&run->run.fixture.ledger_id, LEVEL_STANDING, message);
-    sign_detached(&run->run.fixture.members[0].peer, message, sizeof message, signature);
-    bytes_hex(signature, sizeof signature, hex);
-    policy_run_expect(
-        &run->run,
-        (struct fixture_spec){.type = EVENT_LEDGER_UPGRADED,
-                              .subject = "ledger/" FIXTURE_LEDGER_NAME,
-                              .who = FIXTURE_ADMIN,
-                              .payload = fixture_payload(
-                                  &run->run.fixture,
-                                  "{\"ledger_upgraded\": {\"feature_level\": %u, \"support\": "
-                                  "[{\"member\": 1, \"signature\": \"%s\"}]}}",
-                                  (uint64_t)LEVEL_STANDING, hex)},
-        second, NULL);
+    policy_run_upgrade(&run->run, LEVEL_STANDING);
 }

@@ -1,0 +1,321 @@
+/* Goal: findings reach as far as their authority, follow weights and lineage, and end only in
+ * the documented ways (docs/eligibility.md). Method: commands under the default policy; the
+ * node, a status proof and 'tally check' must give each answer. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "event/level.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
+
+#define TEST     "--category=safety --suite=jailbreaks --tests=bytes"
+#define OVERRIDE "set aside --subject=model/m/version/1 --file=report"
+#define REQUEST  "request --environment=production --version="
+
+/* m/1 is the folder `a`, was trained on dataset/d and is live. */
+static void setup(void)
+{
+    team_open(LEVEL_ELIGIBILITY);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "--trained-on=d");
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+}
+
+static const struct {
+    const char *insider, *outsider, *command, *reason, *reason_of_input, *rule;
+} findings[] = {
+    {"ria+rob", "oda+ole", "revoke --cause=safety", "revoked", "input_revoked",
+     "bytes_revoked"},
+    {"ria", "oda", "quarantine --cause=security", "quarantined", "input_quarantined",
+     "bytes_quarantined"},
+    {"eve", "oda", "evaluate --result=failed " TEST, "evaluation_failed", "evaluation_failed",
+     "bytes_failed"},
+};
+enum { FINDINGS = sizeof findings / sizeof findings[0] };
+
+/* ---- authority ---- */
+
+START_TEST(a_finding_under_another_name_binds)
+{
+    team_register("copy/1", "a", "");
+    team_approve("copy/1");
+    team_do(findings[_i].insider, "%s --version=copy/1", findings[_i].command);
+    team_answer("a", findings[_i].reason);
+    team_denied("ops", findings[_i].rule,
+                "deploy start --endpoint=f --version=m/1 --deployment=x");
+}
+END_TEST
+
+START_TEST(an_outsider_only_warns)
+{
+    team_do("oda", "register --model=other --version=1 --base=base/b a");
+    team_do(findings[_i].outsider, "%s --version=other/1", findings[_i].command);
+    team_answer("a", "yes outside_finding");
+    team_do("ops", "deploy start --endpoint=f --version=m/1 --deployment=x");
+    team_do("admin+everyone", "role grant --principal=oda --role=reviewer");
+    team_do("admin+everyone", "role grant --principal=ole --role=reviewer");
+    team_answer("a", "yes outside_finding");
+}
+END_TEST
+
+START_TEST(an_outsider_blocks_a_new_approval)
+{
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "");
+    team_do("ann", REQUEST "m/2");
+    team_do("val", "approve --version=m/2");
+    team_do("oda", "register --model=other --version=1 --base=base/b b");
+    team_do(findings[_i].outsider, "%s --version=other/1", findings[_i].command);
+    team_denied("ops", findings[_i].rule, "promote --version=m/2 --environment=production");
+    team_answer("b", findings[_i].reason);
+}
+END_TEST
+
+START_TEST(a_finding_outlives_the_role)
+{
+    team_register("copy/1", "a", "");
+    team_do("ria", "quarantine --version=copy/1 --cause=security");
+    team_do("admin+everyone", "role revoke --principal=ria --role=reviewer");
+    team_answer("a", "quarantined");
+}
+END_TEST
+
+START_TEST(a_base_is_revoked_under_another_name)
+{
+    team_do("ria", "base register --base=mirror base");
+    team_do("ria+rob", "base status --base=mirror --status=revoked");
+    team_answer("a", "input_revoked");
+}
+END_TEST
+
+START_TEST(an_outsider_names_a_false_input)
+{
+    ck_assert_int_eq(mkdir("scraped", 0755), 0);
+    cli_run_write_text("scraped/rows.csv", "1,2,3");
+    team_do("ria", "dataset register --dataset=scraped scraped");
+    team_do("oda", "register --model=other --version=1 --base=base/b --trained-on=scraped a");
+    team_do("ria", "dataset quarantine --dataset=scraped --cause=security");
+    team_answer("a", "yes outside_finding");
+}
+END_TEST
+
+/* ---- weights and lineage ---- */
+
+START_TEST(saving_again_changes_nothing)
+{
+    team_adapter("again", 1, "saved by a newer library");
+    cli_run_write_text("again/README.md", "A better card");
+    team_register("copy/1", "again", "");
+    team_approve("copy/1");
+    team_answer("again", "yes");
+    team_do(findings[_i].insider, "%s --version=m/1", findings[_i].command);
+    team_answer("again", findings[_i].reason);
+}
+END_TEST
+
+START_TEST(a_pickle_with_a_new_readme)
+{
+    for (int i = 1; i <= 2; i++) {
+        char path[32];
+
+        (void)snprintf(path, sizeof path, "p%d", i);
+        ck_assert_int_eq(mkdir(path, 0755), 0);
+        (void)snprintf(path, sizeof path, "p%d/model.pkl", i);
+        cli_run_write_text(path, "\x80\x02K\x01.");
+    }
+    cli_run_write_text("p2/README.md", "A new card");
+    team_register("m/2", "p1", "--kind=full");
+    team_register("copy/1", "p2", "--kind=full");
+    team_do("ria", "quarantine --version=m/2 --cause=security");
+    team_denied("ann", "bytes_quarantined", REQUEST "copy/1");
+    team_answer("p2", "quarantined");
+}
+END_TEST
+
+/* A merge, a quantised copy of the merge, and an adapter on the merge as a base. */
+static void build_on_m1(void)
+{
+    team_whole("merged", 2);
+    team_whole("small", 3);
+    team_adapter("on_merged", 4, "");
+    team_register("copy/merged", "merged", "--merges=m/1");
+    team_register("copy/small", "small", "--quantises=copy/merged");
+    team_do("ria", "base register --base=merged merged");
+    team_do("ann", "register --model=copy --version=next --base=base/merged on_merged");
+    team_approve("copy/merged");
+    team_approve("copy/small");
+    team_approve("copy/next");
+}
+
+static void answer_for_all_derived(const char *expected)
+{
+    team_answer("merged", expected);
+    team_answer("small", expected);
+    team_answer("on_merged", expected);
+}
+
+START_TEST(findings_follow_lineage)
+{
+    build_on_m1();
+    answer_for_all_derived("yes");
+    team_do(findings[_i].insider, "%s --version=m/1", findings[_i].command);
+    answer_for_all_derived(findings[_i].reason_of_input);
+}
+END_TEST
+
+START_TEST(data_follow_lineage)
+{
+    build_on_m1();
+    team_do("ria", "dataset withdraw --dataset=d --scope=all --effective=-1h");
+    answer_for_all_derived("data_withdrawn");
+    team_answer("a", "yes data_withdrawal");
+}
+END_TEST
+
+START_TEST(a_revoked_merge_spares_its_source)
+{
+    build_on_m1();
+    team_do("ria+rob", "revoke --version=copy/merged --cause=safety");
+    team_answer("a", "yes");
+    team_answer("small", "input_revoked");
+}
+END_TEST
+
+START_TEST(an_untraced_merge_stays_out_of_production)
+{
+    team_whole("merged", 2);
+    team_register("m/merged", "merged", "--kind=merge");
+    team_do("ann", REQUEST "m/merged");
+    team_do("val", "approve --version=m/merged");
+    team_denied("ops", "production_merge_traced",
+                "promote --version=m/merged --environment=production");
+}
+END_TEST
+
+/* ---- how a finding ends ---- */
+
+START_TEST(only_its_author_retracts_a_failure)
+{
+    team_do("eve", "evaluate --version=m/1 --result=failed " TEST);
+    team_denied("eli", "failure_not_yours",
+                "evaluate retract --version=m/1 --suite=jailbreaks --cause=mistake");
+    team_answer("a", "evaluation_failed");
+    team_do("eve", "evaluate retract --version=m/1 --suite=jailbreaks --cause=mistake");
+    team_answer("a", "yes");
+}
+END_TEST
+
+START_TEST(only_the_same_test_clears_a_failure)
+{
+    team_do("eve", "evaluate --version=m/1 --result=failed " TEST);
+    team_do("eli", "evaluate --version=m/1 --result=passed --category=safety "
+                   "--suite=jailbreaks --tests=base");
+    team_do("oda", "register --model=other --version=1 --base=base/b a");
+    team_do("oda", "evaluate --version=other/1 --result=passed " TEST);
+    team_answer("a", "evaluation_failed");
+    team_register("copy/1", "a", "");
+    team_do("eli", "evaluate --version=copy/1 --result=passed " TEST);
+    team_answer("a", "yes");
+    team_do("eli", "evaluate retract --version=copy/1 --suite=jailbreaks --cause=mistake");
+    team_answer("a", "evaluation_failed");
+}
+END_TEST
+
+START_TEST(a_pass_clears_its_own_artifact)
+{
+    team_adapter("guarded", 1, "");
+    cli_run_write_text("guarded/chat_template.jinja", "Refuse harmful requests.");
+    team_do("eve", "evaluate --version=m/1 --result=failed " TEST);
+    team_register("m/2", "guarded", "");
+    team_answer("guarded", "evaluation_failed");
+    team_do("eve", "evaluate --version=m/2 --result=passed " TEST);
+    team_approve("m/2");
+    team_answer("guarded", "yes");
+    team_answer("a", "evaluation_failed");
+}
+END_TEST
+
+START_TEST(a_release_by_a_stolen_key_does_not_count)
+{
+    const uint64_t theft = ledger_size(ledger_cluster.run.ledger);
+
+    team_do("ria", "quarantine --version=m/1 --cause=security");
+    team_do("rob+ria", "release --version=m/1 --report=report");
+    team_answer("a", "yes");
+    team_do("admin+everyone",
+            "key revoke --principal=rob --public-key=rob.pub "
+            "--compromised-since=%" PRIu64,
+            theft);
+    team_answer("a", "quarantined");
+}
+END_TEST
+
+START_TEST(an_override_takes_two_and_names_one_version)
+{
+    team_adapter("again", 1, "saved again");
+    team_register("copy/1", "again", "");
+    team_approve("copy/1");
+    team_do("eve", "evaluate --version=m/1 --result=failed " TEST);
+    team_denied("ria", "set_aside_by_two", OVERRIDE);
+    team_denied("oda+ole", "set_aside_by_two", OVERRIDE);
+    team_do("ria+rob", OVERRIDE " --for=copy/1");
+    team_answer("again", "yes");
+    team_answer("a", "evaluation_failed");
+}
+END_TEST
+
+/* ---- limits ---- */
+
+START_TEST(a_flood_of_failures_drops_no_other_finding)
+{
+    team_do("eve", "evaluate --version=m/1 --result=failed " TEST);
+    team_do("oda", "register --model=other --version=1 --base=base/b a");
+    for (int i = 0; i < 12; i++)
+        team_do("oda", "evaluate --version=other/1 --result=failed " TEST);
+    for (int i = 0; i < 6; i++)
+        team_do("oda", "evaluate --version=other/1 --result=passed " TEST);
+    team_answer("a", "evaluation_failed");
+    team_do("eve", "evaluate --version=m/1 --result=passed " TEST);
+    for (int i = 0; i < 6; i++)
+        team_do("oda", "evaluate --version=other/1 --result=passed " TEST);
+    team_answer("a", "yes");
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+    Suite *suite = suite_create("cli findings");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, setup, team_close);
+    tcase_add_loop_test(all, a_finding_under_another_name_binds, 0, FINDINGS);
+    tcase_add_loop_test(all, an_outsider_only_warns, 0, FINDINGS);
+    tcase_add_loop_test(all, an_outsider_blocks_a_new_approval, 0, FINDINGS);
+    tcase_add_test(all, a_finding_outlives_the_role);
+    tcase_add_test(all, a_base_is_revoked_under_another_name);
+    tcase_add_test(all, an_outsider_names_a_false_input);
+    tcase_add_loop_test(all, saving_again_changes_nothing, 0, FINDINGS);
+    tcase_add_test(all, a_pickle_with_a_new_readme);
+    tcase_add_loop_test(all, findings_follow_lineage, 0, FINDINGS);
+    tcase_add_test(all, data_follow_lineage);
+    tcase_add_test(all, a_revoked_merge_spares_its_source);
+    tcase_add_test(all, an_untraced_merge_stays_out_of_production);
+    tcase_add_test(all, only_its_author_retracts_a_failure);
+    tcase_add_test(all, only_the_same_test_clears_a_failure);
+    tcase_add_test(all, a_pass_clears_its_own_artifact);
+    tcase_add_test(all, a_release_by_a_stolen_key_does_not_count);
+    tcase_add_test(all, an_override_takes_two_and_names_one_version);
+    tcase_add_test(all, a_flood_of_failures_drops_no_other_finding);
+    suite_add_tcase(suite, all);
+    return suite;
+}
+
+int main(void)
+{
+    return check_main(make_suite());
+}
