@@ -17,6 +17,16 @@ static enum tally_err is_stolen(const struct entries *entries, const struct doub
     return err;
 }
 
+static enum tally_err has_stolen(const struct entries *entries, const struct doubts *doubts,
+                                 const struct basis *basis, bool *ret_stolen)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < basis->count && err == TALLY_OK && !*ret_stolen; i++)
+        err = is_stolen(entries, doubts, &basis->items[i], ret_stolen);
+    return err;
+}
+
 enum tally_err doubt_record(const struct entries *entries, const struct doubts *doubts,
                             uint64_t index, bool *ret_in_doubt)
 {
@@ -26,9 +36,21 @@ enum tally_err doubt_record(const struct entries *entries, const struct doubts *
     *ret_in_doubt = false;
     if (doubts->from == 0 || index < doubts->from) return TALLY_OK;
     err = basis_get(entries, index, &basis);
-    for (uint32_t i = 0; i < basis.count && err == TALLY_OK && !*ret_in_doubt; i++)
-        err = is_stolen(entries, doubts, &basis.items[i], ret_in_doubt);
-    return err;
+    return err == TALLY_OK ? has_stolen(entries, doubts, &basis, ret_in_doubt) : err;
+}
+
+enum tally_err doubt_ending(const struct entries *entries, const struct doubts *doubts,
+                            uint64_t index, bool *ret_in_doubt)
+{
+    struct basis basis;
+    enum tally_err err;
+
+    *ret_in_doubt = false;
+    if (doubts->from == 0 || index < doubts->from) return TALLY_OK;
+    err = basis_get(entries, index, &basis);
+    if (err == TALLY_OK && basis.count == 0)
+        err = basis_of_early_release_get(entries, index, &basis);
+    return err == TALLY_OK ? has_stolen(entries, doubts, &basis, ret_in_doubt) : err;
 }
 
 enum tally_err doubt_principal(const struct entries *entries, const struct doubts *doubts,
@@ -75,7 +97,10 @@ enum tally_err doubt_result(const struct entries *entries, const struct doubts *
 {
     enum tally_err err = result_get(entries, root, number, ret_result);
 
-    if (err == TALLY_OK)
+    if (err != TALLY_OK) return err;
+    if (doubts->keeps_pass_retractions && ret_result->verdict == POLICY_VERDICT_PASSED)
+        err = retracted_get(entries, &ret_result->event, ret_retracted, NULL);
+    else
         err = doubt_retracted(entries, doubts, &ret_result->event, ret_retracted);
     /* A failure counts, whoever gave it: taking it away would allow something. */
     if (err != TALLY_OK || *ret_retracted || ret_result->verdict != POLICY_VERDICT_PASSED)

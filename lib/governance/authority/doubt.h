@@ -16,20 +16,26 @@
 
 /* What was signed by stolen keys. */
 struct doubts {
-    uint64_t from;  /* no record before this one is in doubt; 0: none is at all */
-    uint32_t line;  /* one more line, that is not kept as stolen yet, and ... */
-    uint64_t since; /* ... since when it would be; line 0: none */
-    bool answers;   /* also what takes back a result: from feature level 3 on */
+    uint64_t from;               /* no record before this one is in doubt; 0: none is at all */
+    uint32_t line;               /* one more line, that is not kept as stolen yet, and ... */
+    uint64_t since;              /* ... since when it would be; line 0: none */
+    bool answers;                /* also what takes back a result: from feature level 3 on */
+    bool keeps_pass_retractions; /* but not what takes back a pass: from feature level 4 on */
 };
 
 static inline struct doubts doubts_of(const struct governance *governance)
 {
     return (struct doubts){.from = governance->doubt_from,
-                           .answers = governance->level >= LEVEL_STANDING};
+                           .answers = governance->level >= LEVEL_STANDING,
+                           .keeps_pass_retractions = governance->level >= LEVEL_ELIGIBILITY};
 }
 
 /* Does record `index` rest on a signature of a stolen key? */
 TALLY_NODISCARD enum tally_err doubt_record(const struct entries *entries,
+                                            const struct doubts *doubts, uint64_t index,
+                                            bool *ret_in_doubt);
+/* The same for a record that ends a finding, which can be a release of any feature level. */
+TALLY_NODISCARD enum tally_err doubt_ending(const struct entries *entries,
                                             const struct doubts *doubts, uint64_t index,
                                             bool *ret_in_doubt);
 /* Take from a principal, which must not be put back then, what rests on one: roles, where it

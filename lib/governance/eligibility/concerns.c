@@ -121,9 +121,7 @@ static enum tally_err has_ended(struct search *search, struct concern *concern, 
                             ret_ended);
     if (err != TALLY_OK || *ret_ended) return err;
     if (finding->kind == FINDING_FAILURE) return is_cleared(search, concern, ret_ended);
-    err = inquiry_ended(inquiry, finding, ENDING_FOR_SERVED, "", &concern->spares_served);
-    *ret_ended = concern->spares_served && !concern->binding;
-    return err;
+    return inquiry_ended(inquiry, finding, ENDING_FOR_SERVED, "", &concern->spares_served);
 }
 
 /* ---- all of them ---- */

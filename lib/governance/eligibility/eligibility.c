@@ -37,6 +37,7 @@ struct candidate {
     enum reason reason;
     const char *why;
     struct warnings warnings;
+    struct tally_check_result check; /* has only what describes the approval */
 };
 
 /* ---- one version ---- */
@@ -74,6 +75,30 @@ static void apply_conditions(struct inquiry *inquiry,
     }
 }
 
+static enum tally_err put_approval(struct inquiry *inquiry, const struct verdict *verdict,
+                                   struct tally_check_result *check)
+{
+    const struct terms *terms = &verdict->terms;
+    const char **approvers =
+        arena_zalloc(inquiry->entries->arena, terms->voters_count, sizeof *approvers);
+    enum tally_err err = approvers == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    check->approvers = approvers;
+    if (!verdict->stage.approved) return err;
+    check->index = verdict->stage.index;
+    check->time_ms = verdict->stage.time_ms;
+    check->policy_version = verdict->stage.policy;
+    for (uint32_t i = 0; i < terms->voters_count && err == TALLY_OK; i++) {
+        const struct voter *voter = &terms->voters[i];
+        bool compromised = false;
+
+        err = doubt_record(inquiry->entries, &inquiry->doubts, voter->index, &compromised);
+        if (!compromised) approvers[check->approvers_count++] = voter->principal;
+        inquiry_note(inquiry, voter->index);
+    }
+    return err;
+}
+
 /* `environment` is empty for a version that does not fit the question: its approvals must not
  * count. */
 static enum tally_err judge(struct inquiry *inquiry,
@@ -86,6 +111,7 @@ static enum tally_err judge(struct inquiry *inquiry,
 
     *candidate = (struct candidate){.fits = environment.size > 0};
     err = verdict_find(inquiry, version, environment, verdict);
+    if (err == TALLY_OK) err = put_approval(inquiry, verdict, &candidate->check);
     if (err != TALLY_OK) return err;
     candidate->reason = reason_first(verdict->reasons);
     candidate->why = verdict_text(inquiry, verdict, candidate->reason);
@@ -226,30 +252,6 @@ static enum tally_err choose_legacy(struct inquiry *inquiry,
 
 /* ---- the answer ---- */
 
-static enum tally_err put_approval(struct inquiry *inquiry, const struct verdict *verdict,
-                                   struct tally_check_result *check)
-{
-    const struct terms *terms = &verdict->terms;
-    const char **approvers =
-        arena_zalloc(inquiry->entries->arena, terms->voters_count, sizeof *approvers);
-    enum tally_err err = approvers == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-
-    check->approvers = approvers;
-    if (!verdict->stage.approved) return err;
-    check->index = verdict->stage.index;
-    check->time_ms = verdict->stage.time_ms;
-    check->policy_version = verdict->stage.policy;
-    for (uint32_t i = 0; i < terms->voters_count && err == TALLY_OK; i++) {
-        const struct voter *voter = &terms->voters[i];
-        bool compromised = false;
-
-        err = doubt_record(inquiry->entries, &inquiry->doubts, voter->index, &compromised);
-        if (!compromised) approvers[check->approvers_count++] = voter->principal;
-        inquiry_note(inquiry, voter->index);
-    }
-    return err;
-}
-
 static enum tally_err put_inputs(struct arena *arena, const struct verdict *verdict,
                                  struct tally_answer *answer)
 {
@@ -370,7 +372,7 @@ enum tally_err eligibility_answer(const struct entries *entries,
         err = choose_legacy(&inquiry, question, &best, &found.answer.check);
     } else {
         err = choose(&inquiry, question, &best);
-        if (err == TALLY_OK) err = put_approval(&inquiry, &best.verdict, &found.answer.check);
+        found.answer.check = best.check;
     }
     if (err == TALLY_OK) err = put_answer(&inquiry, question, &best, &found.answer);
     if (err != TALLY_OK) return err;

@@ -82,7 +82,7 @@ enum tally_err inquiry_ended(const struct inquiry *inquiry, const struct finding
         if (ending->extent != extent ||
             (extent == ENDING_FOR_VERSION && strcmp(ending->version, version) != 0))
             continue;
-        err = doubt_record(inquiry->entries, &inquiry->doubts, ending->index, &compromised);
+        err = doubt_ending(inquiry->entries, &inquiry->doubts, ending->index, &compromised);
         *ret_ended = !compromised;
     }
     return err;
@@ -96,10 +96,8 @@ enum tally_err inquiry_pass_counts(struct inquiry *inquiry, const struct tally_h
     enum tally_err err = retracted_get(inquiry->entries, event, &retracted, &retraction);
 
     inquiry_note(inquiry, index);
-    if (err == TALLY_OK && retracted) {
-        inquiry_note(inquiry, retraction);
-        err = doubt_retracted(inquiry->entries, &inquiry->doubts, event, &retracted);
-    }
+    /* The retraction counts even if its key is compromised, because it may be genuine. */
+    if (retracted) inquiry_note(inquiry, retraction);
     if (err == TALLY_OK && !retracted)
         err = doubt_record(inquiry->entries, &inquiry->doubts, index, &compromised);
     *ret_counts = !retracted && !compromised;

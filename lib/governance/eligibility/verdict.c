@@ -70,6 +70,7 @@ static enum tally_err judge_concern(struct inquiry *inquiry, struct verdict *ver
         return TALLY_OK;
     }
     err = find_deadline(inquiry, verdict, concern, deadline_ms);
+    inquiry_expect(inquiry, *deadline_ms);
     if (*deadline_ms != 0 && *deadline_ms <= inquiry->time_ms) add_cause(verdict, concern);
     verdict->valid_until_ms = time_earlier(verdict->valid_until_ms, *deadline_ms);
     return err;
@@ -131,6 +132,7 @@ static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *ve
         verdict->reasons |= REASON(NOT_APPROVED);
         return TALLY_OK;
     }
+    inquiry_expect(inquiry, terms->expires_ms);
     if (terms->expires_ms != 0 && terms->expires_ms <= inquiry->time_ms)
         verdict->reasons |= REASON(APPROVAL_EXPIRED);
     verdict->valid_until_ms = time_earlier(verdict->valid_until_ms, terms->expires_ms);
@@ -203,7 +205,6 @@ enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
     for (uint32_t i = 0; i < verdict->concerns.count && err == TALLY_OK; i++)
         err = judge_concern(inquiry, verdict, i);
     if (err == TALLY_OK) err = judge_approval(inquiry, verdict);
-    inquiry_expect(inquiry, verdict->valid_until_ms);
     return err;
 }
 

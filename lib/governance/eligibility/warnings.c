@@ -27,6 +27,15 @@ void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char
 
 /* ---- findings ---- */
 
+/* A finding can concern a version through several inputs. Is it binding through one of them? */
+static bool binds(const struct concerns *concerns, const struct finding *finding)
+{
+    for (uint32_t i = 0; i < concerns->count; i++)
+        if (concerns->items[i].binding && concerns->items[i].finding->index == finding->index)
+            return true;
+    return false;
+}
+
 void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict,
                           struct warnings *warnings)
 {
@@ -36,6 +45,9 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
         const char *text;
 
         if (concern->reason == REASON_NONE || (concern->binding && deadline_ms == 0)) continue;
+        if (!concern->binding &&
+            (concern->spares_served || binds(&verdict->concerns, concern->finding)))
+            continue;
         text = concern_text(inquiry, &verdict->concerns, concern);
         if (concern->binding)
             warnings_add(inquiry, warnings, "data_withdrawal", index,
@@ -217,6 +229,14 @@ static const char *requirement_text(struct inquiry *inquiry,
     }
 }
 
+/* Has the upgrade to feature level 4 made further rules match the environment, by its kind? */
+static bool gained_rules(const struct verdict *verdict, uint8_t environment_kind)
+{
+    return !verdict->terms.by_kind &&
+           !bytes_equal(verdict->environment,
+                        text_bytes(environment_kind_word(environment_kind)));
+}
+
 /* Compare with the policy in force. *requirements become those of that policy. */
 static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *verdict,
                                  uint8_t environment_kind, struct requirements *requirements,
@@ -228,7 +248,9 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
     enum tally_err err = in_force_version(inquiry->entries, inquiry->time_ms, &version);
 
     inquiry_expect(inquiry, inquiry->governance.effective_ms);
-    if (err != TALLY_OK || version == 0 || version == verdict->stage.policy) return err;
+    if (err != TALLY_OK || version == 0) return err;
+    if (version == verdict->stage.policy && !gained_rules(verdict, environment_kind))
+        return TALLY_OK;
     err = policy_note_get(inquiry->entries, version, &note);
     if (err == TALLY_OK)
         err = read_requirements(inquiry, verdict, version, environment_kind, requirements);

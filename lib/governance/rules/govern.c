@@ -179,8 +179,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (event_type_info(event->type)->effect == EFFECT_RETRACTS)
         err =
             retracted_put(entries, &event_ref(event, REL_CORRECTS)->event_hash, govern->index);
-    if (err == TALLY_OK && facts->basis != NULL)
-        err = basis_put(entries, govern->index, facts->basis);
+    if (err == TALLY_OK) err = grounds_change(govern, event, facts);
     if (err == TALLY_OK) err = stages_change(govern, event, facts);
     if (err == TALLY_OK) err = endpoints_change(govern, event, facts);
     if (err == TALLY_OK) err = emergencies_change(govern, event, facts);

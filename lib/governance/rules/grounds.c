@@ -79,7 +79,7 @@ static enum tally_err add_signer(struct rest *rest, const struct tally_hash *key
 }
 
 /* Others look at these events again when they decide. */
-static bool is_looked_at(const struct event *event, uint32_t level)
+static bool is_looked_at(const struct event *event)
 {
     switch (event->type) {
     case EVENT_POLICY_PUBLISHED:
@@ -92,10 +92,9 @@ static bool is_looked_at(const struct event *event, uint32_t level)
     case EVENT_APPROVAL_GRANTED:
     case EVENT_STAGE_TRANSITIONED:
     case EVENT_CORRECTION_RECORDED:
-        return true;
     case EVENT_VERSION_RELEASED:
     case EVENT_DATASET_RELEASED:
-        return level >= LEVEL_ELIGIBILITY;
+        return true;
     default:
         return evidence_adds(event) || event_type_info(event->type)->effect == EFFECT_RETRACTS;
     }
@@ -109,6 +108,14 @@ static bool was_looked_at(const struct event *event)
            event_type_info(event->type)->effect != EFFECT_RETRACTS;
 }
 
+/* Below feature level 4 the basis of a release decides nothing. It is stored for the
+ * upgrade. */
+static bool is_early_release(const struct event *event, const struct facts *facts)
+{
+    return facts->governance.level < LEVEL_ELIGIBILITY &&
+           (event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED);
+}
+
 enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
                               const struct event *event, struct facts *facts)
 {
@@ -117,8 +124,7 @@ enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
     enum tally_err err = TALLY_OK;
 
     facts->basis = NULL; /* nothing stands above the root keys */
-    if (facts->facts.root.speaks || !is_looked_at(event, facts->governance.level))
-        return TALLY_OK;
+    if (facts->facts.root.speaks || !is_looked_at(event)) return TALLY_OK;
     facts->basis = arena_alloc(govern->entries.arena, sizeof *facts->basis);
     rest = arena_alloc(govern->entries.arena, sizeof *rest);
     if (facts->basis == NULL || rest == NULL) return TALLY_E_NO_MEMORY;
@@ -134,7 +140,17 @@ enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
         err = add_signer(rest, &batch->signers[i].key_id);
     for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++)
         err = add_record(rest, facts->approvals[i].index); /* what a transition relies on */
-    if (!was_looked_at(event) && facts->governance.level < LEVEL_STANDING)
+    if (is_early_release(event, facts) ||
+        (!was_looked_at(event) && facts->governance.level < LEVEL_STANDING))
         facts->facts.trust = trust;
     return err;
+}
+
+enum tally_err grounds_change(const struct govern *govern, const struct event *event,
+                              const struct facts *facts)
+{
+    if (facts->basis == NULL) return TALLY_OK;
+    return is_early_release(event, facts)
+               ? basis_of_early_release_put(&govern->entries, govern->index, facts->basis)
+               : basis_put(&govern->entries, govern->index, facts->basis);
 }

@@ -13,5 +13,9 @@ struct govern;
 /* facts->basis; NULL when nobody will ask. Errors: as entries. */
 TALLY_NODISCARD enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
                                               const struct event *event, struct facts *facts);
+/* Store the basis of an allowed event. */
+TALLY_NODISCARD enum tally_err grounds_change(const struct govern *govern,
+                                              const struct event *event,
+                                              const struct facts *facts);
 
 #endif

@@ -16,17 +16,18 @@ static bool decode_basis(struct bytes value, void *ret)
     return bytes_reader_done(&reader);
 }
 
-enum tally_err basis_get(const struct entries *entries, uint64_t index, struct basis *ret_basis)
+static enum tally_err get(const struct entries *entries, char letter, uint64_t index,
+                          struct basis *ret_basis)
 {
     struct entry_key key;
 
     ret_basis->count = 0;
-    entry_key_numbered('y', NULL, 0, index, 8, &key);
+    entry_key_numbered(letter, NULL, 0, index, 8, &key);
     return entry_read(entries, &key, "basis of a record", decode_basis, ret_basis, NULL);
 }
 
-enum tally_err basis_put(const struct entries *entries, uint64_t index,
-                         const struct basis *basis)
+static enum tally_err put(const struct entries *entries, char letter, uint64_t index,
+                          const struct basis *basis)
 {
     const size_t size = 2 + basis->count * (size_t)(4 + 8);
     uint8_t *value = arena_alloc(entries->arena, size);
@@ -40,8 +41,31 @@ enum tally_err basis_put(const struct entries *entries, uint64_t index,
         bytes_put_u64(&writer, basis->items[i].index);
     }
     ASSERT(!writer.bad && writer.at == size);
-    entry_key_numbered('y', NULL, 0, index, 8, &key);
+    entry_key_numbered(letter, NULL, 0, index, 8, &key);
     return entry_put(entries, &key, bytes_of(value, size));
+}
+
+enum tally_err basis_get(const struct entries *entries, uint64_t index, struct basis *ret_basis)
+{
+    return get(entries, 'y', index, ret_basis);
+}
+
+enum tally_err basis_put(const struct entries *entries, uint64_t index,
+                         const struct basis *basis)
+{
+    return put(entries, 'y', index, basis);
+}
+
+enum tally_err basis_of_early_release_get(const struct entries *entries, uint64_t index,
+                                          struct basis *ret_basis)
+{
+    return get(entries, 'Y', index, ret_basis);
+}
+
+enum tally_err basis_of_early_release_put(const struct entries *entries, uint64_t index,
+                                          const struct basis *basis)
+{
+    return put(entries, 'Y', index, basis);
 }
 
 enum tally_err theft_get(const struct entries *entries, uint32_t line, uint64_t *ret_since)

@@ -3,6 +3,7 @@
  *
  *   key               value
  *   'y' record u64    struct basis
+ *   'Y' record u64    struct basis of a release from quarantine below feature level 4
  *   'y' line u32      u64: the first record that a stolen key of this line may have signed */
 #ifndef ENTRY_BASIS_H
 #define ENTRY_BASIS_H
@@ -23,6 +24,15 @@ TALLY_NODISCARD enum tally_err basis_get(const struct entries *entries, uint64_t
                                          struct basis *ret_basis);
 TALLY_NODISCARD enum tally_err basis_put(const struct entries *entries, uint64_t index,
                                          const struct basis *basis);
+
+/* The same for a release below feature level 4. The state tree of level 3 has every key with
+ * 'y' and no basis of a release, so this one has a key that only level 4 adds to the tree. */
+TALLY_NODISCARD enum tally_err basis_of_early_release_get(const struct entries *entries,
+                                                          uint64_t index,
+                                                          struct basis *ret_basis);
+TALLY_NODISCARD enum tally_err basis_of_early_release_put(const struct entries *entries,
+                                                          uint64_t index,
+                                                          const struct basis *basis);
 
 /* Since which record the keys of this line are said to be stolen; UINT64_MAX: they are not. */
 TALLY_NODISCARD enum tally_err theft_get(const struct entries *entries, uint32_t line,

@@ -22,7 +22,7 @@
  *   h o u          duty.h             emergencies, holds, retention, commitments
  *   k p z Z        people.h           keys, principals, who has a role
  *   v              results.h          results about artifacts
- *   y              basis.h            what records rest on
+ *   y Y            basis.h            what records rest on
  *   a b l n        legacy/mark.h      findings and lineage at feature levels 1 to 3
  *   f              legacy/weights.h   weights at feature level 3
  *

@@ -49,6 +49,7 @@ uint32_t shown_since(struct bytes key)
     case 'W':
         return key.size >= HASH ? LEVEL_ELIGIBILITY : 0;
     case 'g': /* the text of a policy */
+    case 'Y':
         return key.size == 1 + 8 ? LEVEL_ELIGIBILITY : 0;
     default:
         return 0;

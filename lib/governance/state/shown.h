@@ -22,7 +22,7 @@
 #include "map/map_proof.h"
 
 /* With which their keys begin. */
-static const char shown_letters[] = "NOPTUVWXafglrsvxy";
+static const char shown_letters[] = "NOPTUVWXYafglrsvxy";
 /* The feature level from which the state tree has the entry with this key; 0: it never has. */
 uint32_t shown_since(struct bytes key);
 /* Does the state tree have the entry with this key at some level? */

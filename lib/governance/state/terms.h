@@ -27,6 +27,7 @@ struct terms {
     uint64_t changed_index; /* record of the last approval or withdrawal; 0: there is none */
     uint64_t expires_ms;    /* the approval ends at this time; 0: never */
     uint8_t tier;           /* that chose the gate */
+    bool by_kind; /* rules matched the environment by its kind, too: from feature level 4 on */
     uint32_t voters_count, grounds_count;
     struct voter {
         const char *principal;

@@ -69,7 +69,8 @@ enum tally_err approval_terms_put(const struct govern *govern, const struct even
     const struct entries *entries = &govern->entries;
     const struct decide_governed *governed = &facts->facts.governed;
     const struct bytes environment = text_bytes(event->environment);
-    struct terms terms = {.changed_index = govern->index};
+    struct terms terms = {.changed_index = govern->index,
+                          .by_kind = facts->governance.level >= LEVEL_ELIGIBILITY};
     uint64_t lifetime_ms;
     enum tally_err err = transition_environment_put(entries, &event->hash, environment);
 
