@@ -157,6 +157,11 @@ if(sim_sources)
   tally_tier(sim 600 tally_sim)
 endif()
 
+# tests/eligibility: a reference model and the real ledger play the same generated histories.
+tally_program(eligibility_driver ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/driver.c tally_node_ledger tally_node_store)
+target_sources(eligibility_driver PRIVATE eligibility/surfaces.c)
+tally_test(eligibility/histories eligibility 300 ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/run)
+
 # Every bug of the kill list still applies and compiles; tests/kill_list/run shows that the tests catch them.
 tally_test(kill_list/patches kill 180 ${CMAKE_CURRENT_SOURCE_DIR}/kill_list/run --check=${CMAKE_BINARY_DIR})
 

@@ -1,0 +1,386 @@
+#include "eligibility/driver.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "event/draft.h"
+#include "event/level.h"
+#include "governance/policy/policy.h"
+#include "governance/rules/rules.h"
+#include "record/genesis.h"
+#include "support/ledger/policy_run.h"
+
+enum { PEOPLE_MAX = 32, ROLES_MAX = 8, STEPS_MAX = 4096, NAME_SIZE = 16, HEX_SIZE = 65 };
+
+static struct person {
+    char name[NAME_SIZE];
+    struct sign_key key;
+} people[PEOPLE_MAX];
+
+static struct step {
+    char hash[HEX_SIZE];
+    uint64_t index;
+} steps[STEPS_MAX];
+
+void driver_must(const struct driver *driver, enum tally_err err)
+{
+    if (err == TALLY_OK) return;
+    (void)fprintf(stderr, "%s: %s\n", tally_err_name(err), driver->diag.text);
+    UNREACHABLE("a request failed");
+}
+
+char *driver_word(char **request)
+{
+    char *word = strsep(request, " ");
+
+    ASSERT(word != NULL);
+    return word;
+}
+
+static uint64_t next_number(char **request)
+{
+    return strtoull(driver_word(request), NULL, 10);
+}
+
+static void *allocate(struct driver *driver, size_t count, size_t size)
+{
+    void *memory = arena_zalloc(driver->scratch, count, size);
+
+    ASSERT(memory != NULL);
+    return memory;
+}
+
+static char *hex_of(struct driver *driver, const void *data, size_t size)
+{
+    char *hex = allocate(driver, 2 * size + 1, 1);
+
+    bytes_hex(data, size, hex);
+    return hex;
+}
+
+/* A person's key is derived from the name when it is first needed. */
+static const struct person *person_named(const char *name)
+{
+    struct person *person = people;
+    struct tally_hash seed;
+
+    while (person->name[0] != '\0' && strcmp(person->name, name) != 0) person++;
+    if (person->name[0] != '\0') return person;
+    ASSERT(person + 1 < people + PEOPLE_MAX && strlen(name) < NAME_SIZE);
+    (void)snprintf(person->name, NAME_SIZE, "%s", name);
+    hash_sha256(name, strlen(name), &seed);
+    sign_keypair_from_seed(seed.bytes, &person->key);
+    return person;
+}
+
+/* ---- a new ledger ---- */
+
+static struct event_principal principal_of(struct driver *driver, char *text)
+{
+    const struct person *person = person_named(strsep(&text, ":"));
+    const char **roles = (const char **)allocate(driver, ROLES_MAX, sizeof *roles);
+    struct event_principal principal = {
+        .id = person->name,
+        .kind = 1, /* human */
+        .keys_count = 1,
+        .public_keys = (const uint8_t(*)[EVENT_KEY_BYTES])person->key.public_key,
+        .roles = roles};
+
+    while (text != NULL && text[0] != '\0' && principal.roles_count < ROLES_MAX)
+        roles[principal.roles_count++] = strsep(&text, ",");
+    return principal;
+}
+
+/* Replace the genesis of the fixture with one that has the request's policy and people. */
+static void seal_genesis(struct driver *driver, char *request)
+{
+    struct fixture *fixture = &driver->run.fixture;
+    struct event_principal principals[PEOPLE_MAX];
+    struct genesis *genesis = allocate(driver, 1, sizeof *genesis);
+    struct genesis_spec spec = {
+        .name = FIXTURE_LEDGER_NAME,
+        .time_ms = FIXTURE_TIME_MS,
+        .feature_level = (uint32_t)next_number(&request),
+        .config = &fixture->config,
+        .root_threshold = 1,
+        .root_keys_count = 1,
+        .root_keys = (const uint8_t(*)[SIGN_PUBLIC_BYTES])fixture->root.public_key,
+        .principals = principals};
+    const char *hex = driver_word(&request);
+    uint8_t *policy = allocate(driver, strlen(hex) / 2, 1);
+    struct arena *arena = fixture->arena;
+    struct tally_diag *diag = &driver->diag;
+    struct bytes file, record;
+
+    spec.policy = bytes_of(policy, strlen(hex) / 2);
+    ASSERT(bytes_unhex(hex, strlen(hex), policy, spec.policy.size));
+    while (request != NULL && spec.principals_count < PEOPLE_MAX)
+        principals[spec.principals_count++] = principal_of(driver, driver_word(&request));
+    driver_must(driver, genesis_new(&spec, arena, &file, diag));
+    driver_must(driver, genesis_decode(file, arena, genesis, diag));
+    driver_must(driver,
+                genesis_sign(genesis, &fixture->root, arena, &fixture->genesis_file, diag));
+    driver_must(driver, genesis_decode(fixture->genesis_file, arena, genesis, diag));
+    driver_must(driver, genesis_seal(genesis, arena, &record, &fixture->ledger_id,
+                                     &fixture->genesis_block, diag));
+}
+
+static void close_ledger(struct driver *driver)
+{
+    replay_close(driver->replay);
+    driver->replay = NULL;
+    driver->trust = (struct bytes){0};
+    ledger_close(driver->run.ledger);
+    if (driver->run.store != NULL) store_close(driver->run.store);
+}
+
+static void open_ledger(struct driver *driver, char *request)
+{
+    struct ledger_run *run = &driver->run;
+
+    close_ledger(driver);
+    arena_reset(run->fixture.arena, 0);
+    run->result.boundary = false;
+    seal_genesis(driver, request);
+    fixture_chain_begin(&run->fixture, &run->chain);
+    driver_must(driver, store_mem_open(&run->store));
+    driver_must(driver, ledger_create(run->store, run->fixture.genesis_file, &driver->diag));
+    driver_must(driver, ledger_open(run->store, &run->ledger, &driver->diag));
+}
+
+/* ---- events ---- */
+
+/* Replace "@STEP" and "#STEP". */
+static struct bytes expand(struct driver *driver, const char *text)
+{
+    const size_t size = strlen(text) * HEX_SIZE / 4 + HEX_SIZE;
+    char *json = arena_alloc(driver->scratch, size);
+    size_t used = 0;
+
+    ASSERT(json != NULL);
+    while (*text != '\0') {
+        char *end;
+        const char *start = text++;
+
+        json[used++] = *start;
+        if (*start != '"' || (*text != '@' && *text != '#')) continue;
+        const unsigned long step = strtoul(text + 1, &end, 10);
+
+        ASSERT(step < STEPS_MAX && *end == '"');
+        used--;
+        if (*text == '@')
+            used += (size_t)snprintf(json + used, size - used, "\"%s\"", steps[step].hash);
+        else
+            used += (size_t)snprintf(json + used, size - used, "%" PRIu64, steps[step].index);
+        text = end + 1;
+    }
+    return bytes_of(json, used);
+}
+
+/* Events list hashes in ascending order. */
+static void sort_hashes(json_t *list)
+{
+    for (size_t i = 1; i < json_array_size(list); i++) {
+        json_t *hash = json_incref(json_array_get(list, i));
+        size_t to = 0;
+
+        while (strcmp(json_string_value(json_array_get(list, to)), json_string_value(hash)) < 0)
+            to++;
+        ASSERT(json_array_remove(list, i) == 0 && json_array_insert_new(list, to, hash) == 0);
+    }
+}
+
+/* Fill in an expected_head that is present but empty. */
+static void claim_head(struct driver *driver, json_t *draft)
+{
+    const char *subject = json_string_value(json_object_get(draft, "subject"));
+    json_t *head = json_object_get(draft, "expected_head");
+    struct ledger_subject found;
+
+    if (head == NULL) return;
+    if (ledger_read_subject(driver->run.store, subject, &found, NULL) != TALLY_OK)
+        found.head = fixture_hash(0); /* the ledger will deny the event */
+    ASSERT(json_string_set(head, hex_of(driver, &found.head, sizeof found.head)) == 0);
+}
+
+static struct bytes encode_event(struct driver *driver, char *names, const char *json)
+{
+    struct tally_signer signers[LIMIT_EVENT_SIGNERS];
+    struct draft_fill fill = {.ledger_id = &driver->run.fixture.ledger_id,
+                              .signers = signers,
+                              .time_ms = driver->run.chain.time_ms};
+    struct bytes event;
+    json_t *draft;
+
+    while (names != NULL && fill.signers_count < LIMIT_EVENT_SIGNERS) {
+        const struct person *person = person_named(strsep(&names, ","));
+
+        signers[fill.signers_count++] =
+            (struct tally_signer){.name = person->name, .public_key = person->key.public_key};
+    }
+    driver_must(driver, draft_parse(expand(driver, json), &draft, &driver->diag));
+    sort_hashes(json_object_get(json_object_get(draft, "approval_requested"), "evidence"));
+    sort_hashes(json_object_get(json_object_get(draft, "stage_transitioned"), "approvals"));
+    claim_head(driver, draft);
+    driver_must(driver, draft_encode(draft, &fill, driver->scratch, &event, &driver->diag));
+    json_decref(draft);
+    return event;
+}
+
+/* The batch of one event, with the right public keys and signatures of zeros. */
+static struct bytes unsigned_batch(struct driver *driver, struct bytes encoded)
+{
+    struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
+    struct event event;
+    struct batch batch;
+
+    driver_must(driver, event_decode(encoded, driver->scratch, &event, &driver->diag));
+    batch_if_signed(&event, signers, &batch);
+    for (const struct person *person = people; person->name[0] != '\0'; person++) {
+        struct tally_hash id;
+
+        sign_key_id(person->key.public_key, &id);
+        for (uint32_t i = 0; i < batch.signers_count; i++) {
+            if (hash_equal(&id, &signers[i].key_id))
+                memcpy(signers[i].public_key, person->key.public_key, SIGN_PUBLIC_BYTES);
+        }
+    }
+    return batch_encode(&encoded, 1, signers, batch.signers_count, driver->scratch);
+}
+
+/* Apply a block with one batch, or a boundary block if `batch` is NULL. */
+static void apply_block(struct driver *driver, const struct bytes *batch,
+                        struct ledger_block_result *ret_result)
+{
+    struct ledger_run *run = &driver->run;
+    const struct bytes block = fixture_block_events(&run->fixture, &run->chain, batch == NULL,
+                                                    batch, batch == NULL ? 0 : 1);
+
+    replay_close(driver->replay);
+    driver->replay = NULL;
+    fixture_store_block(run->store, &run->chain, block);
+    driver_must(driver, ledger_apply(run->ledger, block, true, ret_result, &driver->diag));
+}
+
+void driver_checkpoint(struct driver *driver)
+{
+    apply_block(driver, NULL, &driver->run.result);
+    driver_must(driver, ledger_flush(driver->run.ledger, &driver->diag));
+}
+
+static void put_decision(const struct ledger_event_result *result)
+{
+    ASSERT(result->outcome == LEDGER_RECORDED);
+    printf("%s", result->allowed ? "allowed" : "denied");
+    for (uint16_t i = 0; i < result->failed_rules_count; i++) {
+        const uint16_t rule = result->failed_rules[i];
+
+        if (rule < RULES_OF_POLICY)
+            printf(" %s", rule_name(rule));
+        else
+            printf(" %u", (unsigned)rule);
+    }
+}
+
+static void decide_event(struct driver *driver, char *request, bool dry)
+{
+    struct ledger_run *run = &driver->run;
+    const uint64_t step = next_number(&request);
+    char *names = driver_word(&request);
+    const struct bytes event = encode_event(driver, names, request);
+    struct ledger_event_result result;
+    struct ledger_block_result block;
+    bool slip;
+
+    ASSERT(step < STEPS_MAX);
+    if (dry) {
+        driver_must(driver, ledger_ask(run->store, event, run->chain.time_ms, driver->scratch,
+                                       &result, &slip, &driver->diag));
+        put_decision(&result);
+        return;
+    }
+    const struct bytes batch = unsigned_batch(driver, event);
+
+    apply_block(driver, &batch, &block);
+    ASSERT(block.events_count == 1);
+    put_decision(block.events);
+    bytes_hex(block.events->event_hash.bytes, TALLY_HASH_BYTES, steps[step].hash);
+    steps[step].index = block.events->index;
+    driver_must(driver, ledger_flush(run->ledger, &driver->diag));
+}
+
+/* ---- requests ---- */
+
+static void put_policy(struct driver *driver, const char *yaml)
+{
+    const struct bytes policy = policy_run_text(driver->scratch, yaml);
+    struct tally_hash digest;
+
+    policy_digest(policy, &digest);
+    printf("%s %s", hex_of(driver, policy.data, policy.size),
+           hex_of(driver, &digest, sizeof digest));
+}
+
+static void put_support(struct driver *driver, uint32_t level)
+{
+    const struct fixture *fixture = &driver->run.fixture;
+    uint8_t message[LEVEL_MESSAGE_BYTES], signature[SIGN_SIGNATURE_BYTES];
+
+    level_message(&fixture->ledger_id, level, message);
+    sign_detached(&fixture->members[0].peer, message, sizeof message, signature);
+    printf("%s", hex_of(driver, signature, sizeof signature));
+}
+
+static void reply(struct driver *driver, char *request)
+{
+    const char *verb = driver_word(&request);
+    struct tally_hash id;
+
+    if (strcmp(verb, "event") == 0 || strcmp(verb, "dry") == 0) {
+        decide_event(driver, request, verb[0] == 'd');
+    } else if (strcmp(verb, "clock") == 0) {
+        driver->run.chain.time_ms = next_number(&request);
+    } else if (strcmp(verb, "open") == 0) {
+        open_ledger(driver, request);
+    } else if (strcmp(verb, "policy") == 0) {
+        put_policy(driver, request);
+    } else if (strcmp(verb, "support") == 0) {
+        put_support(driver, (uint32_t)next_number(&request));
+    } else if (strcmp(verb, "key") == 0) {
+        sign_key_id(person_named(request)->key.public_key, &id);
+        printf("%s", hex_of(driver, &id, sizeof id));
+    } else if (!surfaces_reply(driver, verb, request)) {
+        UNREACHABLE("an unknown request");
+    }
+    printf("\n");
+}
+
+int main(void)
+{
+    static char replies[1 << 20];
+    static struct driver driver;
+    char *line = NULL;
+    size_t capacity = 0;
+
+    ASSERT(setvbuf(stdout, replies, _IOFBF, sizeof replies) == 0);
+    fixture_open(&driver.run.fixture, 1);
+    driver_must(&driver, arena_open(0, &driver.scratch));
+    while (getline(&line, &capacity, stdin) > 0) {
+        line[strcspn(line, "\n")] = '\0';
+        arena_reset(driver.scratch, 0);
+        if (strcmp(line, "flush") == 0)
+            ASSERT(fflush(stdout) == 0);
+        else
+            reply(&driver, line);
+    }
+    free(line);
+    close_ledger(&driver);
+    arena_close(driver.scratch);
+    fixture_close(&driver.run.fixture);
+    return 0;
+}

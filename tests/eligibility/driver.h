@@ -1,0 +1,42 @@
+/* driver - a ledger over the memory store, controlled line by line by tests/eligibility/run.
+ *
+ * Each request is one line of words on the standard input and gets one line in reply. Replies
+ * are buffered until `flush`, so that a whole history costs one round trip.
+ *
+ *   policy YAML                    compile a policy: "HEX DIGEST"
+ *   key NAME                       the id of this person's key
+ *   open LEVEL HEX NAME:ROLE,...   start a new ledger with this policy and these people
+ *   support LEVEL                  the member's signature for an upgrade
+ *   clock MS                       set the time of the following events and questions
+ *   event STEP NAME,... JSON       apply an event with these signers: "allowed" or "denied ..."
+ *   dry STEP NAME,... JSON         the same, but only ask what the decision would be
+ *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
+ *   status                         list everything that is serving, with its answer
+ *
+ * In an event, "@STEP" stands for the hash of an earlier event and "#STEP" for its index.
+ * Events are applied as verified and have no valid signatures. Any error ends the process with
+ * a message on the standard error. One thread. */
+#ifndef ELIGIBILITY_DRIVER_H
+#define ELIGIBILITY_DRIVER_H
+
+#include "support/ledger/ledger_run.h"
+
+struct driver {
+    struct ledger_run run;        /* its chain has the clock; its store is NULL before `open` */
+    struct arena *scratch;        /* is reset before each request */
+    struct ledger_replay *replay; /* of all records; NULL until a question needs it */
+    struct bytes trust;           /* the trust file; empty until a proof needs it */
+    struct tally_diag diag;
+};
+
+/* End the process if `err` is an error. */
+void driver_must(const struct driver *driver, enum tally_err err);
+/* Cut the next word from a request. */
+char *driver_word(char **request);
+/* End a checkpoint. driver->run.result describes the newest one. */
+void driver_checkpoint(struct driver *driver);
+
+/* Reply to a request for an answer or for the status. False: `verb` names no surface. */
+bool surfaces_reply(struct driver *driver, const char *verb, char *request);
+
+#endif

@@ -1,0 +1,216 @@
+"""Translates policies and steps into the JSON that the driver takes."""
+
+from __future__ import annotations
+
+import hashlib
+from functools import cache
+from typing import Any
+
+from history import DAY, ENDPOINTS, ENVIRONMENTS, PERMITS, START, TIERS, Policy, Step
+from state import State
+
+Json = dict[str, Any]
+
+TYPES = {
+    "role grant": "role.granted", "role revoke": "role.revoked", "key revoke": "key.revoked",
+    "policy publish": "policy.published", "cluster upgrade": "ledger.upgraded",
+    "environment register": "environment.registered", "endpoint register": "endpoint.registered",
+    "base register": "base_model.registered", "base status": "base_model.status",
+    "dataset register": "dataset.registered", "dataset quarantine": "dataset.quarantined",
+    "dataset release": "dataset.released", "dataset withdraw": "dataset.consent_withdrawn",
+    "model create": "model.created", "model update": "model.updated",
+    "model archive": "model.archived", "run start": "run.started", "run complete": "run.completed",
+    "register": "version.registered", "evaluate": "evaluation.recorded",
+    "evaluate retract": "evaluation.retracted", "attest": "attestation.attached",
+    "attest retract": "attestation.retracted", "assess": "risk.assessed",
+    "request": "approval.requested", "approve": "approval.granted", "reject": "approval.rejected",
+    "withdraw": "approval.withdrawn", "promote": "stage.transitioned", "alias set": "alias.set",
+    "alias remove": "alias.removed", "deprecate": "version.deprecated", "retire": "version.retired",
+    "quarantine": "version.quarantined", "release": "version.released", "revoke": "version.revoked",
+    "set aside": "correction.recorded", "deploy start": "deployment.started",
+    "deploy activate": "deployment.activated", "deploy fail": "deployment.failed",
+    "deploy rollback": "deployment.rolled_back", "deploy retire": "deployment.retired",
+    "observe": "deployment.observed", "monitor": "monitoring.reported",
+    "incident open": "incident.opened", "incident close": "incident.closed",
+    "breakglass open": "breakglass.opened",
+}  # fmt: skip
+CLAIM_THE_HEAD = ("promote", "alias", "deploy", "revoke", "retire")
+ARTIFACT_ROLES = {"base register": "weights", "dataset register": "data", "register": "adapter"}
+OVERRIDES = {"plain": "set_aside", "for": "set_aside_for_version", "entirely": "set_aside_entirely"}
+
+
+@cache
+def digest(name: str) -> str:
+    """Return the hash that a name stands for; the empty name stands for no hash."""
+    return name and hashlib.sha256(name.encode()).hexdigest()
+
+
+def policy_file(policy: Policy) -> Json:
+    """Return the policy in the form of a policy file."""
+    rules: list[Json] = []
+
+    def rule(effect: str, commands: tuple[str, ...], clause: Json, **match: list[str]) -> None:
+        number = 1100 + len(rules)
+        events = [TYPES[command] for command in commands]
+        rules.append({"id": number, effect: f"r{number}", "events": events, "clauses": [clause]} | match)
+
+    def two(role: str) -> Json:
+        return {"approvals": {"role": [role], "count": 2, "meaning": ["author", "approve"]}}
+
+    def gate(clause: Json, **match: list[str]) -> None:
+        rule("require", ("promote",), clause, environments=["production"], **match)
+
+    for roles, commands in PERMITS.items():
+        rule("permit", commands, {"actor_role": roles})
+    rule("require", ("revoke", "release"), two("reviewer"))
+    rule("require", ("dataset release",), two("steward"))
+    if policy.guarded:
+        rule("require", ("quarantine",), two("reviewer"), subjects=[policy.guarded])
+    if policy.traced_merges:
+        gate({"not_state": ["untraced"]}, kinds=["merge"])
+    for tier, votes, max_age, valid_for in zip(TIERS, policy.votes, policy.max_age, policy.valid_for):
+        gate({"approvals": {"role": ["approver"], "count": votes}}, tiers=[tier])
+        if max_age:
+            gate({"evidence": {"kind": "safety", "max_age": f"{max_age // DAY}d"}}, tiers=[tier])
+        if valid_for:
+            gate({"valid_for": f"{valid_for // DAY}d"}, tiers=[tier])
+    keep = {"keep_withdrawn": f"{policy.keep_withdrawn // DAY}d"} if policy.keep_withdrawn else {}
+    declared = sorted({role for roles in PERMITS for role in roles})
+    return {"name": "generated", "roles": declared, "environments": ["production"], "rules": rules} | keep
+
+
+def payload(step: Step, state: State, policy_digest: str) -> Json:
+    """Return the fields of a step's event, except those that only the driver knows."""
+    subjects, word = state.lineage.subjects, step.word.upper()
+    subject = subjects.get(step.subject)
+    root = {"manifest_root": digest(subject.root if subject else step.root)}
+    target, report = f"@{step.target}", {"report_digest": digest("report")}
+    listed = [f"@{each}" for each in step.listed]
+    stage = root | {"environment": step.environment, "policy_digest": policy_digest}
+    stage |= {"from_stage": "registered", "to_stage": "approved"}
+    mode = {"mode": "SERVING_MODE_ADD"} if step.word == "add" else {}
+    deployment, fault = {"deployment": "d"}, {"cause": "DEPLOYMENT_FAULT_" + word}
+    tier = "RISK_TIER_" + TIERS[step.tier].upper()
+    match step.command:
+        case "role grant" | "role revoke":
+            return {"role": step.word, "scope": step.other}
+        case "key revoke":
+            return {"compromised_since": {"index": f"#{step.target}"}}
+        case "environment register":
+            return {"kind": "ENVIRONMENT_KIND_" + ENVIRONMENTS[step.environment].upper()}
+        case "endpoint register":
+            return {"environment": ENDPOINTS[step.subject], "kind": "ENDPOINT_KIND_ONLINE"}
+        case "base register" | "dataset register":
+            return {"name": step.subject}
+        case "base status":
+            return root | {"status": "BASE_STATUS_" + word}
+        case "quarantine" | "dataset quarantine":
+            return root | {"cause": "QUARANTINE_CAUSE_SAFETY"}
+        case "release" | "dataset release":
+            return root | report | {"quarantine": target}
+        case "dataset withdraw":
+            return root | {"scope": "CONSENT_SCOPE_ALL", "effective_ms": step.time}
+        case "model create":
+            return {"name": step.subject, "owner": "principal/" + step.by[0], "risk_tier": tier}
+        case "model update":
+            return {"risk_tier": tier}
+        case "model archive":
+            return {"cause": "ARCHIVE_CAUSE_UNUSED"}
+        case "run start":
+            return {"method": "METHOD_LORA", "hyper_parameters_digest": digest("report")}
+        case "run complete":
+            return {"output_root": digest(step.root), "effort": {"compute_flop": {"value": 1}}}
+        case "register":
+            run = step.other.rpartition("/")[2]
+            return {"kind": "VERSION_KIND_" + word, "base_model": step.names[0], "run": run}
+        case "evaluate" if step.test:
+            test = {"category": "CATEGORY_" + step.test.category.upper(), "suite": step.test.suite}
+            return root | test | {"suite_digest": digest(step.test.digest), "result": "RESULT_" + word}
+        case "attest":
+            verdict = "ATTESTATION_VERDICT_" + ("VERIFIED" if step.word == "passed" else "FAILED")
+            hashes = {"digest": digest(f"bundle{step.id}"), "trust_digest": digest("signer")}
+            return root | hashes | {"kind": "ATTESTATION_KIND_OMS", "verdict": verdict, "verifier": "v"}
+        case "evaluate retract" | "attest retract":
+            return {"cause": "RETRACTION_CAUSE_MISTAKE"}
+        case "assess":
+            return root | report | {"tier": tier, "substantial_modification": "ANSWER_NO"}
+        case "request":
+            return stage | {"evidence": listed}
+        case "approve":
+            return stage | {"request": target}
+        case "reject":
+            return root | {"request": target, "cause": "REJECTION_CAUSE_SAFETY"}
+        case "withdraw":
+            return {"withdrawn": target}
+        case "promote":
+            return stage | ({"request": target, "approvals": listed} if step.target else {})
+        case "alias set" | "alias remove":
+            alias = {"alias": "champion", "environment": step.environment, "old_root": digest(step.root)}
+            new = {"version": step.other, "new_root": digest(subjects[step.other].root)} if step.other else {}
+            return alias | new
+        case "deprecate" | "retire" | "revoke":
+            return root | {"cause": "END_CAUSE_SAFETY"}
+        case "set aside":
+            return {"field": OVERRIDES[step.word], "digest": digest("report")}
+        case "deploy start":
+            version = {"version": step.other, "manifest_root": digest(subjects[step.other].root)}
+            return deployment | version | {"transition": target}
+        case "deploy activate" | "deploy retire":
+            return deployment | root | mode
+        case "deploy fail":
+            return deployment | root | fault
+        case "deploy rollback":
+            return deployment | fault | {"from_root": digest(step.root), "to_root": digest(step.to_root)}
+        case "observe":
+            return root | mode | {"method": "OBSERVATION_METHOD_FILES", "observed_ms": state.now}
+        case "monitor":
+            kind, outcome = "MONITORING_KIND_" + step.other.upper(), "MONITORING_OUTCOME_" + word
+            return (
+                root | report | {"kind": kind, "outcome": outcome, "from_ms": START - 1, "to_ms": state.now}
+            )
+        case "incident open":
+            return {"severity": "SEVERITY_HIGH", "kind": "INCIDENT_KIND_HARM", "about": step.other}
+        case "incident close":
+            return report | {"resolution": "INCIDENT_RESOLUTION_FIXED"}
+        case "breakglass open":
+            times = {"expires_ms": state.now + DAY, "review_due_ms": state.now + 2 * DAY, "uses_max": 2}
+            return times | {"environment": step.environment, "actions": ["BREAKGLASS_ACTION_QUARANTINE"]}
+    return {}
+
+
+def references(step: Step, state: State) -> list[tuple[str, int]]:
+    """Return the relation and the step of each reference of a step's event."""
+    subjects = state.lineage.subjects
+    if step.names:
+        base, *others = (subjects[name] for name in step.names)
+        rest = [("MERGES" if each.is_version else "TRAINED_ON", each.index) for each in others]
+        return [("BASE", base.index), *rest]
+    if step.command == "set aside" and step.other:
+        return [("CORRECTS", step.target), ("APPROVES", subjects[step.other].index)]
+    if step.command.endswith(("set aside", "retract")):
+        return [("CORRECTS", step.target)]
+    if step.command == "quarantine" and step.target:
+        return [("CAUSED_BY", step.target)]
+    return []
+
+
+def event(step: Step, state: State, fields: Json) -> Json:
+    """Wrap the fields of a step in an envelope."""
+    envelope: Json = {
+        "event_id": f"018bcfe5680070008000{step.id:012x}",
+        "subject": step.subject,
+        TYPES[step.command].replace(".", "_"): fields,
+    }
+    if refs := references(step, state):
+        envelope["refs"] = [{"rel": "REL_" + rel, "event_hash": f"@{to}"} for rel, to in refs]
+    if step.command.startswith(CLAIM_THE_HEAD):
+        envelope["expected_head"] = ""
+    if artifact := step.artifact:
+        kinds = {"weights-primary": artifact.primary, "weights-secondary": artifact.secondary}
+        aliases = [{"kind": kind, "digest": digest(name)} for kind in kinds for name in sorted(kinds[kind])]
+        if len(artifact.primary) == 1:  # the alias of level 3, which older clients give alone
+            older_client = step.id % 4 == 0 and not artifact.secondary
+            aliases = [aliases[0] | {"kind": "weights"}] + ([] if older_client else aliases)
+        files = {"role": ARTIFACT_ROLES[step.command], "size": 1, "file_count": 1}
+        envelope["artifacts"] = [files | {"manifest_root": digest(artifact.root), "aliases": aliases}]
+    return envelope

@@ -1,0 +1,160 @@
+"""The vocabulary of a history: artifacts, policies, steps, questions and answers."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+START = 1_700_000_000_000  # the time of genesis; all times are in milliseconds
+DAY = 86_400_000
+TIERS = ("low", "medium", "high")  # a tier is an index into this tuple
+
+# The kind of each environment, and the environment of each endpoint.
+ENVIRONMENTS = {"production": "production", "production-eu": "production", "qa": "staging"}
+ENDPOINTS = {
+    "endpoint/web": "production",
+    "endpoint/batch": "production",
+    "endpoint/eu": "production-eu",
+    "endpoint/qa": "qa",
+}
+
+REASONS = (
+    "unknown", "revoked", "quarantined", "input_revoked", "input_quarantined", "data_quarantined",
+    "data_withdrawn", "evaluation_failed", "retired", "not_approved", "approval_expired",
+    "key_compromised", "evidence_retracted", "model_archived", "other_base", "warning",
+)  # fmt: skip
+EXIT_STATUS = dict.fromkeys(REASONS, 20) | {
+    "": 0, "unknown": 23, "revoked": 21, "quarantined": 22, "input_revoked": 22,
+    "input_quarantined": 22, "data_quarantined": 27, "data_withdrawn": 27,
+    "evaluation_failed": 28, "key_compromised": 29, "evidence_retracted": 28, "warning": 30,
+}  # fmt: skip
+WARNINGS = (
+    "outside_finding", "data_withdrawal", "incident", "monitoring_breach", "rolled_back",
+    "rejected", "stale_evaluation", "stricter_tier", "stricter_policy", "deprecated",
+    "model_archived", "untraced",
+)  # fmt: skip
+
+
+class Artifact(NamedTuple):
+    """A manifest root and its weight digests. Each name stands for the hash of that name."""
+
+    root: str
+    primary: frozenset[str] = frozenset()
+    secondary: frozenset[str] = frozenset()
+
+
+class Test(NamedTuple):
+    """What an evaluation ran. The category `oms` stands for an attestation."""
+
+    category: str
+    suite: str
+    digest: str
+
+
+class Policy(NamedTuple):
+    """The parts of the generator's policy that vary. Tuples have one value for each tier."""
+
+    keep_withdrawn: int = 0  # 0: the policy does not state it
+    votes: tuple[int, ...] = (1, 1, 2)  # approvers for production
+    max_age: tuple[int, ...] = (0, 0, 0)  # of the safety pass for production; 0: none is required
+    valid_for: tuple[int, ...] = (0, 0, 0)  # of an approval for production; 0: no limit
+    traced_merges: bool = False  # an untraced merge may not enter production
+    guarded: str = ""  # below this subject, a quarantine of a version takes two reviewers
+
+
+@dataclass(slots=True)
+class Step:
+    """One `tally` command, or the passing of time. It uses only the fields that it needs."""
+
+    id: int  # ascends through a history, as the index of a record does
+    command: str  # such as "deploy start"; "wait" sets the clock to `time`
+    by: tuple[str, ...] = ()  # the actor, then the other signers
+    subject: str = ""
+    word: str = ""  # the role, kind, status, result, cause or mode of the command
+    artifact: Artifact | None = None
+    names: tuple[str, ...] = ()  # the inputs of a run or a version; the base comes first
+    other: str = ""  # a second subject: a run, a version, a scope, or what an incident is about
+    environment: str = ""
+    root: str = ""
+    to_root: str = ""
+    target: int = 0  # the step that this one ends, answers or relies on
+    listed: tuple[int, ...] = ()  # the evidence of a request, or the votes of a promotion
+    test: Test | None = None
+    tier: int = 0
+    time: int = 0
+    policy: Policy | None = None
+
+
+class History(NamedTuple):
+    level: int  # of the genesis
+    policy: Policy
+    steps: list[Step]
+
+
+class Question(NamedTuple):
+    root: str
+    environment: str
+    model: str = ""
+    version: str = ""
+    base_root: str = ""
+    strict: bool = False
+
+
+class Answer(NamedTuple):
+    reason: str  # "" for a yes
+    version: str
+    valid_until: int = 0  # this field and the following ones are only compared for a yes
+    warnings: frozenset[str] = frozenset()
+    inputs: frozenset[str] = frozenset()
+
+
+# The roles that permit each command under the generator's policy.
+PERMITS = {
+    ("admin",): (
+        "role grant", "role revoke", "key revoke", "policy publish", "cluster upgrade",
+        "environment register", "endpoint register",
+    ),
+    ("author", "steward"): ("base register", "dataset register"),
+    ("steward",): ("base status", "dataset quarantine", "dataset release", "dataset withdraw"),
+    ("author",): ("model create", "run start", "run complete", "register", "request"),
+    ("evaluator",): ("evaluate", "evaluate retract", "attest", "attest retract", "assess"),
+    ("approver",): ("approve", "reject"),
+    ("approver", "author", "owner"): ("withdraw",),
+    ("owner",): (
+        "model update", "model archive", "promote", "alias set", "alias remove", "deprecate",
+        "retire",
+    ),
+    ("reviewer",): ("quarantine", "release", "revoke", "set aside"),
+    ("deployer",): (
+        "deploy start", "deploy activate", "deploy fail", "deploy rollback", "deploy retire",
+        "observe", "monitor", "incident open", "incident close", "breakglass open",
+    ),
+}  # fmt: skip
+ROLES_FOR = {command: roles for roles, commands in PERMITS.items() for command in commands}
+
+# The principals of the genesis and their global roles. Steps grant the scoped roles.
+PEOPLE = {
+    "root1": ("admin",),
+    "root2": ("admin",),
+    "ops": ("deployer",),
+    "gail": ("author", "evaluator", "owner", "reviewer", "steward"),
+    "gus": ("evaluator", "reviewer", "steward"),
+    "val": ("approver", "reviewer"),
+    "vic": ("approver",),
+    "viv": ("approver",),
+    "ann": (),
+    "abe": (),
+    "bea": (),
+    "bob": (),
+    "sam": (),
+    "sue": (),
+}
+
+
+def model_of(subject: str) -> str:
+    """Return model/NAME for a model, a version or a run, and the subject itself otherwise."""
+    return "/".join(subject.split("/")[:2])
+
+
+def in_scope(scope: str, subject: str) -> bool:
+    return not scope or subject == scope or subject.startswith(scope + "/")

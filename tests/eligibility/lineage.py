@@ -1,0 +1,142 @@
+"""The reference model, part 1: weights and inputs.
+
+This follows "Which findings concern a version" in docs/eligibility.md.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from history import Artifact, model_of
+
+
+@dataclass(eq=False)
+class Subject:
+    """A registered base, data set, run or version."""
+
+    name: str
+    kind: str  # "base", "dataset", "run", or the kind of a version
+    index: int  # of its registration; of a completed run, that of its completion
+    parties: frozenset[str]  # its actor, and that of its run
+    named: tuple[Subject, ...] = ()  # the inputs that its registration and its run name
+    root: str = ""  # of a run: its output, once it has completed
+    primary: frozenset[str] = frozenset()
+    contains: frozenset[str] = frozenset()
+    own: frozenset[str] = frozenset()
+
+    def __post_init__(self) -> None:
+        self.model = model_of(self.name)
+        self.is_version = self.kind not in ("base", "dataset", "run")
+
+
+class Input(NamedTuple):
+    subject: Subject
+    declared: bool
+    by_maker: bool  # an attributed input that a maker named before the version was registered
+
+
+class Lineage:
+    """All registered subjects, and what each one is built from."""
+
+    def __init__(self) -> None:
+        self.subjects: dict[str, Subject] = {}
+        self.first: dict[str, Subject] = {}  # the first subject with each manifest root
+        self._inputs: dict[Subject, list[Input]] = {}
+
+    def weigh(self, subject: Subject, artifact: Artifact) -> None:
+        """Work out the weights of a subject that is about to be registered."""
+        subject.root, subject.primary = artifact.root, artifact.primary
+        subject.contains = artifact.primary | artifact.secondary
+        frozen = frozenset().union(*(each.contains for each in subject.named))
+        subject.own = artifact.primary - frozen or artifact.primary
+        if first := self.first.get(artifact.root):
+            subject.contains |= first.contains
+            subject.own |= first.own
+        elif not subject.contains:
+            subject.contains = subject.own = frozenset([artifact.root])
+
+    def add(self, subject: Subject) -> None:
+        self.subjects[subject.name] = subject
+        if subject.kind != "run":
+            self.first.setdefault(subject.root, subject)
+        self._inputs.clear()
+
+    def complete(self, run: Subject, root: str, index: int) -> None:
+        run.root, run.index = root, index
+        self._inputs.clear()
+
+    def weights_of(self, root: str) -> frozenset[str]:
+        """Return the own weights of an artifact that is named only by its manifest root."""
+        return self.first[root].own if root in self.first else frozenset([root])
+
+    def produced(self, claim: Subject) -> frozenset[str]:
+        return self.weights_of(claim.root) if claim.kind == "run" else claim.own
+
+    def claims(self, weights: frozenset[str]) -> Iterator[Subject]:
+        """Yield the versions and completed runs that name inputs for some of these weights."""
+        for each in self.subjects.values():
+            if each.named and each.root and self.produced(each) & weights:
+                yield each
+
+    def origin(self, digest: str) -> Subject:
+        """Return the first subject that was registered with these weights as its own."""
+        return next(each for each in self.subjects.values() if digest in each.own)
+
+    def makers(self, digest: str) -> frozenset[str]:
+        origin = self.origin(digest)
+        runs = (each for each in self.subjects.values() if each.kind == "run")
+        before = (each for each in runs if each.root == origin.root and each.index < origin.index)
+        first = self.first[origin.root] is origin
+        return origin.parties.union(*(each.parties for each in before if first))
+
+    def made(self, claim: Subject, weights: frozenset[str]) -> bool:
+        """Did a maker of some of these weights record this version or run?"""
+        if claim.root not in self.first:  # a run whose output is not registered yet
+            return True
+        return any(claim.parties & self.makers(each) for each in self.produced(claim) & weights)
+
+    def parents(self, subject: Subject) -> list[Subject]:
+        """Return the declared inputs of a subject, without their own inputs."""
+        if subject.kind == "base":
+            origins = [each for each in map(self.origin, subject.own) if each is not subject]
+            inherited = ([each] if each.is_version else self.parents(each) for each in origins)
+            return [parent for parents in inherited for parent in parents]
+        parents = list(subject.named)
+        if subject.is_version:
+            for claim in self.claims(subject.contains):
+                if claim.model == subject.model:
+                    parents += claim.named
+        return parents
+
+    def built_from(self, inputs: tuple[Subject, ...] | list[Subject]) -> list[Subject]:
+        """Return these inputs and all their declared inputs."""
+        found = list(dict.fromkeys(inputs))
+        for each in found:
+            found += [parent for parent in dict.fromkeys(self.parents(each)) if parent not in found]
+        return found
+
+    def inputs(self, version: Subject) -> list[Input]:
+        """Return the declared and the attributed inputs of a version or a run."""
+        if version not in self._inputs:
+            self._inputs[version] = self._find_inputs(version)
+        return self._inputs[version]
+
+    def _find_inputs(self, version: Subject) -> list[Input]:
+        found = [Input(each, True, False) for each in self.built_from(self.parents(version))]
+
+        def attribute(claim: Subject, by_maker: bool) -> None:
+            for each in self.built_from(claim.named):
+                new = Input(each, False, by_maker and claim.index < version.index)
+                if new not in found and Input(each, True, False) not in found:
+                    found.append(new)
+
+        for claim in self.claims(version.contains):
+            attribute(claim, self.made(claim, version.contains))
+        for each in found:
+            if each.subject.kind != "dataset":
+                for claim in self.claims(each.subject.contains):
+                    if self.made(claim, each.subject.contains):
+                        attribute(claim, each.declared or each.by_maker)
+        return [each for each in found if each.subject is not version]

@@ -1,0 +1,85 @@
+"""Properties that relate two answers of the implementation. They do not use the reference model."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from history import REASONS, Answer, History, Question, Step, in_scope
+from state import Roles, finding_of
+
+FINDING_REASONS = REASONS[REASONS.index("revoked") : REASONS.index("retired")]
+REGISTRATIONS = ("base register", "dataset register", "run start", "run complete", "register")
+
+
+class Observation(NamedTuple):
+    answer: Answer
+    time: int
+    changes: int  # the time at which the implementation expects the answer to change; 0: never
+
+
+def is_outsider(step: Step, roles: Roles, answer: Answer) -> bool:
+    """Do the signers lack every role over the version and over its inputs?
+
+    Whoever runs a rollout is no outsider: if it fails, the artifact may never have served.
+    """
+    scopes = [scope for person in step.by for _, scope in roles[person]]
+    subjects = (answer.version, *answer.inputs)
+    return step.command not in ("wait", "deploy fail") and not any(
+        in_scope(scope, each) for scope in scopes for each in subjects
+    )
+
+
+def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
+    """Return None unless the step promotes a version with the same weights as `original`.
+
+    Otherwise return whether somebody decided, for one version or artifact, that it may run.
+    """
+    artifacts = {each.subject: each.artifact for each in history.steps if each.artifact}
+    copy, first = artifacts[step.subject], artifacts[original]
+    repackaged = copy.primary and copy.primary == first.primary and copy.secondary >= first.secondary
+    # If registrations of the original disagree about its digests, one of them makes a false claim.
+    claims = {each.artifact for each in history.steps if each.artifact and each.artifact.root == first.root}
+    if copy != first and not (repackaged and len(claims) == 1):
+        return None
+    failed = {each.test for each in history.steps if each.word == "failed"}
+    return any(
+        (each.command == "set aside" and each.other == step.subject)
+        or (each.word == "passed" and each.test in failed and artifacts[each.subject].root == copy.root)
+        for each in history.steps
+        if each.id < step.id
+    )
+
+
+def violation(
+    history: History,
+    step: Step,
+    roles: Roles,
+    question: Question,
+    after: Observation,
+    observed: dict[Question, Observation],
+) -> str:
+    """Return the property that this answer violates, or "". `observed` has the earlier answers."""
+    yes = not after.answer.reason
+    if yes and step.command == "promote" and step.subject == question.version:
+        for other, seen in observed.items():
+            blocked = seen.answer.reason in FINDING_REASONS
+            if blocked and is_excused_copy(history, step, other.version) is False:
+                return f"a copy of a version with the reason {seen.answer.reason} was approved"
+
+    before = observed.get(question)
+    if before is None or before.answer == after.answer:
+        return ""
+    if yes and before.answer.reason:
+        if step.command in REGISTRATIONS:
+            return "a registration turned a no into a yes"
+        if finding_of(step) or step.command == "key revoke":
+            return "a finding turned a no into a yes"
+        if step.command == "wait":
+            return "the passing of time turned a no into a yes"
+    # The retraction of a pass restores a failure, and that failure is no outsider's.
+    restores = step.command.endswith("retract") and after.answer.reason == "evaluation_failed"
+    if not (yes or before.answer.reason or restores) and is_outsider(step, roles, before.answer):
+        return "an outsider turned a yes into a no"
+    if step.command == "wait" and not 0 < before.changes <= after.time:
+        return "the answer changed before the time that it gave"
+    return ""

@@ -1,0 +1,326 @@
+"""The reference model, part 3: the answer.
+
+The model is written from docs/eligibility.md and not from the implementation. It keeps every
+record and searches all of them, which makes it slow and easy to compare with that page.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from history import ENVIRONMENTS, REASONS, Answer, Question, model_of
+from lineage import Input, Subject
+from state import Approval, Record, Served, State, finding_of
+
+
+class Concern(NamedTuple):
+    """A finding that has not ended, and how it concerns one version."""
+
+    finding: Record
+    reason: str
+    binding: bool
+    kept: bool  # a withdrawal with an override for what had served
+
+
+def reason_for(kind: str, target: Subject, version: Subject) -> str:
+    if kind == "failure":
+        return "evaluation_failed"
+    if kind == "withdrawal":
+        return "data_withdrawn"
+    if kind == "revocation":
+        return "revoked" if target is version else "input_revoked"
+    if target is version:
+        return "quarantined"
+    return "data_quarantined" if target.kind == "dataset" else "input_quarantined"
+
+
+class Model(State):
+    # ---- Which findings concern a version, and how they end ----
+
+    def targets(self, record: Record, version: Subject) -> Iterator[tuple[Subject, bool]]:
+        """Yield the version and those inputs that contain the record's weights.
+
+        The second value says whether the record is binding for the version.
+        """
+        inputs = self.lineage.inputs(version)
+        for subject, declared, by_maker in (Input(version, True, False), *inputs):
+            if not record.weights & subject.contains:
+                continue
+            if declared:
+                yield subject, any(map(record.covers, [version, *self.declared(version)]))
+            else:
+                yield subject, by_maker and record.covers(version)
+
+    def declared(self, version: Subject) -> list[Subject]:
+        return [each.subject for each in self.lineage.inputs(version) if each.declared]
+
+    def newest(self, records: Iterable[Record]) -> Iterable[Record]:
+        """Drop the statuses, deprecations or rejections that a newer one has replaced."""
+        return {(each.step.subject, each.step.environment): each for each in records}.values()
+
+    def statuses(self) -> Iterable[Record]:
+        return self.newest(each for each in self.all("base status") if each.step.word != "revoked")
+
+    def overrides(self, record: Record, version: Subject | None) -> set[str]:
+        """Return the modes of the overrides that count: "plain", "for" and "entirely"."""
+        return {
+            each.step.word
+            for each in record.endings
+            if each.step.command == "set aside"
+            and self.trusted(each)
+            and (each.step.word != "for" or (version and each.step.other == version.name))
+        }
+
+    def has_ended(self, record: Record, version: Subject | None = None) -> bool:
+        """Was this finding or result released, retracted or overridden?"""
+        if not record.endings:
+            return False
+        modes = self.overrides(record, version)
+        if record.step.command == "dataset withdraw":
+            modes.discard("plain")
+        return bool(modes) or any(
+            each.step.command.endswith(("release", "retract"))
+            and (record.step.word == "passed" or self.trusted(each))
+            and (record.step.word != "failed" or each.step.by[0] == record.step.by[0])
+            for each in record.endings
+        )
+
+    def passes(self) -> Iterator[Record]:
+        """Yield the passes that count."""
+        for each in self.all("evaluate") + self.all("attest"):
+            if each.step.word == "passed" and self.trusted(each) and not self.has_ended(each):
+                yield each
+
+    def is_cleared(self, failure: Record, target: Subject, version: Subject, binding: bool) -> bool:
+        return any(
+            (each.root in (failure.root, target.root) and (each.covers(target) or not binding))
+            or (each.root == version.root and each.covers(version))
+            for each in self.passes()
+            if each.step.id > failure.step.id and each.step.test == failure.step.test
+        )
+
+    def concerns(self, version: Subject) -> Iterator[Concern]:
+        for finding in self.findings:
+            for target, binding in self.targets(finding, version):
+                kind = finding_of(finding.step)
+                kept = "plain" in self.overrides(finding, version)
+                if self.has_ended(finding, version):
+                    continue
+                if kind == "failure" and (
+                    not target.is_version or self.is_cleared(finding, target, version, binding)
+                ):
+                    continue
+                yield Concern(finding, reason_for(kind, target, version), binding, kept)
+
+    def obstacles(self, version: Subject) -> set[str]:
+        """Return the reasons that block a new approval: every finding that is in effect."""
+        return {each.reason for each in self.concerns(version) if each.finding.step.time <= self.now}
+
+    def base_statuses(self, version: Subject) -> Iterator[tuple[str, bool]]:
+        """Yield the statuses of declared bases that hold, and whether each one is binding."""
+        for status in self.statuses():
+            if not self.has_ended(status, version):
+                for target, binding in self.targets(status, version):
+                    if target.kind == "base" and target in self.declared(version):
+                        yield status.step.word, binding
+
+    # ---- Withdrawn data ----
+
+    def first_served(self, root: str, environment: str) -> Record | None:
+        here = (each for each in self.service if each.environment == environment)
+        return next((each.since for each in here if each.root == root), None)
+
+    def deadline(self, concern: Concern, root: str, environment: str) -> int | None:
+        withdrawal, served = concern.finding, self.first_served(root, environment)
+        effective = withdrawal.step.time
+        if served and (served.step.id < withdrawal.step.id or served.time < effective):
+            return None if concern.kept else effective + self.grace(withdrawal)
+        return effective
+
+    # ---- Approvals ----
+
+    def assessed_tier(self, version: Subject) -> int:
+        relevant = (each.step for each in self.all("assess") if each.weights & version.contains)
+        return max({(each.subject, each.by[0]): each.tier for each in relevant}.values(), default=0)
+
+    def tier(self, version: Subject) -> int:
+        claims = self.lineage.claims(version.contains)
+        models = {version.model} | {each.model for each in claims}
+        return max(self.assessed_tier(version), *(self.tiers[model] for model in models))
+
+    @staticmethod
+    def is_untraced(version: Subject) -> bool:
+        sources = [each for each in version.named if each.is_version]
+        return version.kind in ("merge", "quantised") and not sources
+
+    def lost_evidence(self, approval: Approval, version: Subject) -> bool:
+        request = self.records.get(approval.record.step.target)
+        listed = [self.records[each] for each in request.step.listed] if request else []
+        return any(
+            not any(
+                each.step.id >= relied.step.id
+                and each.root == relied.root
+                and model_of(each.step.subject) == version.model
+                and each.step.test[:2] == relied.step.test[:2]
+                for each in self.passes()
+                if each.step.test
+            )
+            for relied in listed
+            if relied.step.test and model_of(relied.step.subject) == version.model
+        )
+
+    # ---- The answer ----
+
+    def judge(self, version: Subject, environment: str) -> tuple[set[str], set[str], int]:
+        """Return all reasons against a version, the warnings of its findings, and its end."""
+        reasons = {"retired"} if version.name in self.ended else set()
+        approval = self.approvals.get((version.name, environment))
+        if approval is None or approval.withdrawn:
+            return reasons | {"not_approved"} | self.obstacles(version), set(), 0
+
+        warnings: set[str] = set()
+        ends = [approval.valid_until] if approval.valid_until else []
+        concerns = list(self.concerns(version))
+        binding = {each.finding for each in concerns if each.binding}
+        for concern in concerns:
+            if not concern.binding:
+                if concern.finding not in binding and not concern.kept:
+                    in_effect = concern.finding.step.time <= self.now
+                    warnings.add("outside_finding" if in_effect else "data_withdrawal")
+            elif concern.reason != "data_withdrawn":
+                reasons.add(concern.reason)
+            elif (deadline := self.deadline(concern, version.root, environment)) is not None:
+                ends.append(deadline)
+                warnings.add("data_withdrawal")
+                if self.now >= deadline:
+                    reasons.add("data_withdrawn")
+
+        votes = [self.records[each] for each in approval.record.step.listed]
+        if 0 < approval.valid_until <= self.now:
+            reasons.add("approval_expired")
+        if self.compromised and not all(map(self.trusted, [approval.record, *votes])):
+            reasons.add("key_compromised")
+        if self.lost_evidence(approval, version):
+            reasons.add("evidence_retracted")
+        if version.model in self.ended and not self.first_served(version.root, environment):
+            reasons.add("model_archived")
+        return reasons, warnings, min(ends, default=0)
+
+    def operation_warnings(self, version: Subject, environment: str) -> Iterator[str]:
+        weights = version.contains
+        for each in self.all("incident open"):
+            if each.step.subject not in self.ended and (
+                each.step.other in ("environment/" + environment, version.model)
+                or any(each.weights & subject.contains for subject in [version, *self.declared(version)])
+            ):
+                yield "incident"
+        newest = {(each.step.subject, each.root, each.step.other): each for each in self.all("monitor")}
+        if any(each.step.word == "breach" and each.weights & weights for each in newest.values()):
+            yield "monitoring_breach"
+        approved = self.approvals[version.name, environment].record.step.id
+        for each in self.all("deploy rollback"):
+            for_cause = each.step.word not in ("capacity", "cancelled")
+            if for_cause and each.weights & weights and each.step.id > approved:
+                yield "rolled_back"
+        for each in self.newest(self.all("reject")):
+            if each.weights & weights and not self.has_ended(each, version):
+                yield "rejected"
+
+    def policy_warnings(self, version: Subject, environment: str) -> Iterator[str]:
+        approval = self.approvals[version.name, environment]
+        tier, then, now = approval.tier, approval.met, self.policy
+        if max(self.tiers[version.model], self.assessed_tier(version)) > tier:
+            yield "stricter_tier"
+        if ENVIRONMENTS[environment] != "production":
+            return
+        if 0 < self.stale_time(version, environment) <= self.now:
+            yield "stale_evaluation"
+
+        def shorter(new: int, old: int) -> bool:
+            return new > 0 and (old == 0 or new < old)
+
+        if (
+            now.votes[tier] > then.votes[tier]
+            or shorter(now.max_age[tier], then.max_age[tier])
+            or shorter(now.valid_for[tier], then.valid_for[tier])
+        ):
+            yield "stricter_policy"
+
+    def stale_time(self, version: Subject, environment: str) -> int:
+        """Return the first moment at which the newest required pass is too old, or 0."""
+        approval = self.approvals[version.name, environment]
+        max_age = self.policy.max_age[approval.tier] if ENVIRONMENTS[environment] == "production" else 0
+        times = [
+            each.time
+            for each in self.safety_passes(version)
+            if each.step.id < approval.record.step.id or model_of(each.step.subject) == version.model
+        ]
+        return max(times) + max_age + 1 if times and max_age else 0
+
+    def safety_passes(self, version: Subject) -> list[Record]:
+        passes = (each for each in self.passes() if each.root == version.root)
+        return [each for each in passes if each.step.test and each.step.test.category == "safety"]
+
+    def warnings(self, version: Subject, environment: str) -> Iterator[str]:
+        yield from self.operation_warnings(version, environment)
+        yield from self.policy_warnings(version, environment)
+        if any(self.base_statuses(version)) or any(
+            each.step.subject == version.name and not self.has_ended(each, version)
+            for each in self.newest(self.all("deprecate"))
+        ):
+            yield "deprecated"
+        if version.model in self.ended:
+            yield "model_archived"
+        if self.is_untraced(version):
+            yield "untraced"
+
+    def candidates(self, question: Question) -> list[Subject]:
+        """Return the approved versions that fit the question, in the order of preference."""
+        approved = (name for name, where in reversed(self.approvals) if where == question.environment)
+        return [
+            each
+            for each in map(self.lineage.subjects.__getitem__, approved)
+            if each.root == question.root
+            and question.model in ("", each.model)
+            and question.version in ("", each.name)
+        ]
+
+    def answer_for(self, version: Subject, question: Question) -> Answer:
+        reasons, warnings, valid_until = self.judge(version, question.environment)
+        if question.base_root not in ("", version.named[0].root):
+            reasons.add("other_base")
+        if reasons:
+            return Answer(min(reasons, key=REASONS.index), version.name)
+        warnings.update(self.warnings(version, question.environment))
+        if question.strict and warnings:
+            return Answer("warning", version.name)
+        if question.strict and (stale := self.stale_time(version, question.environment)):
+            valid_until = min(valid_until or stale, stale)
+        inputs = frozenset(each.name for each in self.declared(version))
+        return Answer("", version.name, valid_until, frozenset(warnings), inputs)
+
+    def answer(self, question: Question) -> Answer:
+        answers = [self.answer_for(each, question) for each in self.candidates(question)]
+        if answers:  # the first yes, or else the first version that is not retired
+            return min(answers, key=lambda each: (each.reason != "", each.version in self.ended))
+        subjects = self.lineage.subjects
+        versions = (each for each in subjects.values() if each.is_version and each.root == question.root)
+        version = subjects.get(question.version) or next(versions, None)
+        if version is None:
+            return Answer("unknown", "")
+        reasons = self.obstacles(version) | {"retired" if version.name in self.ended else "not_approved"}
+        fits = question.model in ("", version.model)
+        return Answer(min(reasons, key=REASONS.index), version.name if fits else "")
+
+    def deployed_model(self, endpoint: str, root: str) -> str:
+        """Return the model as which an artifact is deployed at an endpoint, or ""."""
+        deployed = self.at(endpoint, "rollout", root) + self.at(endpoint, "live", root)
+        return model_of(deployed[-1].version) if deployed else ""
+
+    def status(self) -> Iterator[tuple[Served, Question]]:
+        """Yield everything that is serving, and the question that `tally status` asks about it."""
+        for each in self.serving:
+            model = model_of(each.version) or self.deployed_model(each.place, each.root)
+            if each.environment:
+                yield each, Question(each.root, each.environment, model)

@@ -1,0 +1,146 @@
+"""Short histories for faults that the generator found only rarely.
+
+They are checked like generated histories. In addition, each one states the answer that it expects,
+so that a change of the reference model cannot hide the fault.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from random import Random
+from typing import Any
+
+from generator import TESTS, Generator
+from history import DAY, ENDPOINTS, ENVIRONMENTS, START, Artifact, Policy, Question
+from session import Failure, Session
+
+A1, A2, B1 = "model/a/version/v1", "model/a/version/v2", "model/b/version/v1"
+FILES = Artifact("files", frozenset(["weights"]))
+DATA = Artifact("data", frozenset(["rows"]))
+REVIEWERS = ("gail", "gus")
+
+
+class Script:
+    """Plays steps that must be allowed. By default gail signs, whose roles are global."""
+
+    def __init__(self, session: Session) -> None:
+        self.session, self.generator = session, Generator(session, Random(0))
+
+    def do(self, command: str, subject: str, by: tuple[str, ...] = ("gail",), **fields: Any) -> int:
+        step = self.generator.do(command, subject, by=by, **fields)
+        if not step:
+            raise Failure("pinned", f"'{command}' of {subject} is denied")
+        return step
+
+    def administer(self, command: str, subject: str, **fields: Any) -> None:
+        self.do(command, subject, ("root1", "root2"), **fields)
+
+    def set_up(self) -> None:
+        for name in ENVIRONMENTS:
+            self.administer("environment register", "environment/" + name, environment=name)
+        for name in ENDPOINTS:
+            self.administer("endpoint register", name)
+        self.do("model create", "model/a")
+        self.do("model create", "model/b")
+        self.do("base register", "base/b1", artifact=Artifact("base"))
+        self.do("dataset register", "dataset/d1", artifact=DATA)
+        self.register(A1, "dataset/d1")
+
+    def register(self, version: str, *data: str) -> None:
+        self.do("register", version, word="adapter", artifact=FILES, names=("base/b1", *data))
+
+    def approve(self, version: str, *listed: int, environment: str = "production") -> int:
+        where: dict[str, Any] = {"environment": environment}
+        request = self.do("request", version, listed=listed, **where)
+        vote = self.do("approve", version, ("vic",), target=request, **where)
+        return self.do("promote", version, target=request, listed=(vote,), **where)
+
+    def expect(self, question: Question, reason: str, *warnings: str) -> None:
+        session = self.session
+        answer = session.model.answer(question)
+        if (answer.reason, answer.warnings) != (reason, frozenset(warnings)):
+            raise Failure("pinned", f"the model answers {answer}", question)
+        for surface in ("check", "proof"):
+            session.ask(surface, session.history.steps[-1], question, answer)
+
+
+def release_before_the_upgrade(script: Script) -> None:
+    """A release with a compromised key does not count, even if level 3 recorded it."""
+    script.set_up()
+    script.approve(A1)
+    quarantine = script.do("quarantine", A1)
+    release = script.do("release", A1, ("gus", "val"), target=quarantine)
+    script.generator.upgrade()
+    script.administer("key revoke", "principal/gus", target=release)
+    script.expect(Question("files", "production"), "quarantined")
+
+
+def environment_gains_rules(script: Script) -> None:
+    """After the upgrade, the rules of production apply to an environment of that kind."""
+    script.set_up()
+    script.approve(A1, environment="production-eu")
+    script.generator.upgrade()
+    script.expect(Question("files", "production-eu"), "", "stricter_policy")
+
+
+def retraction_by_a_compromised_key(script: Script) -> None:
+    """To report a compromised key does not restore a pass that this key retracted."""
+    script.set_up()
+    passed = script.do("evaluate", A1, word="passed", test=TESTS[0])
+    script.approve(A1, passed)
+    retraction = script.do("evaluate retract", A1, ("gus",), target=passed)
+    script.administer("key revoke", "principal/gus", target=retraction)
+    script.expect(Question("files", "production"), "evidence_retracted")
+
+
+def renamed_after_an_override(script: Script) -> None:
+    """An override for what had served does not clear the same artifact under another model."""
+    script.set_up()
+    script.administer("role grant", "principal/sam", word="steward", other="dataset")
+    withdrawal = script.do("dataset withdraw", "dataset/d1", ("sam",), time=START)
+    script.do("set aside", "dataset/d1", REVIEWERS, word="plain", target=withdrawal)
+    script.register(B1)
+    script.expect(Question("files", "production", version=B1), "data_withdrawn")
+
+
+def one_finding_through_two_inputs(script: Script) -> None:
+    """A binding finding is not also reported as an outside finding."""
+    script.set_up()
+    script.do("deploy start", "endpoint/web", ("ops",), other=A1, target=script.approve(A1))
+    script.do("dataset register", "dataset/d2", artifact=DATA)
+    script.register(B1, "dataset/d2")
+    script.do("dataset withdraw", "dataset/d1", time=START)
+    script.expect(Question("files", "production"), "", "data_withdrawal")
+
+
+def deadline_after_the_expiry(script: Script) -> None:
+    """A proof of an expired approval becomes outdated when a later deadline changes the reason."""
+    script.set_up()
+    script.do("deploy start", "endpoint/web", ("ops",), other=A1, target=script.approve(A1))
+    script.do("dataset withdraw", "dataset/d1", time=START)
+    for days, reason in ((20, "approval_expired"), (30, "data_withdrawn")):
+        script.do("wait", "", (), time=START + days * DAY)
+        script.expect(Question("files", "production"), reason)
+
+
+def strict_proof_chooses_another_version(script: Script) -> None:
+    """A proof has the voters of every version that a base or --strict can make it choose."""
+    script.set_up()
+    early = script.do("evaluate", A1, ("gus",), word="passed", test=TESTS[0])
+    script.administer("key revoke", "principal/gus", target=early)
+    script.register(A2)
+    script.approve(A1)
+    script.approve(A2)
+    script.do("deprecate", A2)
+    script.expect(Question("files", "production", strict=True), "")
+
+
+PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
+    (3, Policy(), release_before_the_upgrade),
+    (3, Policy(), environment_gains_rules),
+    (4, Policy(), retraction_by_a_compromised_key),
+    (4, Policy(), renamed_after_an_override),
+    (4, Policy(), one_finding_through_two_inputs),
+    (4, Policy(valid_for=(10 * DAY, 0, 0)), deadline_after_the_expiry),
+    (4, Policy(), strict_proof_chooses_another_version),
+]

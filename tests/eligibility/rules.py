@@ -1,0 +1,308 @@
+"""The reference model, part 4: which steps are allowed, and what they change.
+
+This follows "Events that ask the same function" in docs/eligibility.md, docs/rules.md, and the
+generator's policy (history.Policy).
+"""
+
+from __future__ import annotations
+
+from history import ENDPOINTS, ENVIRONMENTS, ROLES_FOR, Policy, Question, Step, model_of
+from lineage import Subject
+from model import Model
+from state import Approval, Record, Served, finding_of, has_quorum, holds
+
+BLOCKED = {"revoked", "quarantined", "input_revoked"}
+
+
+class Rules(Model):
+    def is_possible(self, step: Step) -> bool:
+        """Does everything exist that the step names? Shrinking removes steps that others need."""
+        command, subjects = step.command, self.lineage.subjects
+        if any(each not in self.records for each in (step.target, *step.listed) if each):
+            return False
+        if self.level < 4 and (step.word == "add" or command == "withdraw"):
+            return False
+        if command in ("incident close", "breakglass open"):
+            return any(each.step.subject == step.subject for each in self.all("incident open"))
+        if command == "deploy rollback" and self.level < 4:  # the model does not know its choice
+            return len(self.candidates(Question(step.to_root, ENDPOINTS[step.subject]))) == 1
+        if command == "cluster upgrade":
+            return self.level < 4
+        names = list(step.names)
+        if command not in ("base register", "dataset register", "run start", "register"):
+            names.append(step.subject)
+        if command != "role grant" and command != "role revoke":
+            names.append(step.other)
+        if command != "model create" and step.subject.startswith("model/"):
+            if model_of(step.subject) not in self.tiers:
+                return False
+        return all(
+            name in subjects or name in self.tiers or command == "model create"
+            for name in names
+            if name.startswith(("model/", "base/", "dataset/"))
+        )
+
+    def allows(self, step: Step) -> bool | None:
+        """Predict the decision. None means that the documentation leaves it to other rules."""
+        if self.level < 4:
+            return None
+        if any(person in self.compromised for person in step.by):
+            return False
+        if step.command == "breakglass open" or (step.command == "quarantine" and step.target):
+            return None  # the rules of emergencies decide
+        if not holds(self.roles, step.by[0], ROLES_FOR[step.command], step.subject):
+            return False
+        if not has_quorum(self.roles, self.policy, step, step.subject):
+            return False
+        rule = getattr(self, "allows_" + step.command.replace(" ", "_"), None)
+        decision: bool | None = rule(step) if rule else True
+        return decision
+
+    # ---- Registration ----
+
+    def allows_role_revoke(self, step: Step) -> bool:
+        return (step.word, step.other) in self.roles[step.subject.removeprefix("principal/")]
+
+    def allows_key_revoke(self, step: Step) -> bool:
+        return step.target < self.compromised.get(step.subject.removeprefix("principal/"), step.id)
+
+    def is_live(self, step: Step) -> bool:
+        return step.subject not in self.ended
+
+    allows_model_update = allows_model_archive = allows_retire = allows_deprecate = is_live
+    allows_incident_close = is_live
+
+    def may_build(self, subject: Subject) -> bool:
+        return subject.model not in self.ended and ("deprecated", True) not in self.base_statuses(subject)
+
+    def allows_run_start(self, step: Step) -> bool:
+        run = self.new_subject(step)
+        return self.may_build(run) and not self.obstacles(run) - {"evaluation_failed"}
+
+    def allows_register(self, step: Step) -> bool:
+        version = self.new_subject(step)
+        if step.other and self.lineage.subjects[step.other].root != version.root:
+            return False
+        return self.may_build(version) and not any(
+            (each.reason == "input_revoked" and each.binding)
+            or (
+                each.reason in ("revoked", "quarantined")
+                and model_of(each.finding.step.subject) == version.model
+            )
+            for each in self.concerns(version)
+        )
+
+    # ---- Findings ----
+
+    def holding(self, subject: str, kind: str) -> list[Record]:
+        found = (each for each in self.findings if each.step.subject == subject)
+        return [each for each in found if finding_of(each.step) == kind and not self.has_ended(each)]
+
+    def allows_quarantine(self, step: Step) -> bool:
+        return not self.holding(step.subject, "quarantine")
+
+    def allows_release(self, step: Step) -> bool:
+        return self.records[step.target] in self.holding(step.subject, "quarantine")
+
+    def allows_revoke(self, step: Step) -> bool:
+        return not self.holding(step.subject, "revocation")
+
+    allows_dataset_quarantine, allows_dataset_release = allows_quarantine, allows_release
+
+    def allows_base_status(self, step: Step) -> bool:
+        return self.allows_revoke(step) and (step.word != "revoked" or len(step.by) > 1)
+
+    def allows_evaluate_retract(self, step: Step) -> bool | None:
+        result = self.records[step.target]
+        if result.step.word == "failed" and result.step.by[0] != step.by[0]:
+            return False
+        return None if result.endings else True
+
+    allows_attest_retract = allows_evaluate_retract
+
+    def allows_set_aside(self, step: Step) -> bool:
+        if sum(holds(self.roles, person, ("reviewer",), "") for person in step.by) < 2:
+            return False
+        record = self.records[step.target]
+        current = [*self.findings, *self.statuses()]
+        current += [*self.newest(self.all("reject")), *self.newest(self.all("deprecate"))]
+        version = self.lineage.subjects.get(step.other)
+        repeats = step.word in self.overrides(record, version)
+        return record in current and not self.has_ended(record) and not repeats
+
+    # ---- Approvals ----
+
+    def is_open(self, request: Record) -> bool:
+        approval = self.approvals.get((request.step.subject, request.step.environment))
+        if approval and request.step.id < max(approval.record.step.id, approval.withdrawn):
+            return False
+        return all(each.step.command == "approve" for each in request.endings)
+
+    def is_current(self, request: Record) -> bool:
+        """Is the request open, and was it made under the policy in force?"""
+        published = self.all("policy publish")
+        return self.is_open(request) and not (published and published[-1].step.id > request.step.id)
+
+    def evidence_is_plain(self, request: Step) -> bool:
+        """Do the listed results count, with no failed evaluation of the artifact beside them?"""
+        root = self.lineage.subjects[request.subject].root
+        listed = {self.records[each] for each in request.listed}
+        return listed <= set(self.passes()) and not any(
+            each.root == root and each.step.word == "failed" and each.step.id > min(request.listed)
+            for each in (self.findings if listed else ())
+        )
+
+    def allows_request(self, step: Step) -> bool | None:
+        version = self.lineage.subjects[step.subject]
+        if {version.name, version.model} & self.ended or self.obstacles(version) & BLOCKED:
+            return False
+        return self.evidence_is_plain(step) or None
+
+    def allows_approve(self, step: Step) -> bool | None:
+        request = self.records[step.target]
+        if not self.is_current(request) or self.obstacles(self.lineage.subjects[step.subject]) & BLOCKED:
+            return False
+        return self.evidence_is_plain(request.step) or None
+
+    def allows_reject(self, step: Step) -> bool | None:
+        return self.is_open(self.records[step.target]) or None
+
+    def allows_promote(self, step: Step) -> bool | None:
+        version, request = self.lineage.subjects[step.subject], self.records.get(step.target)
+        if {version.name, version.model} & self.ended or self.obstacles(version):
+            return False
+        if request and not self.is_current(request):
+            return False
+        if ENVIRONMENTS[step.environment] != "production":
+            return True
+        tier, policy = self.tier(version), self.policy
+        voters = {self.records[each].step.by[0] for each in step.listed} - self.compromised.keys()
+        if len(voters) < policy.votes[tier]:
+            return False
+        if policy.traced_merges and version.kind == "merge" and self.is_untraced(version):
+            return False
+        if max_age := policy.max_age[tier]:
+            if not any(self.now - each.time <= max_age for each in self.safety_passes(version)):
+                return False
+            if any(each.root == version.root and each.step.word == "failed" for each in self.findings):
+                return None  # the policy's own reading of failed results decides
+        return (request is not None and self.evidence_is_plain(request.step)) or None
+
+    def allows_withdraw(self, step: Step) -> bool:
+        approval = self.approvals[step.subject, step.environment]
+        in_force = approval.record.step.id == step.target and not approval.withdrawn
+        return in_force and holds(self.roles, step.by[0], ("owner", "approver"), step.subject)
+
+    # ---- Deployments ----
+
+    def may_deploy(self, name: str, environment: str) -> bool:
+        version = self.lineage.subjects[name]
+        return version.model not in self.ended and not self.judge(version, environment)[0]
+
+    def allows_deploy_start(self, step: Step) -> bool:
+        environment = ENDPOINTS[step.subject]
+        current = self.approvals[step.other, environment].record.step.id == step.target
+        return current and not self.at(step.subject, "rollout") and self.may_deploy(step.other, environment)
+
+    def allows_deploy_activate(self, step: Step) -> bool:
+        rollouts = self.at(step.subject, "rollout", step.root)
+        return any(self.may_deploy(each.version, each.environment) for each in rollouts)
+
+    def allows_deploy_fail(self, step: Step) -> bool:
+        return bool(self.at(step.subject, "rollout", step.root))
+
+    def allows_deploy_retire(self, step: Step) -> bool:
+        return any(self.at(step.subject, how, step.root) for how in ("live", "observed"))
+
+    def rollback_version(self, step: Step) -> Subject | None:
+        environment = ENDPOINTS[step.subject]
+        ignored = {"evaluation_failed", "evidence_retracted", "retired", "approval_expired"}
+        if self.first_served(step.to_root, environment):
+            ignored |= {"data_withdrawn", "data_quarantined"}
+        candidates = self.candidates(Question(step.to_root, environment))
+        eligible = [each for each in candidates if self.judge(each, environment)[0] <= ignored]
+        replaced = model_of(self.at(step.subject, "live", step.root)[-1].version)
+        return min(
+            eligible if self.level == 4 else candidates, key=lambda each: each.model != replaced, default=None
+        )
+
+    def allows_deploy_rollback(self, step: Step) -> bool:
+        return bool(self.at(step.subject, "live", step.root) and self.rollback_version(step))
+
+    def alias_root(self, step: Step) -> str:
+        aliases = self.at(step.subject, "alias")
+        return next((each.root for each in aliases if each.environment == step.environment), "")
+
+    def allows_alias_remove(self, step: Step) -> bool:
+        return self.alias_root(step) == step.root
+
+    def allows_alias_set(self, step: Step) -> bool:
+        if self.alias_root(step) != step.root or {step.subject, step.other} & self.ended:
+            return False
+        if step.environment:
+            return self.may_deploy(step.other, step.environment)
+        concerns = self.concerns(self.lineage.subjects[step.other])
+        return not any(each.binding and each.reason in BLOCKED for each in concerns)
+
+    # ---- What an allowed step changes ----
+
+    def approval(self, record: Record) -> Approval:
+        version, environment = self.lineage.subjects[record.step.subject], record.step.environment
+        # Level 3 ignores assessments and kinds. The generator gives all models one tier there.
+        tier = self.tier(version) if self.level == 4 else self.tiers[version.model]
+        gate = ENVIRONMENTS[environment] if self.level == 4 else environment
+        met = self.policy if gate == "production" else Policy(votes=(0, 0, 0))
+        return Approval(record, tier, met, met.valid_for[tier] and self.now + met.valid_for[tier])
+
+    def apply(self, step: Step) -> None:
+        record = self.record(step)
+        key = (step.subject, step.environment)
+        if step.command == "promote":
+            self.approvals[key] = self.approval(record)
+        elif step.command == "withdraw":
+            self.approvals[key] = self.approvals[key]._replace(withdrawn=step.id)
+        elif step.command.startswith("alias"):
+            for each in self.at(step.subject, "alias"):
+                if each.environment == step.environment:
+                    self.serving.remove(each)
+            if step.other:
+                self.serve(record, "alias", self.lineage.subjects[step.other].root, step.other)
+        elif step.command.startswith(("deploy", "observe")):
+            self.change_endpoint(record)
+
+    def change_endpoint(self, record: Record) -> None:
+        step, endpoint = record.step, record.step.subject
+        if step.command == "observe":
+            if step.word != "add":
+                self.remove(endpoint, "observed")
+            self.serve(record, "observed", step.root)
+        elif step.command == "deploy start":
+            self.serve(record, "rollout", self.lineage.subjects[step.other].root, step.other)
+        elif step.command in ("deploy activate", "deploy fail"):
+            (rollout,) = self.at(endpoint, "rollout")
+            self.serving.remove(rollout)
+            if step.command == "deploy fail":
+                self.forget_rollouts(rollout)
+                return
+            if step.word != "add":
+                self.remove(endpoint, "live")
+                self.remove(endpoint, "observed")
+            self.serve(record, "live", step.root, rollout.version)
+        else:
+            version = self.rollback_version(step) if step.command == "deploy rollback" else None
+            was_only = [each.root for each in self.at(endpoint, "live")] == [step.root]
+            for each in self.at(endpoint, "live", step.root)[-1:]:
+                self.serving.remove(each)
+            self.remove(endpoint, "observed", "" if was_only else step.root)
+            if version:
+                self.serve(record, "live", version.root, version.name)
+
+    def forget_rollouts(self, failed: Served) -> None:
+        """A failed rollout is no service, unless the artifact has begun to serve in another way."""
+        same = [
+            each
+            for each in self.service
+            if (each.root, each.environment) == (failed.root, failed.environment)
+        ]
+        if all(each.how == "rollout" and each not in self.serving for each in same):
+            self.service = [each for each in self.service if each not in same]

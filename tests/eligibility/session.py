@@ -1,0 +1,294 @@
+"""Plays one history on the reference model and on the driver, and compares the two."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections import Counter
+from collections.abc import Callable
+from functools import lru_cache
+from random import Random
+
+import events
+from history import ENDPOINTS, ENVIRONMENTS, EXIT_STATUS, PEOPLE, Answer, History, Policy, Question, Step
+from metamorphic import Observation, violation
+from rules import Rules
+
+Handler = Callable[[str], None]
+
+
+class Failure(Exception):
+    """A disagreement. Shrinking keeps its kind the same."""
+
+    def __init__(self, kind: str, text: str, question: Question | None = None) -> None:
+        super().__init__(f"{kind}: {text}")
+        self.kind, self.question = kind, question
+
+
+class Driver:
+    """The process of driver.c. Requests are queued, and sent when a reply is needed."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self.queue: list[tuple[str, Handler | None]] = []
+        self.constants: dict[object, str] = {}
+        self.start()
+
+    def start(self) -> None:
+        pipe = subprocess.PIPE
+        self.process = subprocess.Popen([self.path], stdin=pipe, stdout=pipe, text=True)
+
+    def close(self) -> int:
+        self.process.communicate()
+        return self.process.returncode
+
+    def send(self, request: str, handler: Handler | None = None) -> None:
+        self.queue.append((request, handler))
+
+    def flush(self) -> str:
+        """Send the queued requests, run their handlers, and return the last reply."""
+        queue, self.queue = self.queue, []
+        assert self.process.stdin and self.process.stdout
+        try:
+            self.process.stdin.write("".join(request + "\n" for request, _ in queue) + "flush\n")
+            self.process.stdin.flush()
+            replies = [self.process.stdout.readline() for _ in queue]
+        except BrokenPipeError:
+            replies = [""]
+        if "" in replies:
+            status = self.process.wait()
+            self.start()
+            raise Failure("crash", f"the driver ended with status {status}")
+        for (_, handler), reply in zip(queue, replies):
+            if handler:
+                handler(reply[:-1])
+        return replies[-1][:-1] if replies else ""
+
+    def call(self, request: str) -> str:
+        self.send(request)
+        return self.flush()
+
+    def compile(self, policy: Policy) -> list[str]:
+        """Return the compiled policy and its digest, both in hexadecimal."""
+        if policy not in self.constants:
+            self.constants[policy] = self.call("policy " + json.dumps(events.policy_file(policy)))
+        return self.constants[policy].split()
+
+
+@lru_cache(maxsize=4096)
+def words_of(question: Question) -> str:
+    root, environment, model, version, base_root, strict = question
+    base = events.digest(base_root)
+    return " ".join((events.digest(root), environment, model, version, base, "strict" * strict))
+
+
+@lru_cache(maxsize=4096)
+def parse_answer(reply: str) -> Answer:
+    reason, version, status, valid_until, warnings, inputs = reply.split(" ")[:6]
+    if int(status) != EXIT_STATUS.get(reason):
+        raise Failure("exit status", f"the reason '{reason}' has the exit status {status}")
+    if reason:
+        return Answer(reason, version)
+    sets = (frozenset(filter(None, words.split(","))) for words in (warnings, inputs))
+    return Answer(reason, version, int(valid_until), *sets)
+
+
+def describe(answer: Answer) -> str:
+    if answer.reason:
+        return f"no ({answer.reason}) as {answer.version or 'no version'}"
+    warnings, inputs = sorted(answer.warnings), sorted(answer.inputs)
+    return f"yes as {answer.version} until {answer.valid_until}, warnings {warnings}, inputs {inputs}"
+
+
+class Session:
+    """One history. To repeat a `failure`, its question goes to every surface after every step."""
+
+    def __init__(self, driver: Driver, level: int, policy: Policy, failure: Failure | None = None) -> None:
+        self.driver, self.failure = driver, failure
+        self.history = History(level, policy, [])
+        self.model = Rules(level, policy)
+        self.coverage: Counter[str] = Counter()
+        self.denied: set[int] = set()
+        self.watched: dict[Question, None] = {}  # these questions are asked after every step
+        self.observed: dict[Question, Observation] = {}  # the implementation's latest answers
+        self.failed_at = 0
+        people = " ".join(f"{name}:{','.join(roles)}" for name, roles in PEOPLE.items())
+        driver.queue.clear()
+        driver.send(f"open {level} {driver.compile(policy)[0]} {people}")
+
+    def fail(self, step: Step, kind: str, text: str, question: Question | None = None) -> None:
+        self.failed_at = step.id
+        raise Failure(kind, text, question)
+
+    def encode(self, step: Step) -> str:
+        driver, model = self.driver, self.model
+        policy_digest = driver.compile(model.policy)[1]
+        fields = events.payload(step, model, policy_digest)
+        if step.policy:
+            fields["version"] = len(model.all("policy publish")) + 2
+            fields |= {"previous_digest": policy_digest, "policy": driver.compile(step.policy)[0]}
+        elif step.command == "key revoke":
+            fields["key_id"] = driver.call("key " + step.subject.removeprefix("principal/"))
+        elif step.command == "cluster upgrade":
+            support = [{"member": 1, "signature": driver.call("support 4")}]
+            fields = {"feature_level": 4, "support": support}
+        return f"{step.id} {','.join(step.by)} {json.dumps(events.event(step, model, fields))}"
+
+    def expect_decision(self, verb: str, step: Step, allowed: bool) -> None:
+        def compare(reply: str) -> None:
+            if (reply == "allowed") != allowed:
+                verdict = "allows" if allowed else "denies"
+                text = f"the model {verdict} step {step.id}, but the ledger's decision is: {reply}"
+                self.fail(step, f"{verb}: the model {verdict} {step.command}", text)
+
+        self.driver.send(f"{verb} {self.encode(step)}", compare)
+
+    def play(self, step: Step) -> bool:
+        """Play one step, queue the checks that follow it, and return whether it was allowed."""
+        model = self.model
+        if not model.is_possible(step):
+            return False
+        self.history.steps.append(step)
+        if step.command == "wait":
+            model.now = max(model.now, step.time)
+            self.driver.send(f"clock {model.now}")
+        else:
+            if step.command == "cluster upgrade":
+                self.check_status(step)
+            allowed = model.allows(step)
+            if allowed is None:
+                allowed = self.driver.call("event " + self.encode(step)) == "allowed"
+                self.coverage["decision left to the ledger"] += model.level == 4
+            else:
+                self.expect_decision("event", step, allowed)
+            self.coverage[f"{'allowed' if allowed else 'denied'} {step.command}"] += 1
+            if not allowed:
+                self.denied.add(step.id)
+                return False
+            model.apply(step)
+        if step.command == "promote":
+            root = model.lineage.subjects[step.subject].root
+            self.watched[Question(root, step.environment, version=step.subject)] = None
+        if model.level == 4 and (self.watched or step.command == "register"):
+            self.check(step)
+        return True
+
+    def expect_answer(self, surface: str, step: Step, question: Question, expected: Answer) -> Handler:
+        def compare(reply: str) -> None:
+            got = parse_answer(reply)
+            if got != expected:
+                kind = f"{surface}: {expected.reason or 'yes'} in the model, {got.reason or 'yes'} here"
+                kind += "".join(
+                    f", {each}"
+                    for each in sorted(got.warnings ^ expected.warnings)
+                    if not got.reason and not expected.reason
+                )
+                text = f"\n  model:          {describe(expected)}\n  implementation: {describe(got)}"
+                self.fail(step, kind, text, question)
+
+        return compare
+
+    def ask(self, surface: str, step: Step, question: Question, expected: Answer) -> None:
+        self.coverage["surface " + surface] += 1
+        compare = self.expect_answer(surface, step, question, expected)
+        self.driver.send(f"{surface} {words_of(question)}", compare)
+
+    def count(self, answer: Answer) -> Answer:
+        self.coverage["reason " + (answer.reason or "yes")] += 1
+        for each in answer.warnings:
+            self.coverage["warning " + each] += 1
+        return answer
+
+    def random_question(self, random: Random) -> Question:
+        subjects = list(self.model.lineage.subjects.values())
+        if self.watched and random.random() < 0.7:
+            root, environment, _, name, _, _ = random.choice(list(self.watched))
+            subject = self.model.lineage.subjects[name]
+        else:
+            subject, environment = random.choice(subjects), random.choice(list(ENVIRONMENTS))
+            root = subject.root or "unregistered"
+        model = random.choice(("", "", subject.model, random.choice(subjects).model))
+        version = subject.name if subject.is_version and random.random() < 0.15 else ""
+        base = random.choice(subject.named or subjects).root if random.random() < 0.2 else ""
+        model = model if model.startswith("model/") and not version else ""
+        return Question(root, environment, model, version, base, random.random() < 0.2)
+
+    def watch(self, step: Step, question: Question) -> None:
+        """Ask a watched question. Compare the answer with the model and with the previous one."""
+        model = self.model
+        compare = self.expect_answer("answer", step, question, self.count(model.answer(question)))
+        now, roles = model.now, model.roles
+
+        def observe(reply: str) -> None:
+            compare(reply)
+            seen = Observation(parse_answer(reply), now, int(reply.rpartition(" ")[2]))
+            if broken := violation(self.history, step, roles, question, seen, self.observed):
+                self.fail(step, "metamorphic: " + broken, describe(seen.answer), question)
+            self.observed[question] = seen
+
+        self.driver.send("answer " + words_of(question), observe)
+
+    def check_status(self, step: Step) -> None:
+        model = self.model
+        expected = {}
+        for each, question in model.status():
+            item = f"{each.place} {each.how} {each.environment} {each.version} {events.digest(each.root)}"
+            expected[item] = self.expect_answer("status", step, question, model.answer(question))
+
+        def compare(reply: str) -> None:
+            items = [item.split("|") for item in reply.split(";")[:-1]]
+            listed = sorted(item for item, _ in items)
+            if listed != sorted(expected):
+                self.fail(step, "status: other items", f"{listed}, but the model has {sorted(expected)}")
+            for item, answer in items:
+                expected[item](answer)
+
+        self.coverage["surface status"] += 1
+        self.driver.send("status", compare)
+
+    def check_endpoint(self, step: Step, random: Random) -> None:
+        """Ask about an artifact at its endpoint, where the deployed model limits the question."""
+        model = self.model
+        if items := [each for each in model.serving if each.how != "alias"]:
+            item = random.choice(items)
+            question = Question(item.root, item.environment, model.deployed_model(item.place, item.root))
+            self.ask("check", step, Question(item.root, item.place), model.answer(question))
+
+    def check_deployment(self, step: Step, random: Random) -> None:
+        """Ask whether an approved version could be deployed, without recording anything."""
+        (version, environment), approval = random.choice(list(self.model.approvals.items()))
+        endpoint = next(name for name in ENDPOINTS if ENDPOINTS[name] == environment)
+        target = approval.record.step.id
+        start = Step(0, "deploy start", ("ops",), endpoint, other=version, target=target)
+        self.coverage["surface dry run"] += 1
+        self.expect_decision("dry", start, self.model.allows_deploy_start(start))
+
+    def check(self, step: Step) -> None:
+        """Queue the checks after one step. The expensive surfaces are sampled."""
+        random = Random(step.id + len(self.model.lineage.subjects) * 1000 + len(self.model.records) * 100_000)
+
+        def sometimes(probability: float) -> bool:
+            return self.failure is not None or random.random() < probability
+
+        for question in self.watched:
+            self.watch(step, question)
+        question = (self.failure and self.failure.question) or self.random_question(random)
+        if question.environment in ENVIRONMENTS and question.version in ("", *self.model.lineage.subjects):
+            expected = self.count(self.model.answer(question))
+            self.ask("check", step, question, expected)
+            if sometimes(0.3 if step.command == "wait" else 0.06):
+                self.ask("proof", step, question, expected)
+        if sometimes(0.5 if step.command.startswith(("deploy", "observe", "alias")) else 0.05):
+            self.check_status(step)
+            self.check_endpoint(step, random)
+        if self.watched and sometimes(0.15):
+            self.check_deployment(step, random)
+
+    def finish(self) -> None:
+        """Check the end of the history, and wait for all replies."""
+        if self.history.steps and self.model.level == 4:
+            last = self.history.steps[-1]
+            self.check_status(last)
+            for question in self.watched:
+                self.ask("replay", last, question, self.model.answer(question))
+        self.driver.flush()

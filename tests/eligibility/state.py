@@ -1,0 +1,169 @@
+"""The reference model, part 2: what the allowed steps of a history have recorded."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from history import DAY, ENDPOINTS, PEOPLE, ROLES_FOR, START, Policy, Step, in_scope
+from lineage import Lineage, Subject
+
+Roles = dict[str, frozenset[tuple[str, str]]]  # each person's pairs of role and scope
+
+
+def holds(roles: Roles, person: str, wanted: tuple[str, ...], subject: str) -> bool:
+    return any(role in wanted and in_scope(scope, subject) for role, scope in roles[person])
+
+
+def has_quorum(roles: Roles, policy: Policy, step: Step, subject: str) -> bool:
+    """Do enough signers have a role with which to record this event against this subject?"""
+    guarded = step.command == "quarantine" and policy.guarded and in_scope(policy.guarded, subject)
+    needed = 2 if guarded or step.command in ("revoke", "release", "dataset release") else 1
+    return sum(holds(roles, each, ROLES_FOR[step.command], subject) for each in step.by) >= needed
+
+
+@dataclass(eq=False)
+class Record:
+    """An allowed step, with the circumstances in which it was recorded."""
+
+    step: Step
+    time: int
+    roles: Roles
+    policy: Policy
+    weights: frozenset[str]  # those that it is about
+    root: str
+    endings: list[Record] = field(default_factory=list)  # the later steps that name it
+
+    def covers(self, subject: Subject) -> bool:
+        """Does the authority of this record cover the subject?"""
+        if self.step.command == "quarantine" and self.step.target:  # under an emergency
+            return True
+        return has_quorum(self.roles, self.policy, self.step, subject.name)
+
+
+class Approval(NamedTuple):
+    record: Record
+    tier: int
+    met: Policy  # what it had to meet
+    valid_until: int  # 0: it does not expire
+    withdrawn: int = 0  # the step that withdrew it
+
+
+class Served(NamedTuple):
+    """One artifact at an endpoint or behind an alias."""
+
+    place: str  # an endpoint, or the model of an alias
+    environment: str
+    how: str  # "live", "rollout", "observed" or "alias"
+    root: str
+    version: str
+    since: Record
+
+
+FINDINGS = {
+    "revoke": "revocation",
+    "quarantine": "quarantine",
+    "dataset quarantine": "quarantine",
+    "dataset withdraw": "withdrawal",
+}
+
+
+def finding_of(step: Step) -> str:
+    """Return the kind of finding that a step records, or "" if it records none."""
+    return {"revoked": "revocation", "failed": "failure"}.get(step.word, FINDINGS.get(step.command, ""))
+
+
+class State:
+    def __init__(self, level: int, policy: Policy) -> None:
+        self.level, self.policy, self.now = level, policy, START
+        self.roles: Roles = {
+            person: frozenset((role, "") for role in roles) for person, roles in PEOPLE.items()
+        }
+        self.compromised: dict[str, int] = {}  # the first step that each key may not have signed
+        self.lineage = Lineage()
+        self.records: dict[int, Record] = {}
+        self.findings: list[Record] = []
+        self.tiers: dict[str, int] = {}  # of the models
+        self.ended: set[str] = set()  # archived models, retired versions, closed incidents
+        self.approvals: dict[tuple[str, str], Approval] = {}  # in the order of the first approval
+        self.serving: list[Served] = []
+        self.service: list[Served] = []  # all that was ever serving, except failed rollouts
+        self._by_command: dict[str, list[Record]] = {}
+
+    def all(self, command: str) -> list[Record]:
+        return self._by_command.get(command, [])
+
+    def at(self, place: str, how: str, root: str = "") -> list[Served]:
+        return [
+            each
+            for each in self.serving
+            if each.place == place and each.how == how and root in ("", each.root)
+        ]
+
+    def trusted(self, record: Record) -> bool:
+        """Is the record free of signatures by compromised keys?"""
+        index = record.step.id
+        return all(index < self.compromised.get(person, index + 1) for person in record.step.by)
+
+    def grace(self, withdrawal: Record) -> int:
+        return min(each.keep_withdrawn or 30 * DAY for each in (withdrawal.policy, self.policy))
+
+    def new_subject(self, step: Step) -> Subject:
+        """Return the subject that a registration or the start of a run would create."""
+        subjects = self.lineage.subjects
+        kind = step.word if step.command == "register" else step.command.split()[0]
+        run = subjects.get(step.other)
+        named = tuple(subjects[name] for name in step.names) + (run.named if run else ())
+        parties = frozenset(step.by[:1]).union(run.parties if run else ())
+        subject = Subject(step.subject, kind, step.id, parties, named)
+        if step.artifact:
+            self.lineage.weigh(subject, step.artifact)
+        return subject
+
+    def record(self, step: Step) -> Record:
+        """Enter an allowed step. Approvals and deployments are left to the caller."""
+        command, subjects = step.command, self.lineage.subjects
+        if command in ("base register", "dataset register", "run start", "register"):
+            self.lineage.add(self.new_subject(step))
+        elif command == "run complete":
+            self.lineage.complete(subjects[step.subject], step.root, step.id)
+        elif command in ("model create", "model update"):
+            self.tiers[step.subject] = step.tier
+        elif command in ("model archive", "retire", "revoke", "incident close"):
+            self.ended.add(step.subject)
+        elif command in ("role grant", "role revoke"):
+            person, role = step.subject.removeprefix("principal/"), {(step.word, step.other)}
+            held = self.roles[person]
+            self.roles = self.roles | {person: held | role if "grant" in command else held - role}
+        elif command == "key revoke":
+            self.compromised[step.subject.removeprefix("principal/")] = step.target
+        elif command == "cluster upgrade":
+            self.level += 1
+        elif step.policy:
+            self.policy = step.policy
+
+        subject = subjects.get(step.other if command == "incident open" else step.subject)
+        root = subject.root if subject else step.root
+        weights = subject.own if subject else self.lineage.weights_of(root)
+        if command == "incident open" and step.other in ENDPOINTS:
+            served = (each.root for each in self.serving if each.place == step.other)
+            weights = weights.union(*map(self.lineage.weights_of, served))
+        record = self.records[step.id] = Record(step, self.now, self.roles, self.policy, weights, root)
+        self._by_command.setdefault(command, []).append(record)
+        if finding_of(step):
+            self.findings.append(record)
+        if step.target and command != "key revoke":
+            self.records[step.target].endings.append(record)
+        return record
+
+    def serve(self, record: Record, how: str, root: str, version: str = "") -> None:
+        place = record.step.subject
+        served = Served(place, ENDPOINTS.get(place, record.step.environment), how, root, version, record)
+        if how != "alias":  # it takes the place of an equal item
+            self.serving = [each for each in self.serving if each[:5] != served[:5]]
+        self.serving.append(served)
+        self.service.append(served)
+
+    def remove(self, place: str, how: str, root: str = "") -> None:
+        for each in self.at(place, how, root):
+            self.serving.remove(each)

@@ -1,0 +1,196 @@
+/* The surfaces through which the driver answers a question.
+ *
+ * A question is "ROOT ENVIRONMENT MODEL VERSION BASE_ROOT STRICT", with empty words for what it
+ * does not name; `check` also takes an endpoint in the place of the environment. An answer is
+ * "REASON VERSION EXIT_STATUS VALID_UNTIL WARNING,... INPUT,...". */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "eligibility/driver.h"
+#include "event/level.h"
+#include "governance/eligibility/eligibility.h"
+#include "ledger/ledger_entries.h"
+#include "support/ledger/paper_ledger.h"
+#include "support/ledger/status_run.h"
+
+/* One question in the form of the function and in the form of clients. */
+struct asked {
+    struct eligibility_question internal;
+    struct tally_question public;
+    struct tally_hash base_root;
+};
+
+static const char *next_name(char **request)
+{
+    const char *word = driver_word(request);
+
+    return word[0] == '\0' ? NULL : word;
+}
+
+static bool next_hash(char **request, struct tally_hash *ret_hash)
+{
+    const char *hex = driver_word(request);
+
+    return bytes_unhex(hex, strlen(hex), ret_hash->bytes, sizeof ret_hash->bytes);
+}
+
+static void read_question(const struct driver *driver, char *request, struct asked *ret_asked)
+{
+    struct eligibility_question *internal = &ret_asked->internal;
+    const char *place;
+
+    *internal = (struct eligibility_question){.time_ms = driver->run.chain.time_ms};
+    ASSERT(next_hash(&request, &internal->root));
+    place = driver_word(&request);
+    internal->environment = text_bytes(place);
+    internal->model = next_name(&request);
+    internal->version = next_name(&request);
+    if (next_hash(&request, &ret_asked->base_root)) internal->base_root = &ret_asked->base_root;
+    internal->strict = next_name(&request) != NULL;
+    ret_asked->public = (struct tally_question){
+        .check = {.manifest_root = internal->root.bytes,
+                  .environment = strchr(place, '/') == NULL ? place : NULL,
+                  .endpoint = strchr(place, '/') == NULL ? NULL : place,
+                  .model = internal->model,
+                  .version = internal->version},
+        .base_root = internal->base_root == NULL ? NULL : internal->base_root->bytes,
+        .strict = internal->strict};
+}
+
+static void put_answer(const struct tally_answer *answer)
+{
+    printf("%s %s %d %" PRIu64 " ", answer->reason, answer->check.version,
+           (int)answer->check.answer, answer->valid_until_ms);
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        printf("%s%s", i == 0 ? "" : ",", answer->warnings[i].type);
+    printf(" ");
+    for (size_t i = 0; i < answer->inputs_count; i++)
+        printf("%s%s", i == 0 ? "" : ",", answer->inputs[i].subject);
+}
+
+/* The function itself. The reply ends with the time of the next change. */
+static void ask_function(struct driver *driver, const struct asked *asked)
+{
+    const struct entries entries =
+        entries_stored(driver->run.store, driver->scratch, &driver->diag);
+    struct eligibility eligibility;
+
+    driver_must(driver, eligibility_answer(&entries, &asked->internal, &eligibility));
+    put_answer(&eligibility.answer);
+    printf(" %" PRIu64, eligibility.changes_ms);
+}
+
+/* What a node answers to `tally check`. */
+static void ask_node(struct driver *driver, const struct asked *asked)
+{
+    struct tally_answer answer;
+
+    driver_must(driver, ledger_check(driver->run.store, driver->scratch, &asked->public,
+                                     asked->internal.time_ms, &answer, &driver->diag));
+    put_answer(&answer);
+}
+
+/* Prove the answer by the newest checkpoint, as a node does; end another one if that is too
+ * old. The proof is made without the base and `strict`, because it must serve every choice of
+ * them. */
+static struct bytes prove(struct driver *driver, const struct asked *asked)
+{
+    struct ledger_run *run = &driver->run;
+    const struct tally_question question = {.check = asked->public.check};
+    struct proof_extra shown = {.shown_count = 0};
+    struct tally_answer answer;
+    enum tally_err err = TALLY_E_BUSY;
+
+    for (int try = run->result.boundary ? 0 : 1; try < 2 && err == TALLY_E_BUSY; try++) {
+        if (try == 1) driver_checkpoint(driver);
+        err = ledger_prove_check(run->store, ledger_map(run->ledger), driver->scratch,
+                                 &question, run->result.size, asked->internal.time_ms, &answer,
+                                 &shown, &driver->diag);
+    }
+    driver_must(driver, err);
+    return status_run_file(run, &shown);
+}
+
+/* What a verifier concludes offline. It must refuse a yes from the moment at which that
+ * ends. */
+static void ask_verifier(struct driver *driver, const struct asked *asked)
+{
+    const struct bytes proof = prove(driver, asked);
+    struct tally_status *status = NULL, *later = NULL;
+
+    if (driver->trust.size == 0) driver->trust = paper_trust_of(&driver->run.fixture, 0);
+    const struct bytes trust = driver->trust;
+
+    driver_must(driver, tally_status_verify_at(trust.data, trust.size, proof.data, proof.size,
+                                               &asked->public, asked->internal.time_ms, &status,
+                                               &driver->diag));
+    put_answer(status->details);
+    if (status->answer.answer == TALLY_OK && status->details->valid_until_ms != 0) {
+        ASSERT(tally_status_verify_at(trust.data, trust.size, proof.data, proof.size,
+                                      &asked->public, status->details->valid_until_ms, &later,
+                                      NULL) == TALLY_E_STALE);
+    }
+    tally_status_free(status);
+}
+
+/* What reports use: a replay of all records, which also decides every event again. */
+static void ask_replay(struct driver *driver, const struct asked *asked)
+{
+    struct eligibility eligibility;
+
+    if (driver->replay == NULL) driver->replay = ledger_run_replay(&driver->run);
+    driver_must(driver, replay_eligibility(driver->replay, &asked->internal, &eligibility,
+                                           &driver->diag));
+    put_answer(&eligibility.answer);
+}
+
+/* What `tally status` lists: "SUBJECT HOW ENVIRONMENT VERSION ROOT|ANSWER;" for each item.
+ * Below level 4, the answers are those that `tally cluster upgrade` announces. */
+static void list_serving(struct driver *driver)
+{
+    struct tally_serving_query query = {.next_level = ledger_level(driver->run.ledger) <
+                                                      LEVEL_ELIGIBILITY};
+    struct tally_serving_result page;
+
+    do {
+        driver_must(driver, ledger_serving(driver->run.store, driver->scratch, &query,
+                                           driver->run.chain.time_ms, &page, &driver->diag));
+        for (size_t i = 0; i < page.items_count; i++) {
+            const struct tally_serving *item = &page.items[i];
+            char root[2 * TALLY_HASH_BYTES + 1];
+
+            bytes_hex(item->manifest_root, TALLY_HASH_BYTES, root);
+            printf("%s %s %s %s %s|", item->subject, tally_serving_how_name(item->how),
+                   item->environment, item->version, root);
+            put_answer(query.next_level ? item->next_answer : item->answer);
+            printf(";");
+        }
+        query.after = page.next;
+    } while (page.next[0] != '\0');
+}
+
+bool surfaces_reply(struct driver *driver, const char *verb, char *request)
+{
+    static const struct {
+        const char *verb;
+        void (*ask)(struct driver *driver, const struct asked *asked);
+    } surfaces[] = {{"answer", ask_function},
+                    {"check", ask_node},
+                    {"proof", ask_verifier},
+                    {"replay", ask_replay}};
+    struct asked asked;
+
+    if (strcmp(verb, "status") == 0) {
+        list_serving(driver);
+        return true;
+    }
+    for (size_t i = 0; i < sizeof surfaces / sizeof surfaces[0]; i++) {
+        if (strcmp(verb, surfaces[i].verb) != 0) continue;
+        read_question(driver, request, &asked);
+        surfaces[i].ask(driver, &asked);
+        return true;
+    }
+    return false;
+}
