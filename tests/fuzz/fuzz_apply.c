@@ -38,7 +38,7 @@ struct machine {
     bool intact; /* no batch of this block was tampered with */
 };
 
-static struct fixture genesis[2]; /* at the finished feature level, and at the draft */
+static struct fixture genesis[3]; /* at feature levels 2, 3 and 4 */
 
 /* Policies that follow each other in any order. */
 #define ANYBODY                                                                                \
@@ -386,6 +386,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         fixture_open(&genesis[0], 1);
         fixture_open_level(&genesis[1], 1, LEVEL_STANDING);
+        fixture_open_level(&genesis[2], 1, LEVEL_ELIGIBILITY);
         holder.fixture = genesis[0];
         for (uint32_t i = 0; i < POLICIES; i++) {
             policies[i] = policy_run_compile(&holder, policies_yaml[i]);
@@ -394,7 +395,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         must(arena_open(0, &arena));
     }
     arena_reset(arena, 0);
-    m.fixture = genesis[size % 2];
+    m.fixture = genesis[size % 3];
     m.fixture.arena = arena;
     replica_open(&m, &m.a);
     replica_open(&m, &m.b);

@@ -10,7 +10,6 @@
 #include "event/level.h"
 #include "governance/policy/policy.h"
 #include "support/ledger/policy_random.h"
-#include "support/ledger/standing_run.h"
 
 /* What is drawn: a type, one of the subjects, and a payload in which <word> stands for a value:
  * the name of a type for the hash of the newest such event. NULL: what the fixture makes. */
@@ -402,18 +401,25 @@ static void remember(struct random_history *history, const struct drawn *drawn,
 
 void random_history_open(struct random_history *ret_history, uint64_t seed, uint32_t blocks)
 {
+    /* The feature levels of the first and the second half of a history. */
+    static const uint32_t choices[][2] = {{LEVEL_ROOT_KEYS, LEVEL_ROOT_KEYS},
+                                          {LEVEL_ROOT_KEYS, LEVEL_STANDING},
+                                          {LEVEL_STANDING, LEVEL_STANDING},
+                                          {LEVEL_STANDING, LEVEL_ELIGIBILITY},
+                                          {LEVEL_ELIGIBILITY, LEVEL_ELIGIBILITY}};
+    const uint32_t *levels = choices[seed % (sizeof choices / sizeof choices[0])];
     struct random_history *history = ret_history;
     struct ledger_run *run = &history->run.run;
 
     *history = (struct random_history){.state = seed, .policies = 1};
-    stage_run_open_level(&history->run, seed % 4 == 3 ? LEVEL_STANDING : LEVEL_ROOT_KEYS);
+    stage_run_open_level(&history->run, levels[0]);
     for (uint32_t n = 0; n < blocks; n++) {
         struct drawn drawn[2];
         struct bytes batches[2];
         const uint32_t count = 1 + (uint32_t)draw(history, 2);
         uint32_t at = 0;
 
-        if (seed % 4 == 1 && n == blocks / 2) standing_run_upgrade(&history->run);
+        if (levels[1] != levels[0] && n == blocks / 2) policy_run_upgrade(run, levels[1]);
         run->chain.time_ms += draw(history, 4) == 0 ? 0 : draw(history, 300);
         for (uint32_t i = 0; i < count; i++) batches[i] = draw_batch(history, &drawn[i]);
         ledger_run_batches(run, batches, count, n + 1 == blocks || n % 16 == 15);

@@ -2,8 +2,8 @@
  * stage_run: few subjects that share their bytes, few people who sign alone and together, and
  * events that mostly name something that is there. Some are allowed, most rules get to deny.
  *
- * The same seed gives the same blocks. Odd ones are at the draft of the next feature level,
- * half of them from the middle on. One thread. */
+ * The same seed gives the same blocks. It also chooses the feature level, and whether the
+ * ledger is upgraded in the middle. One thread. */
 #ifndef SUPPORT_RANDOM_HISTORY_H
 #define SUPPORT_RANDOM_HISTORY_H
 

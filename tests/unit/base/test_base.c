@@ -263,6 +263,28 @@ START_TEST(an_arena_stops_at_its_cap)
 }
 END_TEST
 
+/* A list from arena_list() can grow from any length without touching its neighbour. */
+START_TEST(a_list_grows)
+{
+    struct arena *arena = NULL;
+    uint32_t count = (uint32_t)_i, *items, *neighbour;
+
+    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+    items = count == 0 ? NULL : arena_list(arena, count, sizeof *items);
+    neighbour = arena_zalloc(arena, 1, sizeof *neighbour);
+    for (uint32_t i = 0; i < count; i++) items[i] = i + 1;
+    for (; count < 1000; count++) {
+        items = arena_grow(arena, items, count, sizeof *items);
+        ck_assert_ptr_nonnull(items);
+        items[count] = count + 1;
+    }
+    for (uint32_t i = 0; i < count; i++) ck_assert_uint_eq(items[i], i + 1);
+    ck_assert_uint_eq(*neighbour, 0);
+    ck_assert_uint_le(arena_used(arena), sizeof *items * 4 * count);
+    arena_close(arena);
+}
+END_TEST
+
 /* Goal: what an arena gives is aligned and never overlaps, over several chunks and after a
  * reset. Method: fill each piece with its own number, and look at all of them at the end. */
 START_TEST(an_arena_gives_pieces_of_their_own)
@@ -354,6 +376,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, lists_as_people_write_them);
     tcase_add_test(tc, quotes_around_a_value);
     tcase_add_test(tc, an_arena_stops_at_its_cap);
+    tcase_add_loop_test(tc, a_list_grows, 0, 18);
     tcase_add_test(tc, an_arena_gives_pieces_of_their_own);
     tcase_add_test(tc, a_buffer_lives_as_long_as_a_holder);
     tcase_add_test(tc, clocks_run);

@@ -287,6 +287,29 @@ START_TEST(a_flood_of_failures_drops_no_other_finding)
 }
 END_TEST
 
+/* Each quantised copy inherits one more input than the one before. */
+START_TEST(the_longest_lineage_is_followed)
+{
+    char version[32] = "m/1", folder[32], options[64];
+    int inputs = 2; /* base/b and dataset/d */
+
+    for (; inputs < 256; inputs++) {
+        (void)snprintf(options, sizeof options, "--quantises=%s", version);
+        (void)snprintf(version, sizeof version, "copy/%d", inputs);
+        (void)snprintf(folder, sizeof folder, "q%d", inputs);
+        team_whole(folder, 1000 + (unsigned)inputs);
+        team_register(version, folder, options);
+    }
+    team_whole("beyond", 2);
+    team_denied("ann", "lineage_limit",
+                "register --model=m --version=2 --base=base/b --quantises=copy/255 beyond");
+    team_approve(version);
+    ck_assert_int_eq(cli_run("check --cluster=u --environment=production %s", folder), 0);
+    team_do("ria", "dataset quarantine --dataset=d --cause=security");
+    ck_assert_int_eq(cli_run("check --cluster=u --environment=production %s", folder), 27);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli findings");
@@ -311,6 +334,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_release_by_a_stolen_key_does_not_count);
     tcase_add_test(all, an_override_takes_two_and_names_one_version);
     tcase_add_test(all, a_flood_of_failures_drops_no_other_finding);
+    tcase_add_test(all, the_longest_lineage_is_followed);
     suite_add_tcase(suite, all);
     return suite;
 }
