@@ -32,7 +32,7 @@ def is_outsider(step: Step, roles: Roles, answer: Answer) -> bool:
 def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     """Return None unless the step promotes a version with the same weights as `original`.
 
-    Otherwise return whether somebody decided, for one version or artifact, that it may run.
+    Otherwise return whether an override names the copy, or it or the failed artifact has passed since.
     """
     artifacts = {each.subject: each.artifact for each in history.steps if each.artifact}
     copy, first = artifacts[step.subject], artifacts[original]
@@ -41,12 +41,12 @@ def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     claims = {each.artifact for each in history.steps if each.artifact and each.artifact.root == first.root}
     if copy != first and not (repackaged and len(claims) == 1):
         return None
-    failed = {each.test for each in history.steps if each.word == "failed"}
-    return any(
-        (each.command == "set aside" and each.other == step.subject)
-        or (each.word == "passed" and each.test in failed and artifacts[each.subject].root == copy.root)
-        for each in history.steps
-        if each.id < step.id
+    earlier = [each for each in history.steps if each.id < step.id]
+    results = [(each.word, each.test, artifacts[each.subject].root) for each in earlier if each.test]
+    return any(each.command == "set aside" and each.other == step.subject for each in earlier) or any(
+        ("passed", test, root) in results[position:] or ("passed", test, copy.root) in results[position:]
+        for position, (word, test, root) in enumerate(results)
+        if word == "failed"
     )
 
 
