@@ -102,7 +102,7 @@ static struct bytes group_of(struct bytes key)
     case 'N':
     case 'O':
         if (bytes_begin_with(name, text_bytes("model/"))) return house(name);
-        return text_bytes(key.data[0] == 'N' ? ledger : "inputs");
+        return text_bytes(ledger);
     case 'x':
         if (name.data[0] == 0) return bytes_of(name.data + 1, TALLY_HASH_BYTES);
         return house(name);
@@ -122,6 +122,24 @@ static struct bytes group_of(struct bytes key)
     }
 }
 
+/* The hash of the subgroup of an N, O or T; false for a key that has none. */
+static bool subgroup_of(struct bytes key, struct tally_hash *ret_hash)
+{
+    const struct bytes name = bytes_of(key.data + 1, key.size - 1);
+    uint8_t subject[1 + LIMIT_SUBJECT_SIZE] = {'s'};
+    size_t size = 1;
+
+    if (key.data[0] != 'N' && key.data[0] != 'O' && key.data[0] != 'T') return false;
+    if (!bytes_begin_with(name, text_bytes("model/"))) {
+        hash_sha256(key.data, 1, ret_hash);
+        return true;
+    }
+    for (; size < key.size && size < sizeof subject && key.data[size] != 0; size++)
+        subject[size] = key.data[size];
+    hash_sha256(subject, size, ret_hash);
+    return true;
+}
+
 void shown_leaf(struct bytes key, struct bytes part, struct map_leaf *ret_leaf)
 {
     const struct bytes group = group_of(key);
@@ -130,6 +148,8 @@ void shown_leaf(struct bytes key, struct bytes part, struct map_leaf *ret_leaf)
     hash_sha256(key.data, key.size, &ret_leaf->place);
     hash_sha256(group.data, group.size, &head);
     memcpy(ret_leaf->place.bytes, head.bytes, GROUP_BYTES);
+    if (subgroup_of(key, &head))
+        memcpy(ret_leaf->place.bytes + GROUP_BYTES, head.bytes + GROUP_BYTES, GROUP_BYTES);
     ret_leaf->value = (struct tally_hash){{0}};
     if (part.data != NULL) hash_sha256(part.data, part.size, &ret_leaf->value);
 }

@@ -12,9 +12,12 @@
  *   group           entries
  *   the 32 bytes    a, f, l, v, P, U, W, and the x of an artifact
  *   model/<m> etc.  s, V, x, X, T, and the N and O of a model: the first two path segments
- *   "ledger"        g, r, the N of an environment, and the y of thefts and policies
- *   "inputs"        the O of bases and data sets
- *   the key         every other */
+ *   "ledger"        g, r, every other N and O, and the y of thefts and policies
+ *   the key         every other
+ *
+ * N, O and T also take their next 3 bytes from SHA-256(subgroup). For a model or a subject
+ * below it, the subgroup is the key of that subject's s. For any other it is the entry's
+ * letter. */
 #ifndef ENTRY_SHOWN_H
 #define ENTRY_SHOWN_H
 
