@@ -232,23 +232,6 @@ static enum tally_err judge_approval(struct asking *asking)
 
 /* ---- all of it ---- */
 
-enum tally_err standing_place(const struct entries *entries, struct bytes environment)
-{
-    char path[sizeof "environment/" + LIMIT_NAME_SIZE];
-    struct topic topic = {0};
-    bool found;
-    const int size = snprintf(path, sizeof path, "environment/%.*s", (int)environment.size,
-                              (const char *)environment.data);
-    enum tally_err err = TALLY_OK;
-
-    if (size > 0 && (size_t)size < sizeof path)
-        err = topic_find(entries, path, (size_t)size, &found, &topic);
-    if (err != TALLY_OK || topic.registered) return err;
-    tally_diag_set(entries->diag, "the environment '%.*s' is not registered",
-                   (int)environment.size, (const char *)environment.data);
-    return TALLY_E_NOT_FOUND;
-}
-
 /* The question at the ledger's level, and the tests that it may be about. */
 static enum tally_err begin(struct asking *asking)
 {

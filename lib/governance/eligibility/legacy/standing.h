@@ -84,10 +84,6 @@ TALLY_NODISCARD enum tally_err standing_obstacle(const struct entries *entries,
                                                  const struct tally_hash *root,
                                                  struct standing *ret_standing);
 
-/* Whoever asks by hand hears of a wrong name. TALLY_E_NOT_FOUND: no such environment. */
-TALLY_NODISCARD enum tally_err standing_place(const struct entries *entries,
-                                              struct bytes environment);
-
 /* What `ret_standing` borrows lives in the entries' arena. */
 TALLY_NODISCARD enum tally_err standing_find(const struct entries *entries,
                                              const struct standing_question *question,

@@ -325,7 +325,10 @@ class Ledger:
         """The event that command() would record, for record() and post()."""
         keep: list[Any] = []
         given = [
-            {"name": chars(key.rstrip("_").replace("_", "-"), keep), "value": chars(option(value), keep)}
+            {
+                "name": chars(key.rstrip("_").replace("_", "-"), keep),
+                "value": chars(option(value), keep),
+            }
             for key, value in options.items()
             if value not in (None, False, ()) and value != {}
         ]
