@@ -138,7 +138,7 @@ tally_client_same_weights(struct tally_client *client, const char *environment,
                           struct tally_same_weights *ret_same, struct tally_diag *diag);
 
 /* List a page of what is serving, and whether it may run.
- *   TALLY_E_NOT_FOUND  the endpoint is not registered
+ *   TALLY_E_NOT_FOUND  the environment or the endpoint is not registered
  *   TALLY_E_INVALID    `query`
  *   TALLY_E_LEVEL      the node is too old for `strict` or `next_level` */
 TALLY_API TALLY_NODISCARD enum tally_err

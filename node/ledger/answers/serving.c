@@ -350,6 +350,9 @@ enum tally_err ledger_serving(struct store *store, struct arena *arena,
 
     if (err == TALLY_OK) err = arena_open(0, &listing.place.arena);
     if (err == TALLY_OK) err = arena_open(0, &listing.item.arena);
+    /* An empty list for a mistyped name would look as if everything may run. */
+    if (err == TALLY_OK && check_named(query->environment) != NULL)
+        err = eligibility_environment(&listing.place, text_bytes(query->environment));
     if (err == TALLY_OK) err = fill_page(&listing);
     arena_close(listing.place.arena);
     arena_close(listing.item.arena);

@@ -64,6 +64,14 @@ START_TEST(status_fails_for_whatever_serves)
 }
 END_TEST
 
+START_TEST(a_mistyped_environment_is_an_error)
+{
+    cli_serving_open(LEVEL_ELIGIBILITY);
+    cli_serving_ask(TALLY_E_NOT_FOUND, "status --environment=prodution");
+    cli_must_say("the environment 'prodution' is not registered");
+}
+END_TEST
+
 START_TEST(an_alias_that_does_not_serve)
 {
     cli_serving_open(LEVEL_ELIGIBILITY);
@@ -230,6 +238,7 @@ static Suite *make_suite(void)
 
     tcase_add_checked_fixture(all, NULL, cli_people_close);
     tcase_add_loop_test(all, status_fails_for_whatever_serves, 0, 2 * WAYS);
+    tcase_add_test(all, a_mistyped_environment_is_an_error);
     tcase_add_test(all, an_alias_that_does_not_serve);
     tcase_add_loop_test(all, status_shows_every_warning, LEVEL_STANDING, LEVEL_NEWEST + 1);
     tcase_add_test(all, many_versions_at_an_endpoint);
