@@ -232,8 +232,9 @@ const struct workflow workflow_rows_using[] = {
     {.name = "revoke",
      .type = EVENT_VERSION_REVOKED,
      .found = "manifest_root",
-     .summary = "forbid the use of a version's weights permanently",
-     .text = "There is no way back, and it takes two persons: --with=FILE.pub.",
+     .summary = "forbid the use of a version's weights",
+     .text = "Two people must sign: --with=FILE.pub. The version stays retired for good. "
+             "Only an override ('tally set aside') lets its weights be used again.",
      .example = "--version=credit-scorer/7 --cause=safety --with=bob.pub"},
     {.name = "deprecate",
      .type = EVENT_VERSION_DEPRECATED,

@@ -384,7 +384,7 @@ static const struct rule_info rules[] = {
     {RULE_INPUT_WITHDRAWN, "input_withdrawn", AUTHORITY,
      .text = "something that it is built on is withdrawn or in quarantine",
      .when = "an input is in quarantine, or is withdrawn and no grace period applies",
-     .remedy = "train again without this input, or wait until its quarantine is released",
+     .remedy = "train again without this input; a quarantine can also be released",
      .since = LEVEL_STANDING},
     {RULE_GROUND_RETRACTED, "ground_retracted", AUTHORITY,
      .text = "a result that the approvers relied on was taken back",

@@ -109,7 +109,7 @@ START_TEST(questions)
     cli_must_say("--root needs --environment");
     must(TALLY_E_INVALID, cli_run("verify --trust=trust --max-age=1h proof"));
     must(TALLY_E_INVALID, cli_run("verify --trust=trust proof"));
-    cli_must_say("--environment asks a proof of 'tally check --out'");
+    cli_must_say("this is a status proof: add --environment=NAME");
 }
 END_TEST
 

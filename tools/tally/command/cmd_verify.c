@@ -232,7 +232,8 @@ static enum tally_err check(struct cli *cli, struct arena *arena, struct bytes t
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (receipt_extra(receipt)->shown_count > 0)
-        cli_note(cli, "--environment asks a proof of 'tally check --out' what may run there");
+        cli_note(cli,
+                 "this is a status proof: add --environment=NAME to ask what may run there");
     err = compare(cli, arena, receipt, manifest);
     if (err == TALLY_OK && cli_flag(cli, "json"))
         err = print_json(cli, receipt);

@@ -193,7 +193,8 @@ static void advise(struct cli *cli, const struct tally_answer *answer,
     if (same->version[0] != '\0') {
         cli_note(cli,
                  "an approval covers exactly the registered files: restore those of %s, or "
-                 "record this folder as a new version with 'tally register'",
+                 "record this folder as a new version with 'tally register'; every finding "
+                 "against these weights applies in both cases",
                  same->version);
         return;
     }
