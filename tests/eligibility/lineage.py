@@ -28,7 +28,8 @@ class Subject:
 
     def __post_init__(self) -> None:
         self.model = model_of(self.name)
-        self.is_version = self.kind not in ("base", "dataset", "run")
+        self.is_version: bool = self.kind not in ("base", "dataset", "run")
+        self.has_source: bool = any(each.is_version for each in self.named)
 
 
 class Input(NamedTuple):
@@ -56,6 +57,10 @@ class Lineage:
             subject.own |= first.own
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
+        if subject.is_version and not subject.has_source:
+            known = (each for each in subject.own if any(each in other.own for other in self.subjects.values()))
+            kinds = {subject.kind} | {each.kind for each in map(self.origin, known) if not each.has_source}
+            subject.kind = next((each for each in ("merge", "quantised") if each in kinds), subject.kind)
 
     def add(self, subject: Subject) -> None:
         self.subjects[subject.name] = subject

@@ -151,8 +151,7 @@ class Model(State):
 
     @staticmethod
     def is_untraced(version: Subject) -> bool:
-        sources = [each for each in version.named if each.is_version]
-        return version.kind in ("merge", "quantised") and not sources
+        return version.kind in ("merge", "quantised") and not version.has_source
 
     def lost_evidence(self, approval: Approval, version: Subject) -> bool:
         request = self.records.get(approval.record.step.target)

@@ -50,6 +50,7 @@ struct usage {
     bool known;
     enum policy_input base, data; /* the worst of them; 0: there is none */
     uint32_t states;              /* 1 << enum policy_state */
+    uint8_t kind;                 /* VersionKind of an untraced version; otherwise 0 */
     uint8_t tier;                 /* of an approval: by assessments and other models; or 0 */
     struct names makers;          /* of an approval: of the weights */
 };

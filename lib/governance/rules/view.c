@@ -304,6 +304,7 @@ static enum tally_err put_findings(struct view_maker *maker)
     view->base = usage->base;
     view->data = usage->data;
     view->states |= usage->states;
+    if (usage->kind != 0) view->kind = (enum policy_kind)usage->kind;
     return err;
 }
 

@@ -1,7 +1,5 @@
 #include "governance/state/registration.h"
 
-enum { KIND_MERGE = 3, KIND_QUANTISED = 4 }; /* VersionKind */
-
 static void decode_registration(struct value_reader *reader, void *ret)
 {
     struct registration *registration = ret;
@@ -46,12 +44,19 @@ enum tally_err registration_put(const struct entries *entries, const char *path,
     return value_put(entries, &key, encode_registration, registration);
 }
 
-bool registration_untraced(const struct registration *registration)
+bool registration_has_source(const struct registration *registration)
 {
     for (uint32_t i = 0; i < registration->inputs.count; i++)
         if (bytes_begin_with(text_bytes(registration->inputs.items[i]), text_bytes("model/")))
-            return false;
-    return registration->kind == KIND_MERGE || registration->kind == KIND_QUANTISED;
+            return true;
+    return false;
+}
+
+bool registration_untraced(const struct registration *registration)
+{
+    return !registration_has_source(registration) &&
+           (registration->kind == REGISTRATION_MERGE ||
+            registration->kind == REGISTRATION_QUANTISED);
 }
 
 /* ---- from an event to its subject ---- */

@@ -10,6 +10,8 @@
 
 #include "governance/state/finding.h"
 
+enum { REGISTRATION_MERGE = 3, REGISTRATION_QUANTISED = 4 }; /* of VersionKind */
+
 /* It never changes. Strings are never NULL. */
 struct registration {
     uint64_t index;         /* of its record; 0: the subject is not registered */
@@ -30,6 +32,8 @@ static inline struct hashes registration_own(const struct registration *registra
 {
     return (struct hashes){registration->own_count, registration->keys.items};
 }
+/* Does it, or its run, name a version as an input? */
+bool registration_has_source(const struct registration *registration);
 /* Is it a merge or a quantised copy that names no source version? */
 bool registration_untraced(const struct registration *registration);
 

@@ -194,6 +194,15 @@ START_TEST(an_untraced_merge_stays_out_of_production)
     team_do("val", "approve --version=m/merged");
     team_denied("ops", "production_merge_traced",
                 "promote --version=m/merged --environment=production");
+    cli_run_write_text("merged/README.md", "Not a merge");
+    team_register("copy/full", "merged", "");
+    team_do("ann", REQUEST "copy/full");
+    team_do("val", "approve --version=copy/full");
+    team_denied("ops", "production_merge_traced",
+                "promote --version=copy/full --environment=production");
+    team_register("copy/traced", "merged", "--merges=m/1");
+    team_approve("copy/traced");
+    team_answer("merged", "yes");
 }
 END_TEST
 

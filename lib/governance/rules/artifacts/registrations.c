@@ -93,6 +93,26 @@ static enum tally_err add_base_inputs(const struct entries *entries, struct regi
     return err;
 }
 
+/* Weights that were first registered as an untraced merge or quantised copy stay one until a
+ * version names their sources. */
+static enum tally_err inherit_kind(const struct entries *entries, struct registration *version)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (registration_has_source(version)) return TALLY_OK;
+    for (uint32_t i = 0; i < version->own_count && err == TALLY_OK; i++) {
+        struct registration first;
+        struct content content;
+
+        err = content_get(entries, &version->keys.items[i], &content);
+        if (err != TALLY_OK || content.first[0] == '\0') continue;
+        err = registration_get(entries, content.first, &first);
+        if (registration_untraced(&first) && version->kind != REGISTRATION_MERGE)
+            version->kind = first.kind;
+    }
+    return err;
+}
+
 /* ---- content keys ---- */
 
 static enum tally_err add_digests(struct arena *arena, struct hashes *keys,
@@ -179,9 +199,9 @@ enum tally_err registrations_gather(const struct govern *govern, const struct ev
         err = add_version_inputs(entries, event, facts);
     }
     if (err == TALLY_OK) err = add_keys(entries, artifact, registration);
-    return err == TALLY_OK && event->type == EVENT_BASE_MODEL_REGISTERED
-               ? add_base_inputs(entries, registration)
-               : err;
+    if (err != TALLY_OK || event->type == EVENT_DATASET_REGISTERED) return err;
+    return event->type == EVENT_BASE_MODEL_REGISTERED ? add_base_inputs(entries, registration)
+                                                      : inherit_kind(entries, registration);
 }
 
 enum tally_err registrations_keys_of(const struct entries *entries,

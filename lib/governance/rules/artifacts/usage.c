@@ -72,8 +72,10 @@ enum tally_err usage_describe(const struct govern *govern, const struct concerns
     struct usage *usage = &facts->usage;
 
     *usage = (struct usage){.known = true};
-    if (registration_untraced(&provenance->items[0].registration))
+    if (registration_untraced(&provenance->items[0].registration)) {
         usage->states = 1U << POLICY_STATE_UNTRACED;
+        usage->kind = provenance->items[0].registration.kind;
+    }
     for (uint32_t i = 1; i < provenance->declared_count; i++)
         worsen(usage, &provenance->items[i], POLICY_INPUT_FINE);
     for (uint32_t i = 0; i < concerns->count; i++) {
