@@ -169,7 +169,6 @@ static void put_clean(FILE *out, const char *text)
 static enum tally_err print_row(const struct report *report, const json_t *row)
 {
     FILE *out = report->cli->out;
-    bool begun = false;
 
     for (uint32_t c = 0; report->kind->columns[c] != NULL; c++) {
         const char *name = report->kind->columns[c];
@@ -177,8 +176,7 @@ static enum tally_err print_row(const struct report *report, const json_t *row)
 
         if (text == NULL) return cli_fail(report->cli, TALLY_E_NO_MEMORY, NULL);
         if (text[0] != '\0' && c < report->kind->head) {
-            (void)fputs(begun ? "  " : "", out);
-            begun = true;
+            (void)fprintf(out, "%s", c == 0 ? "" : "  ");
             put_clean(out, text);
         } else if (text[0] != '\0') {
             (void)fprintf(out, "    %-13s ", name);
