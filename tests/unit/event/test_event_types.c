@@ -100,7 +100,7 @@ static void check_vocabulary(const ProtobufCEnumDescriptor *values)
 {
     ck_assert_int_eq(values->values[0].value, 0);
     ck_assert_msg(strstr(values->values[0].name, "_UNSPECIFIED") != NULL, "%s", values->name);
-    ck_assert_uint_gt(values->n_values, 2);
+    ck_assert_uint_ge(values->n_values, 2); /* of ServingMode, absent is the other choice */
 }
 
 static void check_rows(const struct event_message *rows)
