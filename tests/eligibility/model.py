@@ -7,6 +7,7 @@ record and searches all of them, which makes it slow and easy to compare with th
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from history import ENVIRONMENTS, REASONS, Answer, Question, model_of
@@ -100,12 +101,23 @@ class Model(State):
             if each.step.id > failure.step.id and each.step.test == failure.step.test
         )
 
+    def is_released(self, quarantine: Record, target: Subject, version: Subject, binding: bool) -> bool:
+        releases = (each for each in quarantine.endings if each.step.command.endswith("release"))
+        return any(
+            not binding or (target, True) in self.targets(replace(each, weights=quarantine.weights), version)
+            for each in releases
+            if self.trusted(each)
+        )
+
     def concerns(self, version: Subject) -> Iterator[Concern]:
         for finding in self.findings:
             for target, binding in self.targets(finding, version):
                 kind = finding_of(finding.step)
                 kept = "plain" in self.overrides(finding, version)
-                if self.has_ended(finding, version):
+                if kind == "quarantine":
+                    if self.overrides(finding, version) or self.is_released(finding, target, version, binding):
+                        continue
+                elif self.has_ended(finding, version):
                     continue
                 if kind == "failure" and (
                     not target.is_version or self.is_cleared(finding, target, version, binding)

@@ -101,7 +101,14 @@ class Rules(Model):
     def allows_quarantine(self, step: Step) -> bool:
         return not self.holding(step.subject, "quarantine")
 
-    def allows_release(self, step: Step) -> bool:
+    def is_partly_released(self, record: Record) -> bool:
+        """Might a release have had less authority than its quarantine? Then it is still open."""
+        releases = (each for each in record.endings if each.step.command.endswith("release"))
+        return any(not has_quorum(each.roles, each.policy, each.step, "") for each in releases)
+
+    def allows_release(self, step: Step) -> bool | None:
+        if self.is_partly_released(self.records[step.target]):
+            return None
         return self.records[step.target] in self.holding(step.subject, "quarantine")
 
     def allows_revoke(self, step: Step) -> bool:
@@ -120,10 +127,12 @@ class Rules(Model):
 
     allows_attest_retract = allows_evaluate_retract
 
-    def allows_set_aside(self, step: Step) -> bool:
+    def allows_set_aside(self, step: Step) -> bool | None:
         if sum(holds(self.roles, person, ("reviewer",), "") for person in step.by) < 2:
             return False
         record = self.records[step.target]
+        if self.is_partly_released(record):
+            return None
         current = [*self.findings, *self.statuses()]
         current += [*self.newest(self.all("reject")), *self.newest(self.all("deprecate"))]
         version = self.lineage.subjects.get(step.other)

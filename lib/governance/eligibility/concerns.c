@@ -62,12 +62,11 @@ static enum reason reason_of(const struct search *search, const struct provenanc
 }
 
 static bool is_binding(const struct search *search, const struct provenance_item *item,
-                       const struct finding *finding)
+                       const struct authority *authority)
 {
     if (item->link == LINK_DECLARED)
-        return provenance_covered(&search->concerns->provenance, &finding->authority);
-    return item->link == LINK_BY_MAKER &&
-           authority_covers(&finding->authority, search->version->subject);
+        return provenance_covered(&search->concerns->provenance, authority);
+    return item->link == LINK_BY_MAKER && authority_covers(authority, search->version->subject);
 }
 
 /* ---- how it ends ---- */
@@ -108,6 +107,28 @@ static enum tally_err is_cleared(struct search *search, const struct concern *co
     return err;
 }
 
+/* Where a quarantine is binding, a release ends it only if the release is binding, too. */
+static enum tally_err is_released(const struct search *search, const struct concern *concern,
+                                  bool *ret_released)
+{
+    const struct inquiry *inquiry = search->inquiry;
+    const struct finding *quarantine = concern->finding;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < quarantine->endings_count && err == TALLY_OK && !*ret_released;
+         i++) {
+        const struct ending *release = &quarantine->endings[i];
+        bool compromised = false;
+
+        if (release->extent != ENDING_IN_SCOPE ||
+            (concern->binding && !is_binding(search, concern->item, &release->authority)))
+            continue;
+        err = doubt_ending(inquiry->entries, &inquiry->doubts, release->index, &compromised);
+        *ret_released = !compromised;
+    }
+    return err;
+}
+
 static enum tally_err has_ended(struct search *search, struct concern *concern, bool *ret_ended)
 {
     struct inquiry *inquiry = search->inquiry;
@@ -121,6 +142,7 @@ static enum tally_err has_ended(struct search *search, struct concern *concern, 
                             ret_ended);
     if (err != TALLY_OK || *ret_ended) return err;
     if (finding->kind == FINDING_FAILURE) return is_cleared(search, concern, ret_ended);
+    if (finding->kind == FINDING_QUARANTINE) return is_released(search, concern, ret_ended);
     return inquiry_ended(inquiry, finding, ENDING_FOR_SERVED, "", &concern->spares_served);
 }
 
@@ -133,7 +155,7 @@ static enum tally_err add_concern(struct search *search, const struct provenance
     struct concern concern = {.finding = finding,
                               .item = item,
                               .reason = reason_of(search, item, finding),
-                              .binding = is_binding(search, item, finding)};
+                              .binding = is_binding(search, item, &finding->authority)};
     struct concern *items;
     bool ended = false;
     const enum tally_err err = has_ended(search, &concern, &ended);

@@ -19,6 +19,19 @@ bool authority_covers(const struct authority *authority, const char *subject)
     return covered;
 }
 
+/* Coverage changes only at the prefixes of the two. */
+bool authority_includes(const struct authority *wider, const struct authority *narrower)
+{
+    for (uint32_t i = 0; i < wider->count + narrower->count; i++) {
+        const char *prefix = i < wider->count ? wider->scopes[i].prefix
+                                              : narrower->scopes[i - wider->count].prefix;
+
+        if (authority_covers(narrower, prefix) && !authority_covers(wider, prefix))
+            return false;
+    }
+    return true;
+}
+
 void value_authority(struct value_reader *reader, struct authority *ret_authority)
 {
     ret_authority->scopes =
@@ -95,10 +108,11 @@ static void decode_finding(struct value_reader *reader, struct finding *finding)
     for (uint32_t i = 0; i < finding->endings_count; i++) {
         const uint8_t extent = bytes_get_u8(bytes);
 
-        if (extent > ENDING_FOR_VERSION) bytes->bad = true;
+        if (extent > ENDING_IN_SCOPE) bytes->bad = true;
         finding->endings[i].extent = (enum ending_extent)extent;
         finding->endings[i].index = bytes_get_u64(bytes);
         finding->endings[i].version = value_string(reader);
+        if (extent == ENDING_IN_SCOPE) value_authority(reader, &finding->endings[i].authority);
     }
 }
 
@@ -122,6 +136,8 @@ static void encode_finding(struct bytes_writer *writer, const struct finding *fi
         bytes_put_u8(writer, (uint8_t)finding->endings[i].extent);
         bytes_put_u64(writer, finding->endings[i].index);
         value_put_string(writer, finding->endings[i].version);
+        if (finding->endings[i].extent == ENDING_IN_SCOPE)
+            value_put_authority(writer, &finding->endings[i].authority);
     }
 }
 

@@ -15,6 +15,8 @@ struct authority {
     } * scopes;
 };
 bool authority_covers(const struct authority *authority, const char *subject);
+/* Does `wider` cover every subject that `narrower` covers? */
+bool authority_includes(const struct authority *wider, const struct authority *narrower);
 void value_authority(struct value_reader *reader, struct authority *ret_authority);
 void value_put_authority(struct bytes_writer *writer, const struct authority *authority);
 
@@ -41,9 +43,11 @@ struct ending {
         ENDING_ENTIRELY,
         ENDING_FOR_SERVED, /* a withdrawal: for artifacts that had served before it */
         ENDING_FOR_VERSION,
+        ENDING_IN_SCOPE, /* a release with less authority than its quarantine */
     } extent;
-    uint64_t index;      /* of its record */
-    const char *version; /* ENDING_FOR_VERSION; otherwise "" */
+    uint64_t index;             /* of its record */
+    const char *version;        /* ENDING_FOR_VERSION; otherwise "" */
+    struct authority authority; /* ENDING_IN_SCOPE */
 };
 
 /* Strings are never NULL. */

@@ -11,6 +11,7 @@
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
+#include "workflow/out_values.h"
 
 #define TEST     "--category=safety --suite=jailbreaks --tests=bytes"
 #define OVERRIDE "set aside --subject=model/m/version/1 --file=report"
@@ -249,6 +250,24 @@ START_TEST(a_pass_clears_its_own_artifact)
 }
 END_TEST
 
+START_TEST(a_release_reaches_as_far_as_its_signers)
+{
+    char again[160], hex[OUT_HEX_SIZE];
+
+    team_do("oda", "register --model=other --version=1 --base=base/b a");
+    team_do("ria", "quarantine --version=other/1 --cause=security");
+    (void)snprintf(again, sizeof again,
+                   "release --version=other/1 --report=report --quarantine=%s",
+                   out_hex(ledger_cluster.run.result.events[0].event_hash.bytes, hex));
+    team_do("oda+ole", "release --version=other/1 --report=report");
+    team_answer("a", "quarantined");
+    team_do("oda", REQUEST "other/1");
+    team_do("ria+rob", "%s", again);
+    team_answer("a", "yes");
+    team_denied("ria+rob", "quarantine_other", again);
+}
+END_TEST
+
 START_TEST(a_release_by_a_stolen_key_does_not_count)
 {
     const uint64_t theft = ledger_size(ledger_cluster.run.ledger);
@@ -340,6 +359,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, only_its_author_retracts_a_failure);
     tcase_add_test(all, only_the_same_test_clears_a_failure);
     tcase_add_test(all, a_pass_clears_its_own_artifact);
+    tcase_add_test(all, a_release_reaches_as_far_as_its_signers);
     tcase_add_test(all, a_release_by_a_stolen_key_does_not_count);
     tcase_add_test(all, an_override_takes_two_and_names_one_version);
     tcase_add_test(all, a_flood_of_failures_drops_no_other_finding);

@@ -28,9 +28,12 @@ static enum tally_err gather_status(struct search *search, const struct event *e
         err = inquiry_ended(&search->inquiry, finding, ENDING_ENTIRELY, "", &ended);
         if (ended) continue;
         if (finding->kind == FINDING_REVOCATION) mark->revoked = true;
-        if (finding->kind != FINDING_QUARANTINE) continue;
-        mark->again = true;
+        if (finding->kind != FINDING_QUARANTINE || err != TALLY_OK) continue;
         if (finding == named) mark->ends_it = true;
+        /* A release in a narrower scope frees the subject itself, and another one may
+         * follow. */
+        err = inquiry_ended(&search->inquiry, finding, ENDING_IN_SCOPE, "", &ended);
+        if (!ended) mark->again = true;
     }
     return err;
 }

@@ -153,7 +153,9 @@ enum tally_err findings_gather(const struct govern *govern, const struct batch *
 {
     const struct finding finding = finding_of(govern, event, facts);
     const uint32_t level = facts->governance.level;
-    bool needed = finding.kind != 0 && finding.kind <= FINDING_DEPRECATION;
+    bool needed = (finding.kind != 0 && finding.kind <= FINDING_DEPRECATION) ||
+                  event->type == EVENT_VERSION_RELEASED ||
+                  event->type == EVENT_DATASET_RELEASED;
     enum tally_err err = TALLY_OK;
 
     if (finding.kind == FINDING_FAILURE && level >= LEVEL_ELIGIBILITY)
@@ -302,7 +304,9 @@ static enum tally_err end_finding(const struct govern *govern, const struct even
         if (err != TALLY_OK || finding == NULL ||
             (retracts && strcmp(finding->actor, event->actor) != 0))
             continue;
-        if (ending.extent == ENDING_FOR_SERVED && finding->kind != FINDING_WITHDRAWAL)
+        if ((ending.extent == ENDING_FOR_SERVED && finding->kind != FINDING_WITHDRAWAL) ||
+            (ending.extent == ENDING_IN_SCOPE &&
+             authority_includes(&ending.authority, &finding->authority)))
             ending.extent = ENDING_ENTIRELY;
         finding->endings = arena_grow(entries->arena, finding->endings, finding->endings_count,
                                       sizeof *finding->endings);
@@ -317,12 +321,14 @@ enum tally_err findings_change(const struct govern *govern, const struct event *
                                const struct facts *facts)
 {
     const struct ending entirely = {.extent = ENDING_ENTIRELY, .version = ""};
+    const struct ending release = {
+        .extent = ENDING_IN_SCOPE, .version = "", .authority = facts->authority};
     struct finding finding = finding_of(govern, event, facts);
 
     switch (event->type) {
     case EVENT_VERSION_RELEASED:
     case EVENT_DATASET_RELEASED:
-        return end_finding(govern, event, facts, &event->bytes_changed.quarantine, entirely);
+        return end_finding(govern, event, facts, &event->bytes_changed.quarantine, release);
     case EVENT_EVALUATION_RETRACTED:
     case EVENT_ATTESTATION_RETRACTED:
         return end_finding(govern, event, facts, &event_ref(event, REL_CORRECTS)->event_hash,
