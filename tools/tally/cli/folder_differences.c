@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/disk.h"
 #include "artifact/file_list.h"
+#include "base/disk.h"
 
 enum { DIFFERENCES_MAX = 20 };
 
