@@ -2,8 +2,6 @@
 #ifndef REPORT_PACK_WORK_H
 #define REPORT_PACK_WORK_H
 
-#include <jansson.h>
-
 #include "log/prover.h"
 #include "record/proof_extra.h"
 #include "report/pack.h"
@@ -14,10 +12,10 @@ struct pack_work {
     struct prover *prover;
     uint64_t records[PACK_RECORDS_MAX]; /* in the order in which they were found */
     uint32_t count;
-    json_t *chosen;       /* their numbers */
-    json_t *subjects;     /* subject -> how many of them are about it */
-    json_t *environments; /* a list of the names of all of them */
-    json_t *upgrades;     /* a list of the records that set the feature level */
+    struct json_t *chosen;       /* their numbers */
+    struct json_t *subjects;     /* subject -> how many of them are about it */
+    struct json_t *environments; /* a list of the names of all of them */
+    struct json_t *upgrades;     /* a list of the records that set the feature level */
     struct arena *item, *other;
     struct proof_extra extra; /* of the newest record: what is complete */
     struct tally_diag diag;
