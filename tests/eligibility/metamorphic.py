@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from history import REASONS, Answer, History, Question, Step, in_scope
+from history import PEOPLE, REASONS, Answer, History, Question, Step, in_scope
 from state import Roles, finding_of
 
 FINDING_REASONS = REASONS[REASONS.index("revoked") : REASONS.index("retired")]
@@ -32,7 +32,8 @@ def is_outsider(step: Step, roles: Roles, answer: Answer) -> bool:
 def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     """Return None unless the step promotes a version with the same weights as `original`.
 
-    Otherwise return whether an override names the copy, or it or the failed artifact has passed since.
+    Otherwise return whether an override names the copy, a release had a narrow scope, or the copy or
+    the failed artifact has passed since.
     """
     artifacts = {each.subject: each.artifact for each in history.steps if each.artifact}
     copy, first = artifacts[step.subject], artifacts[original]
@@ -42,6 +43,8 @@ def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     if copy != first and not (repackaged and len(claims) == 1):
         return None
     earlier = [each for each in history.steps if each.id < step.id]
+    if any(each.command.endswith("release") and not all(map(PEOPLE.get, each.by)) for each in earlier):
+        return True
     results = [(each.word, each.test, artifacts[each.subject].root) for each in earlier if each.test]
     return any(each.command == "set aside" and each.other == step.subject for each in earlier) or any(
         ("passed", test, root) in results[position:] or ("passed", test, copy.root) in results[position:]
