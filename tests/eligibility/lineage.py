@@ -58,7 +58,7 @@ class Lineage:
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
         if subject.is_version and not subject.has_source:
-            known = (each for each in subject.own if any(each in other.own for other in self.subjects.values()))
+            known = subject.own & frozenset().union(*(each.own for each in self.subjects.values()))
             kinds = {subject.kind} | {each.kind for each in map(self.origin, known) if not each.has_source}
             subject.kind = next((each for each in ("merge", "quantised") if each in kinds), subject.kind)
 

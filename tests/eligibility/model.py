@@ -115,7 +115,8 @@ class Model(State):
                 kind = finding_of(finding.step)
                 kept = "plain" in self.overrides(finding, version)
                 if kind == "quarantine":
-                    if self.overrides(finding, version) or self.is_released(finding, target, version, binding):
+                    released = self.is_released(finding, target, version, binding)
+                    if released or self.overrides(finding, version):
                         continue
                 elif self.has_ended(finding, version):
                     continue
