@@ -149,6 +149,15 @@ enum tally_err hashes_add(struct arena *arena, struct hashes *hashes,
     return TALLY_OK;
 }
 
+enum tally_err hashes_add_all(struct arena *arena, struct hashes *hashes, struct hashes from)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < from.count && err == TALLY_OK; i++)
+        err = hashes_add(arena, hashes, &from.items[i]);
+    return err;
+}
+
 void value_hashes(struct value_reader *reader, struct hashes *ret_hashes)
 {
     ret_hashes->items = value_list(reader, sizeof *ret_hashes->items, &ret_hashes->count);

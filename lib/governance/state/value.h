@@ -58,6 +58,8 @@ struct hashes {
 bool hashes_have(const struct hashes *hashes, const struct tally_hash *hash);
 TALLY_NODISCARD enum tally_err hashes_add(struct arena *arena, struct hashes *hashes,
                                           const struct tally_hash *hash);
+TALLY_NODISCARD enum tally_err hashes_add_all(struct arena *arena, struct hashes *hashes,
+                                              struct hashes from);
 void value_hashes(struct value_reader *reader, struct hashes *ret_hashes);
 void value_put_hashes(struct bytes_writer *writer, const struct hashes *hashes);
 

@@ -44,26 +44,6 @@ END_TEST
 
 static const enum fixture_who second_admin[] = {FIXTURE_EVERYONE, FIXTURE_PEOPLE};
 
-static void upgrade(uint32_t level)
-{
-    struct ledger_run *run = &ledger_cluster.run;
-    uint8_t message[LEVEL_MESSAGE_BYTES], signature[SIGN_SIGNATURE_BYTES];
-    char hex[2 * SIGN_SIGNATURE_BYTES + 1];
-
-    level_message(&run->fixture.ledger_id, level, message);
-    sign_detached(&run->fixture.members[0].peer, message, sizeof message, signature);
-    bytes_hex(signature, sizeof signature, hex);
-    const struct fixture_spec spec = {
-        .type = EVENT_LEDGER_UPGRADED,
-        .subject = "ledger/" FIXTURE_LEDGER_NAME,
-        .who = FIXTURE_ADMIN,
-        .payload = fixture_payload(&run->fixture,
-                                   "{\"ledger_upgraded\": {\"feature_level\": %u, \"support\": "
-                                   "[{\"member\": 1, \"signature\": \"%s\"}]}}",
-                                   (uint64_t)level, hex)};
-    policy_run_expect(run, spec, second_admin, NULL);
-}
-
 static void publish(const char *name, const char *options, int want)
 {
     char line[1024];
@@ -102,11 +82,11 @@ START_TEST(advised_after_the_upgrade)
 
     publish(name, "", 0);
     ck_assert(!status_advises());
-    upgrade(LEVEL_STANDING);
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_STANDING);
     ck_assert(!status_advises());
     publish(name, "", 0);
     cli_must_print("unchanged");
-    upgrade(LEVEL_ELIGIBILITY);
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_ELIGIBILITY);
     ck_assert(status_advises());
     cli_must_say("  production_merge_traced is new\n");
     cli_must_say("--merges=MODEL/VERSION");
@@ -143,7 +123,7 @@ START_TEST(a_file_above_the_level)
     struct ledger_run *run = &ledger_cluster.run;
     const struct bytes encoded = policy_run_file(run, "tools/policies/default.yaml");
 
-    upgrade(LEVEL_STANDING);
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_STANDING);
     copy_policy("default.yaml", NULL);
     publish("default", "--file=copy.yaml", TALLY_E_LEVEL);
     cli_must_say(
@@ -152,7 +132,7 @@ START_TEST(a_file_above_the_level)
     struct fixture_spec spec = policy_run_spec(run, 1, encoded, NULL);
     spec.subject = "policy/default";
     policy_run_expect(run, spec, second_admin, (const uint16_t[]){RULE_POLICY_MALFORMED, 0});
-    upgrade(LEVEL_ELIGIBILITY);
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_ELIGIBILITY);
     publish("default", "--file=copy.yaml", 0);
 }
 END_TEST

@@ -3,15 +3,6 @@
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/state/content.h"
 
-static enum tally_err add_keys(struct arena *arena, struct hashes *to, struct hashes from)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < from.count && err == TALLY_OK; i++)
-        err = hashes_add(arena, to, &from.items[i]);
-    return err;
-}
-
 static enum tally_err link_endpoint(const struct entries *entries, const char *path,
                                     struct incident_links *links)
 {
@@ -22,7 +13,7 @@ static enum tally_err link_endpoint(const struct entries *entries, const char *p
         struct hashes keys;
 
         err = registrations_keys_of(entries, &endpoint.items[i].manifest_root, &keys);
-        if (err == TALLY_OK) err = add_keys(entries->arena, &links->keys, keys);
+        if (err == TALLY_OK) err = hashes_add_all(entries->arena, &links->keys, keys);
     }
     return err;
 }

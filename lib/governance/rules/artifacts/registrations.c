@@ -20,15 +20,6 @@ static enum tally_err add_names(struct arena *arena, struct names *to, const str
     return err;
 }
 
-static enum tally_err add_hashes(struct arena *arena, struct hashes *to, struct hashes from)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < from.count && err == TALLY_OK; i++)
-        err = hashes_add(arena, to, &from.items[i]);
-    return err;
-}
-
 /* ---- inputs ---- */
 
 static enum tally_err add_referenced(const struct entries *entries, const struct event *event,
@@ -170,15 +161,15 @@ static enum tally_err add_keys(const struct entries *entries,
     if (err == TALLY_OK) err = add_unfrozen(entries, &primary, registration);
     if (err == TALLY_OK && !hash_is_zero(&artifact->weights))
         err = add_digests(arena, keys, &artifact->weights, 1);
-    if (err == TALLY_OK) err = add_hashes(arena, keys, registration_own(&first));
+    if (err == TALLY_OK) err = hashes_add_all(arena, keys, registration_own(&first));
     if (err == TALLY_OK && first.index == 0 && (keys->count == 0 || known.findings.count > 0))
         err = hashes_add(arena, keys, &artifact->manifest_root);
     registration->own_count = keys->count;
-    if (err == TALLY_OK) err = add_hashes(arena, keys, primary);
+    if (err == TALLY_OK) err = hashes_add_all(arena, keys, primary);
     if (err == TALLY_OK && artifact->digests_count > artifact->primary_count)
         err = add_digests(arena, keys, artifact->digests + artifact->primary_count,
                           artifact->digests_count - artifact->primary_count);
-    return err == TALLY_OK ? add_hashes(arena, keys, first.keys) : err;
+    return err == TALLY_OK ? hashes_add_all(arena, keys, first.keys) : err;
 }
 
 enum tally_err registrations_gather(const struct govern *govern, const struct event *event,
