@@ -298,7 +298,7 @@ START_TEST(stuck)
     cli_must_print("nothing waits for principal/author\nrequest    model/m/version/1 for ");
     cli_must_print("  stuck    another policy is in force");
     cli_must_print(
-        "  next     ask anew: tally request --version=m/1 --environment=production\n");
+        "  next     request again: tally request --version=m/1 --environment=production\n");
     cli_as("approver", TALLY_E_NOT_FOUND, APPROVE);
     cli_must_say("cannot be completed: another policy is in force");
     cli_as("author", 0, REQUEST);

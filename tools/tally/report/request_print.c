@@ -158,7 +158,7 @@ void request_print_stuck(struct cli *cli, const json_t *row)
     print_asked(cli, row);
     out_line(cli, "  stuck", "%s: nothing can complete it any more", text_in(row, "why"));
     if (json_is_true(json_object_get(row, "again")))
-        out_line(cli, "  next", "ask anew: tally request %s", text_in(row, "options"));
+        out_line(cli, "  next", "request again: tally request %s", text_in(row, "options"));
     else
         out_line(cli, "  next", "whoever asked can take it back: tally withdraw %s",
                  text_in(row, "options"));

@@ -5,8 +5,8 @@
  * the one receipt of the one record. Errors are said through cli_fail. One thread.
  *
  * Before the first signature a node is asked what would become of the event. One that would
- * be denied for a slip (governance/rules/rules.h) is neither signed nor sent; any other denial
- * is recorded. */
+ * fail only a precondition (governance/rules/rules.h) is neither signed nor sent; any other
+ * denial is recorded. */
 #ifndef SUBMIT_SUBMIT_H
 #define SUBMIT_SUBMIT_H
 

@@ -22,7 +22,7 @@ struct govern;
 enum reach marks_reach(const struct facts *facts, const struct event *event);
 
 /* What the event `said`, which has the type facts->objection, said of the subject's bytes is
- * void, unless `event` turns out to be signed by a thief. */
+ * void, unless `event` turns out to be signed with a compromised key. */
 TALLY_NODISCARD enum tally_err marks_take_back(struct govern *govern, const struct event *event,
                                                const struct tally_hash *said,
                                                struct facts *facts);
