@@ -162,8 +162,8 @@ tally_program(eligibility_driver ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/driver.
 target_sources(eligibility_driver PRIVATE eligibility/surfaces.c)
 tally_test(eligibility/histories eligibility 300 ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/run)
 
-# Every bug of the kill list still applies and compiles; tests/kill_list/run shows that the tests catch them.
-tally_test(kill_list/patches kill 180 ${CMAKE_CURRENT_SOURCE_DIR}/kill_list/run --check=${CMAKE_BINARY_DIR})
+# Every bug of the kill list still applies and compiles; tests/mutation/run shows that the tests catch them.
+tally_test(mutation/patches kill 180 ${CMAKE_CURRENT_SOURCE_DIR}/mutation/run --check=${CMAKE_BINARY_DIR})
 
 # Fuzz targets: libFuzzer where TALLY_FUZZ is on; else a main() that gives the target every file
 # of its corpus and seeded mutations of them.

@@ -75,7 +75,7 @@ def compile_command(commands, source, tree, name):
 
 def check_one(patch, source, build, commands):
     """None, or what is wrong with the patch."""
-    tree = os.path.join(build, "kill_list", patch.name)  # the same each time, for ccache
+    tree = os.path.join(build, "mutation", patch.name)  # the same each time, for ccache
     shutil.rmtree(tree, ignore_errors=True)
     patch.copy_files(source, tree)
     words = patch.apply(tree)
@@ -97,13 +97,13 @@ def check_all(patches, source, build):
     bad = [(patch.name, words) for patch, words in zip(patches, results) if words is not None]
     for name, words in bad:
         print("%s: %s" % (name, words))
-    print("kill_list: %d of %d patches apply and compile" % (len(patches) - len(bad), len(patches)))
+    print("mutation: %d of %d patches apply and compile" % (len(patches) - len(bad), len(patches)))
     return 1 if bad else 0
 
 
 def refresh_one(patch, source):
     """Apply with fuzz and write what came out. None, or why not."""
-    with tempfile.TemporaryDirectory(prefix="tally_kill_list") as tree:
+    with tempfile.TemporaryDirectory(prefix="tally_mutation") as tree:
         patch.copy_files(source, tree)
         done = subprocess.run(["patch", "-p1", "--fuzz=3", "--no-backup-if-mismatch", "--force"], cwd=tree,
                               input=patch.diff, capture_output=True, text=True)
@@ -127,5 +127,5 @@ def refresh_all(patches, source):
         if words is not None:
             failed += 1
             print("%s: %s" % (patch.name, words))
-    print("kill_list: %d of %d patches are up to date; see git diff" % (len(patches) - failed, len(patches)))
+    print("mutation: %d of %d patches are up to date; see git diff" % (len(patches) - failed, len(patches)))
     return 1 if failed else 0
