@@ -140,7 +140,7 @@ if(sim_sources)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/sim/main.c)
     add_executable(sim sim/main.c)
     target_link_libraries(sim PRIVATE tally_sim)
-    # Seeds in a build that is fast, twice as many as the hardest bug of the kill list takes, and some with sanitizers.
+    # Seeds in a build that is fast, twice as many as the hardest mutant needs, and some with sanitizers.
     # Every failure names the seed that repeats it.
     set(seeds --seeds=500 --seconds=200 --jobs=${processors})
     if(TALLY_OTHER_BUILDS)
@@ -162,8 +162,9 @@ tally_program(eligibility_driver ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/driver.
 target_sources(eligibility_driver PRIVATE eligibility/surfaces.c)
 tally_test(eligibility/histories eligibility 300 ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/run)
 
-# Every bug of the kill list still applies and compiles; tests/mutation/run shows that the tests catch them.
-tally_test(mutation/patches kill 180 ${CMAKE_CURRENT_SOURCE_DIR}/mutation/run --check=${CMAKE_BINARY_DIR})
+# Every mutant applies and compiles; tests/mutation/run without --check shows that the tests kill them.
+tally_test(mutation/format mutation 60 ${CMAKE_CURRENT_SOURCE_DIR}/mutation/test_mutants.py)
+tally_test(mutation/mutants mutation 300 ${CMAKE_CURRENT_SOURCE_DIR}/mutation/run --check=${CMAKE_BINARY_DIR})
 
 # Fuzz targets: libFuzzer where TALLY_FUZZ is on; else a main() that gives the target every file
 # of its corpus and seeded mutations of them.

@@ -1,0 +1,101 @@
+"""Reads mutant files, applies them to the source, and checks that they compile.
+
+A mutant file has a description, the tests that must fail, and one or more hunks. A hunk begins
+with a line "@@" and is written as in a unified diff, but names no file and no line number:
+locate.py finds its code.
+"""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from locate import LocateError, SourceIndex, Token, tokenise
+
+SCENARIOS = "test_raft_scenarios"  # runs the `Directed` tests that name no program
+
+
+class MutantError(Exception):
+    """The mutant file is incomplete, or does not apply to the source."""
+
+
+def side(hunk: str, sign: str) -> list[Token]:
+    """The tokens of a hunk before ("-") or after ("+") the mutation."""
+    return tokenise("\n".join(line[1:] for line in hunk.splitlines() if line[:1] in (" ", sign)))
+
+
+class Mutant:
+    def __init__(self, path: Path) -> None:
+        self.name = path.stem
+        self.head, *self.hunks = re.split(r"(?m)^@@\n", path.read_text(encoding="utf-8"))
+        self.caught_by = self.field("Caught by")
+        self.directed_in = [part.split("/") for part in self.field("Directed")]
+        self.directed = [parts[-1] for parts in self.directed_in]
+
+    def field(self, name: str) -> list[str]:
+        found = re.search(rf"(?m)^{name}: (.*)$", self.head)
+        return [part.strip() for part in found[1].split(",")] if found else []
+
+    def directed_programs(self) -> list[str]:
+        return sorted({parts[0] if len(parts) == 2 else SCENARIOS for parts in self.directed_in})
+
+    def mutate(self, root: Path, index: SourceIndex) -> dict[str, str]:
+        """The mutated text of each file that changes, by its path relative to `root`."""
+        if not re.sub(r"(?m)^(Caught by|Directed):.*$", "", self.head).strip():
+            raise MutantError("it does not describe the bug")
+        if not self.caught_by or not self.hunks:
+            raise MutantError("it needs a line `Caught by:` and a hunk")
+        edits = []
+        for hunk in self.hunks:
+            try:
+                match = index.locate(side(hunk, "-"))
+            except LocateError as error:
+                raise MutantError(str(error)) from error
+            words = [match.renamed.get(token.text, token.text) for token in side(hunk, "+")]
+            code = " ".join(f"\n{word}\n" if word.startswith("#") else word for word in words)
+            edits.append((match.tokens[0].start, match.tokens[-1].end, match.path, code))
+        files = {path: (root / path).read_text(encoding="utf-8") for _, _, path, _ in edits}
+        for start, end, path, code in sorted(edits, reverse=True):
+            files[path] = files[path][:start] + code + files[path][end:]
+        return files
+
+
+def check_all(mutants: list[Mutant], root: Path, build: Path) -> int:
+    """Compile each mutated file with its command from `build`. Returns the exit status."""
+    database = json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
+    commands = {entry["file"]: entry for entry in database}
+    index = SourceIndex(root)
+
+    def check(mutant: Mutant, files: dict[str, str]) -> str:
+        scratch = build / "mutation" / mutant.name  # the same in each run, for ccache
+        scratch.mkdir(parents=True, exist_ok=True)
+        for path, text in files.items():
+            original, copy = root / path, scratch / Path(path).name
+            copy.write_text(text, encoding="utf-8")
+            entry = commands[str(original)]
+            words = shlex.split(entry["command"])
+            words[words.index("-o") + 1] = str(scratch / "object")
+            words[words.index(str(original))] = str(copy)
+            words += ["-iquote", str(original.parent), "-O0", "-fno-sanitize=all"]
+            done = subprocess.run(
+                words, cwd=entry["directory"], capture_output=True, text=True, check=False
+            )
+            if done.returncode != 0:
+                return f"{mutant.name}: it does not compile:\n{done.stderr}"
+        return ""
+
+    faults, jobs = [], []
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        for mutant in mutants:
+            try:
+                jobs.append(pool.submit(check, mutant, mutant.mutate(root, index)))
+            except MutantError as error:
+                faults.append(f"{mutant.name}: {error}")
+        faults += [fault for job in jobs if (fault := job.result())]
+    for fault in faults:
+        print(fault)
+    print(f"mutation: {len(mutants) - len(faults)} of {len(mutants)} mutants apply and compile")
+    return 1 if faults or not mutants else 0
