@@ -40,7 +40,8 @@ static enum tally_err join(const struct reading *reading, const char *name, char
 
 static enum tally_err changed(const struct reading *reading, const char *path)
 {
-    tally_diag_set(reading->diag, "%s: it changed meanwhile: try again", path);
+    tally_diag_set(reading->diag,
+                   "%s: the file changed while the folder was being read; try again", path);
     return TALLY_E_MISMATCH;
 }
 
@@ -216,7 +217,7 @@ static enum tally_err look_at(const struct reading *reading,
 
     if (err != TALLY_OK) return err;
     err = pickle_by_content(fd, file->size, &kind);
-    if (err != TALLY_OK) tally_diag_set(reading->diag, "%s: it cannot be read", file->path);
+    if (err != TALLY_OK) tally_diag_set(reading->diag, "%s: cannot read the file", file->path);
     if (kind == PICKLE_NONE) kind = pickle_by_name(file->path);
     if (kind != PICKLE_NONE)
         pickles[adapter->pickles_count++] = (struct adapter_pickle){file->path, kind};

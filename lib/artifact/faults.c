@@ -129,12 +129,15 @@ static void look_at_name(struct search *search, const char *path)
 
     if (ends_with_one(path, parts) || is_partial(path))
         faults_add(search, TALLY_E_INVALID, path,
-                   "of a download that did not end: finish it, or remove the file");
+                   "this file belongs to an unfinished download; finish the download or remove "
+                   "the file");
     if (!faults_ends(path, ".dvc") || strlen(path) >= sizeof data) return;
     (void)snprintf(data, sizeof data, "%.*s", (int)(strlen(path) - 4), path);
     if (folder_size(data) < strlen(data) && !exists_at_all(search, data))
-        faults_add(search, TALLY_OK, data, "missing, and %s stands for it: dvc pull fetches it",
-                   path);
+        faults_add(
+            search, TALLY_OK, data,
+            "the file is missing, and only its DVC pointer %s is present; run 'dvc pull'",
+            path);
 }
 
 /* ---- whole folders ------------------------------------------------------------------- */
@@ -154,11 +157,10 @@ static void look_for_cache(struct search *search)
 
         if (end == NULL) continue;
         (void)snprintf(path, sizeof path, "%.*s", (int)(end - name), name);
-        faults_add(
-            search, TALLY_E_INVALID, path,
-            "the model is in this folder, and around it is the cache of the hub: name it "
-            "in the place of %s",
-            search->directory);
+        faults_add(search, TALLY_E_INVALID, path,
+                   "this folder holds the model, inside a Hugging Face cache; pass this folder "
+                   "instead of %s",
+                   search->directory);
         return;
     }
 }
@@ -192,8 +194,10 @@ static void look_for_parts(struct search *search, const char *index, const struc
         (void)snprintf(path, sizeof path, "%.*s%s", (int)folder_size(index), index,
                        member->name);
         if (!exists_at_all(search, path))
-            faults_add(search, TALLY_OK, path,
-                       "missing, and %s names it: hf download fetches what is missing", index);
+            faults_add(
+                search, TALLY_OK, path,
+                "the file is missing although %s lists it; run 'hf download' to fetch it",
+                index);
     }
 }
 
@@ -217,17 +221,17 @@ static enum tally_err look_at_config(struct search *search,
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK) {
         if (object_read(bytes_of(data, size), arena, &root, &why) != TALLY_OK)
-            faults_add(search, TALLY_OK, file->path, "%s: no library will read it", why.text);
+            faults_add(search, TALLY_OK, file->path,
+                       "%s; libraries will not be able to load this file", why.text);
         else if (pipeline)
             look_for_parts(search, file->path, &root);
         else if (!has_weights(search, file->path, true) &&
                  (object_find(&root, "model_type") != NULL ||
                   object_find(&root, "architectures") != NULL ||
                   object_find(&root, "_class_name") != NULL))
-            faults_add(
-                search, TALLY_OK, file->path,
-                "describes a model, and its weights are missing: hf download fetches what is "
-                "missing");
+            faults_add(search, TALLY_OK, file->path,
+                       "this file describes a model whose weights are missing; run 'hf "
+                       "download' to fetch them");
     }
     free(data);
     arena_close(arena);
@@ -272,8 +276,10 @@ static struct shards read_shards(struct search *search, const char *index,
         shards.missing += file == NULL ? 1 : 0;
         shards.size += file == NULL ? 0 : file->size;
         if (file == NULL && tell)
-            faults_add(search, err, path,
-                       "missing, and %s names it: hf download fetches what is missing", index);
+            faults_add(
+                search, err, path,
+                "the file is missing although %s lists it; run 'hf download' to fetch it",
+                index);
     }
     return shards;
 }
@@ -295,8 +301,8 @@ static void compare_sizes(struct search *search, const char *index, const struct
         faults_ends(shards->last, ".safetensors"))
         return;
     faults_add(search, TALLY_OK, index,
-               "its tensors need %lld bytes, and the files from %.100s to %.100s have %llu: is "
-               "one of them cut?",
+               "the index lists %lld bytes of tensors, but the shards %.100s to %.100s hold "
+               "only %llu; one of them may be truncated",
                (long long)total.value, shards->first, shards->last,
                (unsigned long long)shards->size);
 }
@@ -338,7 +344,8 @@ static enum tally_err look_at_index(struct search *search,
         if (object_read(bytes_of(data, size), arena, &root, &why) == TALLY_OK)
             look_at_shards(search, file->path, &root);
         else
-            faults_add(search, TALLY_E_MALFORMED, file->path, "%s: fetch it again", why.text);
+            faults_add(search, TALLY_E_MALFORMED, file->path, "%s; download the file again",
+                       why.text);
     }
     free(data);
     arena_close(arena);
@@ -410,7 +417,7 @@ static void look_at_neighbours(struct search *search, const char *path)
         if (find(search, sibling(&numbered, numbered.number + (uint64_t)step, other)) != NULL)
             continue;
         faults_add(search, weights ? TALLY_E_INVALID : TALLY_OK, other,
-                   "missing, one of %llu: hf download fetches what is missing",
+                   "this shard is missing from a set of %llu; run 'hf download' to fetch it",
                    (unsigned long long)numbered.count);
     }
 }

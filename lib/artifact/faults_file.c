@@ -19,12 +19,13 @@ static const struct {
     const char *begin, *what;
 } pointers[] = {
     {"version https://git-lfs.github.com/spec/",
-     "a Git LFS pointer in the place of the file: git lfs pull fetches it"},
+     "this is a Git LFS pointer, not the file itself; run 'git lfs pull'"},
     {"version https://hawser.github.com/spec/",
-     "a Git LFS pointer in the place of the file: git lfs pull fetches it"},
-    {"# xet version", "a Xet pointer in the place of the file: fetch it with git-xet"},
+     "this is a Git LFS pointer, not the file itself; run 'git lfs pull'"},
+    {"# xet version",
+     "this is a Xet pointer, not the file itself; fetch the file with git-xet"},
     {"/annex/objects/",
-     "a git-annex pointer in the place of the file: git annex get fetches it"},
+     "this is a git-annex pointer, not the file itself; run 'git annex get'"},
 };
 
 /* Formats that end as they begin. */
@@ -34,8 +35,8 @@ static const struct {
 } marks[] = {{"PAR1", 4}, {"ARROW1", 6}};
 
 static const char ungathered[] =
-    "as DeepSpeed ZeRO-3 leaves it when nobody gathers the weights: save it with "
-    "stage3_gather_16bit_weights_on_model_save, or run zero_to_fp32.py of the checkpoint";
+    "which happens when DeepSpeed ZeRO-3 saves a model without gathering its weights; save it "
+    "with stage3_gather_16bit_weights_on_model_save, or run the checkpoint's zero_to_fp32.py";
 
 /* Text never does: so nobody cut it. */
 static bool begins_as_safetensors(int fd)
@@ -55,14 +56,15 @@ static enum tally_err look_at_safetensors(struct search *search, int fd, const c
 
     if (err == TALLY_OK) err = safetensors_read(fd, arena, &view, &why);
     if (err == TALLY_E_MALFORMED && !begins_as_safetensors(fd))
-        faults_add(search, TALLY_OK, path, "no safetensors file, whatever its name says");
+        faults_add(search, TALLY_OK, path, "despite its name, this is not a safetensors file");
     else if (err == TALLY_E_MALFORMED)
-        faults_add(search, err, path, "%s: fetch or write the file again", why.text);
+        faults_add(search, err, path, "%s; download or save the file again", why.text);
     else if (err == TALLY_OK && view.hollow != NULL)
-        faults_add(search, TALLY_E_INVALID, path, "the weight '%.100s' has no elements, %s",
-                   view.hollow, ungathered);
+        faults_add(search, TALLY_E_INVALID, path,
+                   "the weight tensor '%.100s' has no elements, %s", view.hollow, ungathered);
     else if (err == TALLY_OK && view.parameters == 0)
-        faults_add(search, TALLY_E_INVALID, path, "there is no weight in it, %s", ungathered);
+        faults_add(search, TALLY_E_INVALID, path, "the file contains no weights, %s",
+                   ungathered);
     arena_close(arena);
     return err == TALLY_E_MALFORMED ? TALLY_OK : err;
 }
@@ -78,8 +80,9 @@ static void look_at_zip(struct search *search, int fd, uint64_t size, const char
     bool has_pickle = false, has_numbers = false;
 
     if (!zip_open(fd, size, &zip)) {
-        faults_add(search, TALLY_E_MALFORMED, path,
-                   "the list at its end is missing: it is cut; fetch it again");
+        faults_add(
+            search, TALLY_E_MALFORMED, path,
+            "the zip file is truncated (its central directory is missing); download it again");
         return;
     }
     while (zip_next(&zip, &entry)) {
@@ -91,7 +94,8 @@ static void look_at_zip(struct search *search, int fd, uint64_t size, const char
     }
     zip_close(&zip);
     if (has_pickle && !has_numbers && faults_are_weights(path) && strstr(name, "model") != NULL)
-        faults_add(search, TALLY_E_INVALID, path, "there is no weight in it, %s", ungathered);
+        faults_add(search, TALLY_E_INVALID, path, "the file contains no weights, %s",
+                   ungathered);
 }
 
 static void look_at_gguf(struct search *search, int fd, uint64_t size, const char *path)
@@ -100,7 +104,7 @@ static void look_at_gguf(struct search *search, int fd, uint64_t size, const cha
     struct gguf_view view;
 
     if (gguf_read(fd, size, &view, &why) != TALLY_OK)
-        faults_add(search, TALLY_E_MALFORMED, path, "%s: fetch it again", why.text);
+        faults_add(search, TALLY_E_MALFORMED, path, "%s; download the file again", why.text);
 }
 
 static void look_at_end(struct search *search, int fd, uint64_t size, const char *path,
@@ -113,7 +117,7 @@ static void look_at_end(struct search *search, int fd, uint64_t size, const char
         if (!file_read_at(fd, end, marks[i].size, size - marks[i].size) ||
             memcmp(end, marks[i].mark, marks[i].size) != 0)
             faults_add(search, TALLY_E_MALFORMED, path,
-                       "the mark at its end is missing: it is cut; fetch it again");
+                       "the file is truncated (its end marker is missing); download it again");
     }
 }
 
@@ -125,8 +129,8 @@ static const char *what_server_said(const char *start)
     } rows[] = {
         {"<!doctype html", "a web page"},
         {"<html", "a web page"},
-        {"<?xml", "an answer in XML"},
-        {"{\"error\"", "an error of the server"},
+        {"<?xml", "an XML response"},
+        {"{\"error\"", "a server error message"},
         {"Entry not found", "'Entry not found'"},
         {"Repository not found", "'Repository not found'"},
         {"Invalid username or password", "'Invalid username or password'"},
@@ -145,7 +149,7 @@ static enum tally_err look_inside(struct search *search, int fd,
     const size_t size = file->size < START_SIZE ? (size_t)file->size : START_SIZE;
 
     if (!file_read_at(fd, start, size, 0)) {
-        tally_diag_set(search->diag, "%s: it cannot be read", file->path);
+        tally_diag_set(search->diag, "%s: cannot read the file", file->path);
         return TALLY_E_IO;
     }
     for (size_t i = 0; i < sizeof pointers / sizeof pointers[0]; i++) {
@@ -162,7 +166,8 @@ static enum tally_err look_inside(struct search *search, int fd,
 
     if (answer != NULL) {
         faults_add(search, TALLY_E_INVALID, file->path,
-                   "%s in the place of the file: fetch it again, logged in if it needs that",
+                   "the file contains %s instead of weights; download it again, and log in "
+                   "first if the server requires that",
                    answer);
         return TALLY_OK;
     }
@@ -185,7 +190,8 @@ enum tally_err faults_file(struct search *search, const struct tally_manifest_fi
 
     if (file->size == 0) {
         if (faults_are_weights(file->path))
-            faults_add(search, TALLY_E_INVALID, file->path, "it is empty: fetch it again");
+            faults_add(search, TALLY_E_INVALID, file->path,
+                       "the file is empty; download it again");
         return TALLY_OK;
     }
     (void)snprintf(path, sizeof path, "%s/%s", search->directory, file->path);

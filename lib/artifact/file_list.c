@@ -101,13 +101,13 @@ static enum tally_err take_lines(struct bytes list, const uint8_t *root, struct 
         end = strchr(text, '\n');
         if (end != NULL) *end = '\0';
         if (end == NULL || !take_line(text, &files[count++])) {
-            tally_diag_set(diag, "line %zu is none of a list of files", count);
+            tally_diag_set(diag, "line %zu is not a valid file list entry", count);
             return TALLY_E_MALFORMED;
         }
     }
     manifest_root(files, count, &found);
     if (count == 0 || memcmp(found.bytes, root, sizeof found.bytes) != 0) {
-        tally_diag_set(diag, "it is the list of another folder");
+        tally_diag_set(diag, "the file list belongs to a different folder");
         return TALLY_E_MISMATCH;
     }
     *ret_files = files;

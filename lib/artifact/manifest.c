@@ -110,7 +110,8 @@ static enum tally_err take_entry(struct walk *walk, int directory, const char *a
     path = join(walk->arena, above, name);
     if (path == NULL) return TALLY_E_NO_MEMORY;
     if (!bytes_utf8(path, strlen(path))) {
-        return refuse(walk, TALLY_E_INVALID, path, "the name is not UTF-8: rename it");
+        return refuse(walk, TALLY_E_INVALID, path,
+                      "the file name is not valid UTF-8; rename the file");
     }
     if (strlen(path) > MANIFEST_PATH_MAX)
         return refuse(walk, TALLY_E_INVALID, name, "the path is too long");
@@ -129,16 +130,19 @@ static enum tally_err take_entry(struct walk *walk, int directory, const char *a
     }
     if (dangles) {
         return refuse(walk, TALLY_E_INVALID, path,
-                      "a symbolic link to nothing: fetch what it stands for, or remove it");
+                      "the target of this symbolic link does not exist; fetch the target or "
+                      "remove the link");
     }
     if (!S_ISREG(target.st_mode)) {
-        return refuse(walk, TALLY_E_INVALID, path,
-                      S_ISLNK(status.st_mode)
-                          ? "a symbolic link to something that is no regular file: remove it"
-                          : "not a regular file: remove it");
+        return refuse(
+            walk, TALLY_E_INVALID, path,
+            S_ISLNK(status.st_mode)
+                ? "the target of this symbolic link is not a regular file; remove the link"
+                : "this is not a regular file; remove it");
     }
     if (walk->files_count == FILES_MAX) {
-        return refuse(walk, TALLY_E_INVALID, path, "there are more than ten million files");
+        return refuse(walk, TALLY_E_INVALID, path,
+                      "the folder contains more than ten million files");
     }
     added = file_add(walk, path, (uint64_t)target.st_size);
     return added ? TALLY_OK : TALLY_E_NO_MEMORY;
@@ -157,9 +161,9 @@ static enum tally_err read_directory(struct walk *walk, int root, const char *pa
     if (fd < 0) return refuse_errno(walk, path);
     directory = fdopendir(fd);
     if (directory == NULL || depth > DEPTH_MAX) {
-        err = directory == NULL
-                  ? refuse_errno(walk, path)
-                  : refuse(walk, TALLY_E_INVALID, path, "directories are too deep");
+        err = directory == NULL ? refuse_errno(walk, path)
+                                : refuse(walk, TALLY_E_INVALID, path,
+                                         "the directories are nested too deeply");
         if (directory == NULL) close(fd);
         if (directory != NULL) closedir(directory);
         return err;
@@ -213,8 +217,9 @@ static enum tally_err check_collisions(const struct walk *walk)
     qsort(folded, count, sizeof *folded, compare_folded);
     for (size_t i = 1; i < count && err == TALLY_OK; i++) {
         if (compare_folded(&folded[i - 1], &folded[i]) == 0) {
-            err = refuse(walk, TALLY_E_INVALID, folded[i],
-                         "another path differs from it only in case");
+            err = refuse(
+                walk, TALLY_E_INVALID, folded[i],
+                "another path differs from this one only in letter case; rename one of them");
         }
     }
     free(folded);
@@ -317,8 +322,11 @@ static enum tally_err read_all(struct walk *walk, int root, struct tally_manifes
         if (err != TALLY_OK) return err;
     }
     if (walk->files_count == 0) {
-        tally_diag_set(walk->diag, "%s: there is no file in it%s", walk->directory,
-                       walk->ignored.count == 0 ? "" : " but leftovers of other programs");
+        tally_diag_set(
+            walk->diag, "%s: the folder contains no files%s", walk->directory,
+            walk->ignored.count == 0
+                ? ""
+                : " other than ignored ones, such as caches and version control data");
         return TALLY_E_NOT_FOUND;
     }
     qsort(walk->files, walk->files_count, sizeof *walk->files, compare_files);
@@ -345,8 +353,9 @@ static enum tally_err read_folder(struct walk *walk, struct tally_manifest *ret_
 
     if (root < 0) {
         tally_diag_set(walk->diag, "%.150s: %s", walk->directory,
-                       errno == ENOTDIR ? "this is one file: name the folder that it is in"
-                                        : strerror(errno));
+                       errno == ENOTDIR
+                           ? "this is a file, not a folder; pass the folder that contains it"
+                           : strerror(errno));
         return errno == ENOENT || errno == ENOTDIR ? TALLY_E_NOT_FOUND : TALLY_E_IO;
     }
     err = arena_open(0, &walk->arena);

@@ -96,7 +96,7 @@ static enum tally_err copy_file(struct copying *copying, const struct tally_mani
     (void)close(from);
     if (err == TALLY_OK && !hash_equal(&digest, &file->digest))
         err = refuse(copying, TALLY_E_MISMATCH, copying->from_name, file->path,
-                     "it changed after it was checked");
+                     "the file changed after it was checked");
     return err;
 }
 
@@ -130,7 +130,7 @@ static enum tally_err look(const struct tally_manifest *manifest, const char *to
     *ret_there = err == TALLY_OK && hash_equal(&found.root, &manifest->root);
     tally_manifest_free(&found);
     if (*ret_there) return TALLY_OK;
-    tally_diag_set(diag, "%.200s: other files are there", to);
+    tally_diag_set(diag, "%.200s: the target folder already contains different files", to);
     return TALLY_E_CONFLICT;
 }
 

@@ -146,11 +146,12 @@ static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *room
     if (fstat(fd, &after) != 0) return strerror(errno);
     if (!same_file(&before, &after) || file->size != size) {
         *ret_err = TALLY_E_MISMATCH;
-        return "it changed while it was read: try again";
+        return "the file changed while it was being read; try again";
     }
     if (second.err == TALLY_OK) return NULL;
     *ret_err = second.err;
-    return second.err == TALLY_E_IO ? "it cannot be read" : "no memory to read it";
+    return second.err == TALLY_E_IO ? "cannot read the file"
+                                    : "not enough memory to read the file";
 }
 
 /* Of several failures the first file's is told: the same whatever the threads did. */
@@ -172,7 +173,7 @@ static void hash_one(struct hashing *hashing, size_t index, uint8_t *room)
     struct tally_manifest_file *file = &hashing->files[index];
     const int fd = openat(hashing->how->root, file->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     enum tally_err err = TALLY_E_NO_MEMORY;
-    const char *why = "no memory to compare it";
+    const char *why = "not enough memory to compare the file's digests";
     struct claim_check check;
 
     if (fd < 0) {
@@ -206,7 +207,8 @@ static void *work(void *context)
     struct hashing *hashing = context;
     uint8_t *room = malloc(READ_SIZE);
 
-    if (room == NULL) note_failure(hashing, 0, TALLY_E_NO_MEMORY, "no memory to read it");
+    if (room == NULL)
+        note_failure(hashing, 0, TALLY_E_NO_MEMORY, "not enough memory to read the file");
     for (;;) {
         const size_t index = room == NULL ? hashing->count : take_next(hashing);
 

@@ -72,10 +72,12 @@ static enum tally_err no_object(const struct json_scan *scan, struct tally_diag 
     if (lines_utf8(&text, diag) != TALLY_OK) return TALLY_E_MALFORMED;
     for (size_t i = 0; i < scan->at; i++) line += scan->data[i] == '\n' ? 1 : 0;
     if (text.size < scan->size) /* the programs that load it would not, either */
-        tally_diag_set(diag, "it begins with a byte order mark: save it as UTF-8 without one");
+        tally_diag_set(diag,
+                       "the file begins with a byte order mark; save it as UTF-8 without one");
     else
         tally_diag_set(diag, "line %d: %s", line,
-                       scan->bad ? "this is not JSON" : "it must be one JSON object");
+                       scan->bad ? "the text is not valid JSON"
+                                 : "the text must be a single JSON object");
     return TALLY_E_MALFORMED;
 }
 
@@ -100,7 +102,7 @@ enum tally_err object_read(struct bytes json, struct arena *arena, struct object
     }
     twice = find_twice(&object);
     if (twice != NULL) {
-        tally_diag_set(diag, "'%.80s' is there twice", twice);
+        tally_diag_set(diag, "the key '%.80s' appears twice", twice);
         return TALLY_E_MALFORMED;
     }
     *ret_object = object;

@@ -5,7 +5,7 @@
 
 _Noreturn void base_assert_fail(const char *text, const char *file, int line)
 {
-    fprintf(stderr, "%s:%d: this must never happen: %s\n", file, line, text);
+    fprintf(stderr, "%s:%d: assertion failed: %s\n", file, line, text);
     fflush(stderr);
     abort();
 }

@@ -78,7 +78,8 @@ enum tally_err disk_available(const char *path, uint64_t *ret_available,
     struct statvfs status;
 
     if (statvfs(path, &status) != 0) {
-        tally_diag_set(diag, "%s: its free space is not known: %s", path, strerror(errno));
+        tally_diag_set(diag, "cannot determine the free space of %s: %s", path,
+                       strerror(errno));
         return TALLY_E_IO;
     }
     *ret_available = (uint64_t)status.f_bavail * status.f_frsize;

@@ -43,8 +43,9 @@ static enum tally_err check_private(const char *path, const struct stat *status,
     if (!S_ISREG(status->st_mode))
         tally_diag_set(diag, "%s: not a regular file", path);
     else
-        tally_diag_set(diag, "%s: others may read this secret key (mode %03o): %s %s", path,
-                       (unsigned)mode, by_root ? "as root, chmod 440" : "chmod 600", path);
+        tally_diag_set(
+            diag, "%s: other users can access this secret key (mode %03o); run %s %s", path,
+            (unsigned)mode, by_root ? "this as root: chmod 440" : "chmod 600", path);
     return TALLY_E_INVALID;
 }
 
@@ -63,7 +64,7 @@ static enum tally_err read_open(int fd, const char *path, bool secret, size_t si
     }
     if (!S_ISREG(status.st_mode)) return refuse(path, "not a regular file", diag);
     if ((uint64_t)status.st_size > size_max) {
-        tally_diag_set(diag, "%s: %lld bytes, over the limit of %zu", path,
+        tally_diag_set(diag, "%s: the file has %lld bytes, over the limit of %zu", path,
                        (long long)status.st_size, size_max);
         return TALLY_E_TOO_LARGE;
     }
@@ -72,7 +73,7 @@ static enum tally_err read_open(int fd, const char *path, bool secret, size_t si
     if (data == NULL) return TALLY_E_NO_MEMORY;
     size = read_fully(fd, data, (size_t)status.st_size + 1);
     if (size < 0 || size > status.st_size) {
-        const char *why = size < 0 ? strerror(errno) : "it grows while it is read";
+        const char *why = size < 0 ? strerror(errno) : "the file grew while it was being read";
 
         free(data);
         return refuse(path, why, diag);

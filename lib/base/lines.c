@@ -21,7 +21,7 @@ enum tally_err lines_utf8(struct bytes *text, struct tally_diag *diag)
     if (text->size >= 2 &&
         ((data[0] == 0xff && data[1] == 0xfe) || (data[0] == 0xfe && data[1] == 0xff) ||
          (data[0] == 0) != (data[1] == 0))) {
-        tally_diag_set(diag, "the text is UTF-16: save it as UTF-8");
+        tally_diag_set(diag, "the text is encoded as UTF-16; save it as UTF-8");
         return TALLY_E_MALFORMED;
     }
     if (text->size >= 3 && memcmp(data, "\xef\xbb\xbf", 3) == 0)
@@ -74,7 +74,7 @@ const char *lines_spoiled(struct bytes data)
     for (; lines_take(&rest, &line); lines++)
         windows += line.size > 0 && line.data[line.size - 1] == '\r' ? 1 : 0;
     return mark || (lines > 0 && (windows == lines || rest.size == 0)) || is_converted(data)
-               ? ": a program that took it for text has changed it; copy the file again, as "
-                 "binary"
+               ? "; the file seems to have been altered by a text-mode transfer or an editor, "
+                 "so copy it again in binary mode"
                : "";
 }

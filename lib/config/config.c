@@ -99,7 +99,7 @@ const char *config_faults(struct config *config)
     }
     if (config->faults_lost > 0)
         (void)snprintf(config->report + at, sizeof config->report - at,
-                       "%s: and %u more faults\n", config->path, config->faults_lost);
+                       "%s: %u more errors are not shown\n", config->path, config->faults_lost);
     return config->report;
 }
 
@@ -157,7 +157,7 @@ static const char *type_text(enum config_type type)
     switch (type) {
     case CONFIG_TEXT:
     case CONFIG_CHOICE:
-        return "a text";
+        return "a string";
     case CONFIG_PATH:
         return "a path";
     case CONFIG_NUMBER:
@@ -165,7 +165,7 @@ static const char *type_text(enum config_type type)
     case CONFIG_BOOL:
         return "true or false";
     case CONFIG_TEXTS:
-        return "a list of texts";
+        return "a list of strings";
     case CONFIG_PATHS:
         return "a list of paths";
     case CONFIG_MAP:
@@ -248,8 +248,8 @@ static void read_number(struct config *config, const struct config_yaml_node *no
         !decimal_parse(node->text, node->size, UINT64_MAX, &value)) {
         wrong_type(config, node, field);
     } else if (value < field->min || (field->max != UINT32_MAX && value > field->max)) {
-        config_fault(config, node->place, "'%s' must be %u to %u, not %.*s", field->key,
-                     field->min, field->max, (int)node->size, node->text);
+        config_fault(config, node->place, "'%s' must be between %u and %u, not %.*s",
+                     field->key, field->min, field->max, (int)node->size, node->text);
     } else {
         to->value = value;
     }
@@ -393,8 +393,8 @@ static void unknown_key(struct config *config, const struct config_table *table,
         (void)snprintf(known + at, sizeof known - at, "%s%s", i == 0 ? "" : ", ",
                        table->fields[i].key);
     }
-    config_fault(config, key->place, "unknown key '%.60s'; known here: %s",
-                 key->kind == CONFIG_YAML_SCALAR ? key->text : "(not a text)", known);
+    config_fault(config, key->place, "unknown key '%.60s'; valid keys: %s",
+                 key->kind == CONFIG_YAML_SCALAR ? key->text : "(not a string)", known);
 }
 
 /* Was `key` there before pair number `pair`? Mappings are short: their number of pairs is
@@ -424,7 +424,7 @@ static enum tally_err read_map(struct config *config, struct job **jobs, const s
             key.kind == CONFIG_YAML_SCALAR ? find_field(job->table, key.text) : NULL;
 
         if (key.kind == CONFIG_YAML_SCALAR && key_seen(config, &map, i, key.text)) {
-            config_fault(config, key.place, "key '%.60s' is there twice", key.text);
+            config_fault(config, key.place, "key '%.60s' appears twice", key.text);
         } else if (field == NULL) {
             unknown_key(config, job->table, &key);
         } else if (read_value(config, jobs, &value, field, job->to + field->offset) !=

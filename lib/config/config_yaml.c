@@ -38,8 +38,9 @@ static void scan_fault(struct scan *scan, yaml_mark_t mark, const char *text)
 static void scan_tag(struct scan *scan, const yaml_event_t *event, const yaml_char_t *tag,
                      const yaml_char_t *anchor)
 {
-    if (tag != NULL) scan_fault(scan, event->start_mark, "tags (!...) are not used here");
-    if (anchor != NULL) scan_fault(scan, event->start_mark, "anchors (&...) are not used here");
+    if (tag != NULL) scan_fault(scan, event->start_mark, "YAML tags (!...) are not supported");
+    if (anchor != NULL)
+        scan_fault(scan, event->start_mark, "YAML anchors (&...) are not supported");
     scan->nodes++;
 }
 
@@ -49,10 +50,11 @@ static void scan_event(struct scan *scan, const yaml_event_t *event)
     case YAML_DOCUMENT_START_EVENT:
         scan->documents++;
         if (scan->documents == 2)
-            scan_fault(scan, event->start_mark, "a second document; one file is one document");
+            scan_fault(scan, event->start_mark,
+                       "a second YAML document begins here; the file must contain exactly one");
         return;
     case YAML_ALIAS_EVENT:
-        scan_fault(scan, event->start_mark, "aliases (*...) are not used here");
+        scan_fault(scan, event->start_mark, "YAML aliases (*...) are not supported");
         return;
     case YAML_SCALAR_EVENT:
         scan_tag(scan, event, event->data.scalar.tag, event->data.scalar.anchor);
@@ -79,7 +81,7 @@ static void scan_event(struct scan *scan, const yaml_event_t *event)
         return;
     }
     if (scan->depth <= DEPTH_MAX) return;
-    scan_fault(scan, event->start_mark, "nested too deeply");
+    scan_fault(scan, event->start_mark, "the YAML is nested too deeply");
     scan->ended = true; /* libyaml's time grows with the square of the depth */
 }
 
@@ -99,8 +101,9 @@ static void reader_fault(struct scan *scan, const yaml_parser_t *parser, struct 
     for (size_t i = 0; i < parser->problem_offset && i < text.size; i++)
         mark.line += text.data[i] == '\n' ? 1 : 0;
     scan_fault(scan, mark,
-               bytes_utf8(text.data, text.size) ? parser->problem
-                                                : "this is not UTF-8: save the file as UTF-8");
+               bytes_utf8(text.data, text.size)
+                   ? parser->problem
+                   : "the text is not valid UTF-8; save the file as UTF-8");
 }
 
 /* The document API neither reports aliases nor further documents: look at the events first.
@@ -118,7 +121,8 @@ static enum tally_err scan_text(struct scan *scan, struct bytes text)
                 reader_fault(scan, &parser, text);
             else
                 scan_fault(scan, parser.problem_mark,
-                           parser.problem != NULL ? parser.problem : "not YAML");
+                           parser.problem != NULL ? parser.problem
+                                                  : "the text is not valid YAML");
             break;
         }
         scan_event(scan, &event);
@@ -136,7 +140,8 @@ static void check_sizes(struct config *config, yaml_document_t *document, uint32
         if (node->type != YAML_MAPPING_NODE) continue;
         if (node->data.mapping.pairs.top - node->data.mapping.pairs.start <= PAIRS_MAX)
             continue;
-        config_fault(config, place_of(node->start_mark), "more than %d keys", PAIRS_MAX);
+        config_fault(config, place_of(node->start_mark), "the mapping has more than %d keys",
+                     PAIRS_MAX);
         (*faults)++;
     }
 }
@@ -171,7 +176,7 @@ enum tally_err config_yaml_load(struct config *config, struct bytes text,
     const bool no_memory = parser.error == YAML_MEMORY_ERROR;
     if (!loaded && !no_memory)
         config_fault(config, place_of(parser.problem_mark), "%s",
-                     parser.problem != NULL ? parser.problem : "not YAML");
+                     parser.problem != NULL ? parser.problem : "the text is not valid YAML");
     yaml_parser_delete(&parser);
     if (!loaded) {
         free(yaml);

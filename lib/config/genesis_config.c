@@ -115,7 +115,7 @@ static bool same(const struct config_text *a, const struct config_text *b)
 
 static void twice(struct config *config, const struct config_text *text)
 {
-    config_fault(config, text->place, "'%.80s' is there twice", text->text);
+    config_fault(config, text->place, "'%.80s' appears twice", text->text);
 }
 
 static void check_list(struct config *config, const struct config_texts *texts)
@@ -148,7 +148,8 @@ enum tally_err genesis_config_read(struct config *config, struct genesis_config 
     if (ret_config->members.place.line == 0 && ret_config->nodes.place.line == 0)
         config_fault(config, ret_config->place, "key 'members' is missing");
     if (ret_config->members.place.line != 0 && ret_config->nodes.place.line != 0)
-        config_fault(config, ret_config->nodes.place, "either 'members' or 'nodes', not both");
+        config_fault(config, ret_config->nodes.place,
+                     "'members' and 'nodes' cannot be used together; remove one of them");
     check_members(config, &ret_config->members);
     check_list(config, &ret_config->root.keys);
     for (uint32_t i = 0; i < ret_config->principals.count; i++) {
@@ -160,7 +161,7 @@ enum tally_err genesis_config_read(struct config *config, struct genesis_config 
     if (ret_config->root.threshold.value > ret_config->root.keys.count &&
         ret_config->root.keys.place.line != 0)
         config_fault(config, ret_config->root.threshold.place,
-                     "threshold %u of %u root keys cannot be reached",
+                     "the threshold %u exceeds the number of root keys (%u)",
                      (unsigned)ret_config->root.threshold.value, ret_config->root.keys.count);
     return config_result(config);
 }

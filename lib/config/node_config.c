@@ -172,7 +172,8 @@ static void check_url(struct config *config, const struct config_text *url)
         strspn(colon + 1, "0123456789") != strlen(colon + 1) ||
         strtoull(colon + 1, NULL, 10) > UINT16_MAX)
         config_fault(config, url->place,
-                     "'%.80s' is not tls+tcp://host:port (or tcp://host:port)", url->text);
+                     "'%.80s' is not a URL of the form tls+tcp://host:port or tcp://host:port",
+                     url->text);
 }
 
 /* Both URLs, when there are two, must agree on TLS: one side would never understand the other.
@@ -182,7 +183,8 @@ static void check_same_scheme(struct config *config, const struct config_text *o
 {
     if (own->text == NULL || other->text == NULL) return;
     if (begins(own->text, scheme_tls) != begins(other->text, scheme_tls))
-        config_fault(config, other->place, "'%.80s' and '%.80s': both with TLS or both without",
+        config_fault(config, other->place,
+                     "'%.80s' and '%.80s' must either both use TLS or both not use it",
                      own->text, other->text);
 }
 
@@ -191,8 +193,8 @@ static void check_tls(struct config *config, const struct config_text *url,
                       const struct node_config_tls *tls, const char *name)
 {
     if (url->text != NULL && !begins(url->text, scheme_tls) && tls->place.line != 0)
-        config_fault(config, tls->place, "tls.%s is of no use: listen.%s is without TLS", name,
-                     name);
+        config_fault(config, tls->place,
+                     "tls.%s has no effect, because listen.%s does not use TLS", name, name);
 }
 
 static void check_file(struct config *config, const struct node_file *file)
@@ -202,7 +204,8 @@ static void check_file(struct config *config, const struct node_file *file)
 
     if (file->watch.text != NULL && !address_parse(file->watch.text, &watch))
         config_fault(config, file->watch.place,
-                     "'%.80s' is not address:port, such as 127.0.0.1:7600", file->watch.text);
+                     "'%.80s' is not of the form address:port, such as 127.0.0.1:7600",
+                     file->watch.text);
     check_url(config, &file->listen.peers);
     check_url(config, &file->listen.clients);
     check_url(config, &file->advertise);
@@ -211,7 +214,8 @@ static void check_file(struct config *config, const struct node_file *file)
     check_tls(config, &file->listen.clients, &file->tls.clients, "clients");
     for (uint32_t i = 0; i < file->peers.count; i++) {
         if ((peers[i].id.place.line == 0) != (peers[i].key.place.line == 0))
-            config_fault(config, peers[i].place, "id and key go together");
+            config_fault(config, peers[i].place,
+                         "a peer must have both 'id' and 'key', or neither");
         check_url(config, &peers[i].peer_url);
         check_url(config, &peers[i].client_url);
         check_same_scheme(config, &file->listen.peers, &peers[i].peer_url);
@@ -219,7 +223,7 @@ static void check_file(struct config *config, const struct node_file *file)
         for (uint32_t j = 0; j < i; j++)
             if (peers[i].name.text != NULL && peers[j].name.text != NULL &&
                 strcmp(peers[i].name.text, peers[j].name.text) == 0)
-                config_fault(config, peers[i].name.place, "'%s' is there twice",
+                config_fault(config, peers[i].name.place, "'%s' appears twice",
                              peers[i].name.text);
     }
 }

@@ -53,9 +53,10 @@ static enum tally_err put_persons(struct work *work, const struct config_maps *m
             .active = raw[i].active.place.line == 0 || raw[i].active.value != 0};
         for (uint32_t k = 0; k < i; k++)
             if (same(&raw[i].id, &raw[k].id))
-                config_fault(work->config, raw[i].id.place,
-                             "'%s' is there twice; a person is one entry, whatever keys it has",
-                             raw[i].id.text);
+                config_fault(
+                    work->config, raw[i].id.place,
+                    "'%s' appears twice; list each person once, even one with several keys",
+                    raw[i].id.text);
     }
     return TALLY_OK;
 }
@@ -66,7 +67,7 @@ static uint8_t person_of(struct work *work, const struct config_text *text)
     if (!policy_yaml_given(text)) return POLICY_NOBODY;
     for (uint32_t i = 0; i < work->persons_count; i++)
         if (strcmp(work->persons[i].id, text->text) == 0) return (uint8_t)i;
-    config_fault(work->config, text->place, "no person '%.60s'; add it to 'persons'",
+    config_fault(work->config, text->place, "unknown person '%.60s'; add an entry to 'persons'",
                  text->text);
     return POLICY_NOBODY;
 }
@@ -137,10 +138,11 @@ static void put_fields(struct work *work, const struct config_maps *maps,
                                       .text = raw[i].text.text,
                                       .number = raw[i].number.value};
         if ((raw[i].text.place.line != 0) == (raw[i].number.place.line != 0))
-            config_fault(work->config, raw[i].place, "a field has a number or a text");
+            config_fault(work->config, raw[i].place,
+                         "a field must have either 'number' or 'text'");
         for (uint32_t k = 0; k < i; k++)
             if (same(&raw[i].name, &raw[k].name))
-                config_fault(work->config, raw[i].name.place, "'%s' is there twice",
+                config_fault(work->config, raw[i].name.place, "'%s' appears twice",
                              raw[i].name.text);
     }
 }
@@ -195,14 +197,18 @@ static void check_basics(struct work *work, const struct raw_case *raw,
     const char *why = NULL;
 
     if (raw->event.place.line == 0)
-        config_fault(work->config, raw->place, "the case needs 'event', or 'from' with one");
+        config_fault(work->config, raw->place,
+                     "the case needs 'event', directly or from the template that 'from' names");
     if (raw->actor.place.line == 0)
-        config_fault(work->config, raw->place, "the case needs 'actor', or 'from' with one");
+        config_fault(work->config, raw->place,
+                     "the case needs 'actor', directly or from the template that 'from' names");
     if (raw->subject.place.line == 0)
-        config_fault(work->config, raw->place, "the case needs 'subject', or 'from' with one");
+        config_fault(
+            work->config, raw->place,
+            "the case needs 'subject', directly or from the template that 'from' names");
     else if (view->subject[0] != '\0' &&
              event_subject_kind(view->subject, &why) == SUBJECT_NONE)
-        config_fault(work->config, raw->subject.place, "'%.80s' is no subject: %s",
+        config_fault(work->config, raw->subject.place, "'%.80s' is not a valid subject: %s",
                      view->subject, why);
 }
 
@@ -302,8 +308,8 @@ static void inherit(struct work *work, const struct raw_case *templates, uint32_
     if (!policy_yaml_given(&to->from)) return;
     while (at < count && !same(&templates[at].name, &to->from)) at++;
     if (at == count) {
-        config_fault(work->config, to->from.place, "no template '%.60s' before it",
-                     to->from.text);
+        config_fault(work->config, to->from.place,
+                     "the template '%.60s' is not defined before this entry", to->from.text);
         return;
     }
     for (size_t i = 1; i < policy_cases_template_table.count; i++) { /* not its name */
@@ -324,7 +330,7 @@ static void check_names(struct work *work, const struct config_maps *maps)
         for (uint32_t k = 0; k < i; k++)
             if (same(&raw[i].name, &raw[k].name)) {
                 config_fault(work->config, raw[i].name.place,
-                             "the name '%.80s' is taken by line %u", raw[i].name.text,
+                             "the name '%.80s' is already used at line %u", raw[i].name.text,
                              raw[k].place.line);
                 break;
             }
@@ -347,10 +353,11 @@ static enum tally_err put_case(struct work *work, const struct raw_case *raw,
     if (to->has_valid_for &&
         (!to->allowed || to->view.event != policy_event_of(EVENT_STAGE_TRANSITIONED)))
         config_fault(work->config, raw->valid_for.place,
-                     "only an allowed stage.transitioned has a lifetime; drop 'valid_for'");
+                     "only an allowed stage.transitioned has a lifetime; remove 'valid_for'");
     if (to->allowed && raw->failed.count > 0)
-        config_fault(work->config, raw->failed.place,
-                     "nothing fails when it is allowed; drop 'failed'");
+        config_fault(
+            work->config, raw->failed.place,
+            "a case that is expected to be allowed has no failed rules; remove 'failed'");
     return err == TALLY_OK ? put_failed(work, &raw->failed, to) : err;
 }
 

@@ -6,7 +6,8 @@
 #include "config/policy_yaml.h"
 #include "event/event_types.h"
 
-static const char segment_remedy[] = "use a-z 0-9 . _ -, 64 characters at most";
+static const char segment_remedy[] =
+    "a name must consist of at most 64 characters from a-z 0-9 . _ -";
 
 struct raw_rule {
     struct config_place place;
@@ -66,13 +67,14 @@ static void put_events(struct work *work, const struct config_texts *texts,
                        struct policy_match *to)
 {
     if (texts->place.line != 0 && texts->count == 0)
-        config_fault(work->config, texts->place, "an empty list; leave it out to mean any");
+        config_fault(work->config, texts->place,
+                     "the list is empty; omit the key to match any value");
     for (uint32_t i = 0; i < texts->count; i++) {
         const uint32_t number = policy_yaml_event(work->config, &texts->items[i]);
 
         if (number == POLICY_EVENTS_COUNT) continue;
         if ((to->events[number / 64] >> (number % 64) & 1) != 0)
-            config_fault(work->config, texts->items[i].place, "'%s' is there twice",
+            config_fault(work->config, texts->items[i].place, "'%s' appears twice",
                          texts->items[i].text);
         to->events[number / 64] |= UINT64_C(1) << (number % 64);
     }
@@ -89,8 +91,9 @@ static void put_tiers(struct work *work, const struct config_texts *texts,
         to->tier_max = tier;
     }
     if (bits == ((1 << POLICY_TIER_LOW) | (1 << POLICY_TIER_HIGH)))
-        config_fault(work->config, texts->place,
-                     "tiers are a range: add 'medium', or write two rules");
+        config_fault(
+            work->config, texts->place,
+            "the tiers must form a contiguous range; add 'medium', or write two rules");
 }
 
 /* Errors: TALLY_E_NO_MEMORY. */
@@ -105,12 +108,11 @@ static enum tally_err put_match(struct work *work, const struct raw_rule *raw,
     to->actors = policy_yaml_words(work->config, POLICY_WORD_ACTOR, &raw->actors);
     if (raw->subjects.place.line != 0 && raw->subjects.count == 0)
         config_fault(work->config, raw->subjects.place,
-                     "an empty list; leave it out to mean any");
+                     "the list is empty; omit the key to match any value");
     to->subjects_count = raw->subjects.count;
-    to->subjects = policy_yaml_sorted(work->config, &raw->subjects, event_scope_valid,
-                                      "write the first segments of a subject, as in "
-                                      "model/credit-scorer",
-                                      work->arena);
+    to->subjects = policy_yaml_sorted(
+        work->config, &raw->subjects, event_scope_valid,
+        "expected a subject or its leading segments, such as model/credit-scorer", work->arena);
     return to->subjects == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -124,13 +126,14 @@ static const char *take_name(struct work *work, const struct raw_rule *raw,
         if (raw->effects[i].place.line == 0) continue;
         if (name != NULL)
             config_fault(work->config, raw->effects[i].place,
-                         "one rule does one thing: permit, require or forbid");
+                         "a rule must have only one of permit, require and forbid");
         name = &raw->effects[i];
         *ret_effect = (enum policy_effect)(POLICY_EFFECT_PERMIT + i);
     }
     if (name == NULL && raw->place.line != 0)
         config_fault(work->config, raw->place,
-                     "the rule needs permit:, require: or forbid: with its name");
+                     "the rule needs 'permit', 'require' or 'forbid', with the rule's name as "
+                     "the value");
     if (name == NULL || !policy_yaml_given(name)) return NULL;
     if (!event_segment_valid(name->text))
         config_fault(work->config, name->place, "'%.60s': %s", name->text, segment_remedy);
@@ -141,17 +144,17 @@ static void check_clauses(struct work *work, const struct policy_rule *rule,
                           const struct policy_rule_place *place)
 {
     if (rule->effect == POLICY_EFFECT_REQUIRE && rule->clauses_count == 0)
-        config_fault(work->config, place->rule,
-                     "a require without clauses asks for nothing; add clauses: or drop it");
+        config_fault(
+            work->config, place->rule,
+            "a require rule without clauses has no effect; add 'clauses' or remove the rule");
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         if (rule->clauses[i].type != 0 && rule->effect != 0 &&
             !policy_clause_fits(rule->effect, rule->clauses[i].type))
-            config_fault(
-                work->config, place->clauses[i],
-                rule->clauses[i].type == POLICY_CLAUSE_VALID_FOR
-                    ? "only a require rule may have valid_for; move the clause to one"
-                    : "a forbid may have actor_role, field, state and open only; write a "
-                      "require that asks for the opposite");
+            config_fault(work->config, place->clauses[i],
+                         rule->clauses[i].type == POLICY_CLAUSE_VALID_FOR
+                             ? "only a require rule may have valid_for; move the clause to one"
+                             : "a forbid rule may have only actor_role, field, state and open "
+                               "clauses; write a require rule with the opposite condition");
 }
 
 /* Errors: TALLY_E_NO_MEMORY. */
@@ -184,14 +187,14 @@ static void check_twins(struct work *work, const struct raw_rule *raw,
 
     for (uint32_t i = 0; i < count; i++) {
         if (last->id != 0 && rules[i].id == last->id)
-            config_fault(work->config, raw->id.place,
-                         "id %u is taken by the rule at line %u; an id belongs to one rule",
-                         last->id, places[i].rule.line);
+            config_fault(
+                work->config, raw->id.place,
+                "id %u is already used by the rule at line %u; each rule needs its own id",
+                last->id, places[i].rule.line);
         if (last->name[0] != '\0' && strcmp(rules[i].name, last->name) == 0)
             config_fault(work->config, raw->place,
-                         "the name '%s' is taken by the rule at line "
-                         "%u",
-                         last->name, places[i].rule.line);
+                         "the name '%s' is already used by the rule at line %u", last->name,
+                         places[i].rule.line);
     }
 }
 
@@ -231,7 +234,7 @@ static enum tally_err put_rules(struct work *work, const struct config_maps *map
             if (rules[i].clauses[k].type == POLICY_CLAUSE_APPROVALS &&
                 ++approvals == POLICY_APPROVALS_MAX + 1)
                 config_fault(work->config, places[i].clauses[k],
-                             "more than %d approvals clauses in one policy",
+                             "the policy has more than %d approvals clauses",
                              POLICY_APPROVALS_MAX);
     }
     sort_rules(rules, places, maps->count);
@@ -265,7 +268,8 @@ static enum tally_err encode(struct work *work, const struct raw_policy *raw,
     if (file->encoded.data == NULL) return TALLY_E_NO_MEMORY;
     if (file->encoded.size > POLICY_SIZE_MAX) {
         config_fault(work->config, raw->rules.place,
-                     "the policy has %zu bytes, %d at most; join rules or shorten names",
+                     "the compiled policy has %zu bytes, over the limit of %d; merge rules or "
+                     "shorten names",
                      file->encoded.size, POLICY_SIZE_MAX);
         return TALLY_E_MALFORMED;
     }

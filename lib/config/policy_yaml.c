@@ -77,7 +77,8 @@ uint32_t policy_yaml_words(struct config *config, enum policy_word kind,
     uint32_t bits = 0;
 
     if (texts->place.line != 0 && texts->count == 0)
-        config_fault(config, texts->place, "an empty list; leave it out to mean any");
+        config_fault(config, texts->place,
+                     "the list is empty; omit the key to match any value");
     for (uint32_t i = 0; i < texts->count; i++) {
         const struct config_text *text = &texts->items[i];
         const uint32_t value = policy_word_value(kind, text->text);
@@ -85,10 +86,10 @@ uint32_t policy_yaml_words(struct config *config, enum policy_word kind,
         if (text->text[0] == '\0') continue; /* was at fault already */
         if (value == 0) {
             list_words(policy_words[kind], POLICY_WORDS_MAX, known);
-            config_fault(config, text->place, "unknown word '%.60s'; known here: %s",
+            config_fault(config, text->place, "unknown value '%.60s'; valid values: %s",
                          text->text, known);
         } else if ((bits >> value & 1) != 0) {
-            config_fault(config, text->place, "'%s' is there twice", text->text);
+            config_fault(config, text->place, "'%s' appears twice", text->text);
         } else {
             bits |= UINT32_C(1) << value;
         }
@@ -102,12 +103,12 @@ static void unknown_name(struct config *config, const struct policy_yaml_names *
     const char *like = policy_yaml_like(text->text, names->names, names->count);
 
     if (like != NULL)
-        config_fault(config, text->place, "no %s '%.60s' is declared; did you mean '%s'?",
+        config_fault(config, text->place, "the %s '%.60s' is not declared; did you mean '%s'?",
                      names->what, text->text, like);
     else
         config_fault(config, text->place,
-                     "no %s '%.60s' is declared; add it to '%ss' at the top", names->what,
-                     text->text, names->what);
+                     "the %s '%.60s' is not declared; add it to the top-level list '%ss'",
+                     names->what, text->text, names->what);
 }
 
 uint64_t policy_yaml_bits(struct config *config, const struct policy_yaml_names *names,
@@ -116,8 +117,8 @@ uint64_t policy_yaml_bits(struct config *config, const struct policy_yaml_names 
     uint64_t bits = 0;
 
     if (texts->place.line != 0 && texts->count == 0)
-        config_fault(config, texts->place, "an empty list; name a %s, or leave it out",
-                     names->what);
+        config_fault(config, texts->place,
+                     "the list is empty; name at least one %s, or omit the key", names->what);
     for (uint32_t i = 0; i < texts->count; i++) {
         const struct config_text *text = &texts->items[i];
         uint32_t at = 0;
@@ -127,7 +128,7 @@ uint64_t policy_yaml_bits(struct config *config, const struct policy_yaml_names 
         if (at == names->count)
             unknown_name(config, names, text);
         else if ((bits >> at & 1) != 0)
-            config_fault(config, text->place, "'%s' is there twice", text->text);
+            config_fault(config, text->place, "'%s' appears twice", text->text);
         else
             bits |= UINT64_C(1) << at;
     }
@@ -140,7 +141,7 @@ uint64_t policy_yaml_span(struct config *config, const struct config_text *text)
 
     if (policy_yaml_given(text) && !duration_parse(text->text, &ms))
         config_fault(config, text->place,
-                     "'%.40s' is no span of time; write 30d, 24h, 90m, 2s or 1h30m",
+                     "'%.40s' is not a duration; examples are 30d, 24h, 90m, 2s and 1h30m",
                      text->text);
     return ms;
 }
@@ -159,7 +160,7 @@ const char *const *policy_yaml_sorted(struct config *config, const struct config
             config_fault(config, text->place, "'%.60s': %s", text->text, remedy);
         for (uint32_t k = 0; k < i; k++)
             if (text->text[0] != '\0' && strcmp(texts->items[k].text, text->text) == 0)
-                config_fault(config, text->place, "'%.60s' is there twice", text->text);
+                config_fault(config, text->place, "'%.60s' appears twice", text->text);
         const struct bytes copy = arena_copy(arena, bytes_of(text->text, strlen(text->text)));
         if (copy.data == NULL) return NULL;
         for (; at > 0 && strcmp(sorted[at - 1], text->text) > 0; at--)
@@ -178,10 +179,10 @@ uint32_t policy_yaml_event(struct config *config, const struct config_text *text
     for (uint32_t i = 0; i < POLICY_EVENTS_COUNT; i++) names[i] = policy_event(i)->name;
     const char *like = policy_yaml_like(text->text, names, POLICY_EVENTS_COUNT);
     if (like != NULL)
-        config_fault(config, text->place, "no event type '%.60s'; did you mean '%s'?",
+        config_fault(config, text->place, "unknown event type '%.60s'; did you mean '%s'?",
                      text->text, like);
     else
-        config_fault(config, text->place, "no event type '%.60s'; 'tally events' lists them",
-                     text->text);
+        config_fault(config, text->place,
+                     "unknown event type '%.60s'; 'tally events' lists the types", text->text);
     return number;
 }

@@ -125,7 +125,8 @@ static void put_approvals(struct config *config, const struct raw_approvals *raw
                         ? UINT32_C(1) << POLICY_MEANING_APPROVE
                         : policy_yaml_words(config, POLICY_WORD_MEANING, &raw->meaning)};
     if (policy_yaml_given(&raw->max_age) && to->max_age_ms == 0)
-        config_fault(config, raw->max_age.place, "an age of nothing; leave it out to mean any");
+        config_fault(config, raw->max_age.place,
+                     "max_age must be greater than zero; omit it to allow any age");
 }
 
 /* Errors: TALLY_E_NO_MEMORY. */
@@ -148,13 +149,15 @@ static enum tally_err put_evidence(struct config *config, const struct raw_evide
         .by_roles = policy_yaml_bits(config, roles, &raw->by),
         .exclude_author = raw->exclude_author.value != 0};
     if (suite[0] != '\0' && !event_segment_valid(suite))
-        config_fault(config, raw->suite.place, "'%.60s': use a-z 0-9 . _ -", suite);
+        config_fault(config, raw->suite.place, "'%.60s': a name may contain only a-z 0-9 . _ -",
+                     suite);
     if (suite[0] != '\0' && to->count > 1)
         config_fault(config, raw->count.place,
-                     "one suite cannot count %u times; leave out 'suite' or 'count'",
+                     "a single suite counts once, not %u times; remove 'suite' or 'count'",
                      to->count);
     if (policy_yaml_given(&raw->max_age) && to->max_age_ms == 0)
-        config_fault(config, raw->max_age.place, "an age of nothing; leave it out to mean any");
+        config_fault(config, raw->max_age.place,
+                     "max_age must be greater than zero; omit it to allow any age");
     return TALLY_OK;
 }
 
@@ -177,7 +180,8 @@ static enum tally_err put_field(struct config *config, const struct raw_field *r
     if (copy.data == NULL) return TALLY_E_NO_MEMORY;
     *to = (struct policy_field_need){.name = (const char *)copy.data};
     if (name[0] != '\0' && !event_segment_valid(name))
-        config_fault(config, raw->name.place, "'%.60s': use a-z 0-9 . _ -", name);
+        config_fault(config, raw->name.place, "'%.60s': a name may contain only a-z 0-9 . _ -",
+                     name);
     for (uint32_t i = 0; i < 4; i++) {
         if (numbers[i]->place.line == 0) continue;
         found++;
@@ -188,16 +192,17 @@ static enum tally_err put_field(struct config *config, const struct raw_field *r
         if (texts[i]->place.line == 0) continue;
         found++;
         to->op = (enum policy_op)(POLICY_OP_ONE_OF + i);
-        if (texts[i]->count == 0) config_fault(config, texts[i]->place, "an empty list");
+        if (texts[i]->count == 0)
+            config_fault(config, texts[i]->place, "the list must not be empty");
         to->texts_count = texts[i]->count;
         to->texts = policy_yaml_sorted(config, texts[i], field_text_valid,
-                                       "64 characters at most", arena);
+                                       "a value may have at most 64 characters", arena);
         if (to->texts == NULL) return TALLY_E_NO_MEMORY;
     }
     if (found != 1)
         config_fault(config, raw->place,
-                     "a field needs exactly one of is, is_not, at_least, at_most (a number), "
-                     "one_of, none_of (texts)");
+                     "a field clause needs exactly one of is, is_not, at_least, at_most (for "
+                     "numbers), one_of and none_of (for strings)");
     return TALLY_OK;
 }
 
@@ -206,7 +211,8 @@ static void put_open(struct config *config, const struct raw_open *raw, bool neg
 {
     if (policy_yaml_given(&raw->incident) == policy_yaml_given(&raw->breakglass))
         config_fault(config, raw->place,
-                     "needs exactly one of incident: <severity> and breakglass: unreviewed");
+                     "the clause needs exactly one of 'incident: <severity>' and 'breakglass: "
+                     "unreviewed'");
     to->open.severity = policy_yaml_word(POLICY_WORD_SEVERITY, &raw->incident, 0);
     to->open.negated = negated;
 }
@@ -241,13 +247,14 @@ static enum policy_clause_type type_of(struct config *config, const struct raw_c
 
         if (place.line == 0) continue;
         if (type != 0)
-            config_fault(config, later ? place : first,
-                         "a second clause in one entry; begin a new one with '-'");
+            config_fault(
+                config, later ? place : first,
+                "this list entry contains a second clause; start a new entry with '-'");
         if (type == 0 || !later) first = place;
         type = kinds[i].type;
     }
     if (type == 0 && raw->place.line != 0)
-        config_fault(config, raw->place, "a clause that says nothing");
+        config_fault(config, raw->place, "the clause is empty");
     return type;
 }
 

@@ -133,12 +133,14 @@ static enum tally_err read_text(const char *path, bool secret, struct file_text 
 
     if (secret && end != NULL && strcmp(end, ".pub") == 0 &&
         (err == TALLY_OK || err == TALLY_E_INVALID)) {
-        tally_diag_set(diag, "%s: a public key; the secret one is in the file without .pub",
+        tally_diag_set(diag,
+                       "%s: this is a public key; the secret key is in the file of the same "
+                       "name without .pub",
                        path);
         err = TALLY_E_INVALID;
     }
     if (err == TALLY_E_TOO_LARGE) {
-        tally_diag_set(diag, "%s: too long for a key file", path);
+        tally_diag_set(diag, "%s: the file is too large to be a key file", path);
         err = TALLY_E_MALFORMED;
     }
     *ret_text = (struct file_text){.size = size};
@@ -179,14 +181,16 @@ static enum tally_err pair_create(const char *path, const struct file_text *secr
 
 static enum tally_err bad_name(const char *name, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "'%.80s' is no name: 1 to %d of a-z 0-9 . _ -, no dot or dash first",
+    tally_diag_set(diag,
+                   "'%.80s' is not a valid name; use 1 to %d characters from a-z 0-9 . _ -, "
+                   "and do not start with a dot or a dash",
                    name, LIMIT_NAME_SIZE);
     return TALLY_E_INVALID;
 }
 
 static enum tally_err bad_text(const char *path, const char *kind, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "%s: not a %s", path, kind);
+    tally_diag_set(diag, "%s: this is not a %s", path, kind);
     return TALLY_E_MALFORMED;
 }
 

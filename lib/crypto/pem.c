@@ -66,7 +66,9 @@ static enum tally_err make_key(EVP_PKEY *key, struct pem_key **ret_key, struct t
     ERR_clear_error();
     if (kind == NULL) {
         EVP_PKEY_free(key);
-        tally_diag_set(diag, "its key is not ECDSA on P-256, P-384 or P-521, nor Ed25519");
+        tally_diag_set(
+            diag,
+            "the key type is not supported; use ECDSA (P-256, P-384 or P-521) or Ed25519");
         return TALLY_E_INVALID;
     }
     made = malloc(sizeof *made);
@@ -102,10 +104,11 @@ static enum tally_err wrong_text(struct bytes pem, const char *wanted, struct ta
         label += sizeof begin - 1;
     }
     if (size == 0 || (strlen(wanted) == size && memcmp(wanted, label, size) == 0))
-        tally_diag_set(diag, "not one PEM text with BEGIN %s", wanted);
+        tally_diag_set(diag, "expected exactly one PEM block with BEGIN %s", wanted);
     else
-        tally_diag_set(diag, "not one PEM text with BEGIN %s, but BEGIN %.*s", wanted,
-                       size < 40 ? (int)size : 40, label);
+        tally_diag_set(diag,
+                       "expected exactly one PEM block with BEGIN %s, but found BEGIN %.*s",
+                       wanted, size < 40 ? (int)size : 40, label);
     return TALLY_E_MALFORMED;
 }
 
@@ -214,7 +217,7 @@ enum tally_err pem_certificates(struct bytes pem, struct arena *arena,
     if (err != TALLY_OK) return err;
     BIO *text = open_text(pem);
     if (text == NULL) {
-        tally_diag_set(diag, "a PEM text longer than 64 KiB");
+        tally_diag_set(diag, "the PEM text is larger than 64 KiB");
         return TALLY_E_MALFORMED;
     }
     ERR_clear_error();
@@ -222,7 +225,7 @@ enum tally_err pem_certificates(struct bytes pem, struct arena *arena,
         const bool is_certificate = strcmp(label, PEM_STRING_X509) == 0; /* else a key */
 
         if (is_certificate && *count == PEM_CHAIN_MAX) {
-            tally_diag_set(diag, "more than 16 certificates");
+            tally_diag_set(diag, "there are more than 16 certificates");
             err = TALLY_E_MALFORMED;
         } else if (is_certificate) {
             certificates[*count] = arena_copy(arena, bytes_of(data, (size_t)size));
@@ -233,7 +236,7 @@ enum tally_err pem_certificates(struct bytes pem, struct arena *arena,
         OPENSSL_free(data);
     }
     if (err == TALLY_OK && ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
-        tally_diag_set(diag, "a PEM text in it does not decode");
+        tally_diag_set(diag, "a PEM block cannot be decoded");
         err = TALLY_E_MALFORMED;
     }
     ERR_clear_error();
@@ -263,7 +266,7 @@ static enum tally_err push_all(const struct bytes *certificates, size_t count,
         X509 *decoded = decode(certificates[i]);
 
         if (decoded == NULL) {
-            tally_diag_set(diag, "a certificate in it does not decode");
+            tally_diag_set(diag, "a certificate cannot be decoded");
             return TALLY_E_MALFORMED;
         }
         if (sk_X509_push(to, decoded) > 0) continue;
@@ -298,8 +301,8 @@ static enum tally_err choose_root(struct pem_root *root, struct tally_diag *diag
     }
     ERR_clear_error();
     if (found != 1) {
-        tally_diag_set(diag, "its certificates do not lead to one of them: give the one to be "
-                             "trusted");
+        tally_diag_set(diag, "the certificates do not chain to a single root; supply only the "
+                             "certificate that you trust");
         return TALLY_E_MALFORMED;
     }
     root->certificate = sk_X509_delete(root->others, place);
@@ -345,7 +348,7 @@ enum tally_err pem_file_end(const char *path, uint64_t *ret_end_s, struct tally_
     enum tally_err err = file_read(path, FILE_SIZE, &data, &size, diag);
 
     if (err != TALLY_OK) return err;
-    struct tally_diag fault = {"no certificate in it"};
+    struct tally_diag fault = {"the file contains no certificate"};
     struct bytes pem = bytes_of(data, size);
     const bool readable = lines_utf8(&pem, &fault) == TALLY_OK;
     BIO *text = readable ? BIO_new_mem_buf(pem.data, (int)pem.size) : NULL;
@@ -393,7 +396,7 @@ static enum tally_err key_of(const X509 *certificate, struct pem_key **ret_key,
 
     if (key == NULL || EVP_PKEY_up_ref(key) != 1) {
         ERR_clear_error();
-        tally_diag_set(diag, "the key of its certificate does not decode");
+        tally_diag_set(diag, "the certificate's public key cannot be decoded");
         return TALLY_E_MALFORMED;
     }
     return make_key(key, ret_key, diag);
@@ -407,7 +410,7 @@ enum tally_err pem_certificate_key(struct bytes certificate, uint64_t now_s,
     enum tally_err err = TALLY_OK;
 
     if (decoded == NULL) {
-        tally_diag_set(diag, "a certificate in it does not decode");
+        tally_diag_set(diag, "a certificate cannot be decoded");
         return TALLY_E_MALFORMED;
     }
     *ret_valid = valid_at(decoded, now_s);
@@ -465,12 +468,13 @@ static enum tally_err check_chain(const struct pem_root *root, X509 *leaf,
     if (code != X509_V_OK) code = try_chain(root, leaf, others, now_s, false);
     if (code == X509_V_ERR_OUT_OF_MEM) return TALLY_E_NO_MEMORY;
     if (code != X509_V_OK) {
-        tally_diag_set(diag, "its certificate does not lead to the root: %s",
+        tally_diag_set(diag,
+                       "the signer's certificate does not chain to the root certificate: %s",
                        X509_verify_cert_error_string(code));
         return TALLY_E_SIGNATURE;
     }
     if (may_sign(leaf)) return TALLY_OK;
-    tally_diag_set(diag, "its certificate is for another use than signing code");
+    tally_diag_set(diag, "the signer's certificate is not valid for code signing");
     return TALLY_E_SIGNATURE;
 }
 

@@ -91,11 +91,11 @@ enum tally_err vkey_parse_any(const char *text, size_t size, struct vkey *ret_vk
     const size_t name_size = plus != NULL ? (size_t)(plus - text) : size;
     const size_t rest = size - name_size;
     if (plus == NULL || rest < 10 || plus[9] != '+' || !bytes_unhex(plus + 1, 8, id, 4)) {
-        tally_diag_set(diag, "not of the form <name>+<8 hex digits>+<base64>");
+        tally_diag_set(diag, "the key is not of the form <name>+<8 hex digits>+<base64>");
         return TALLY_E_MALFORMED;
     }
     if (!vkey_name_valid(text, name_size)) {
-        tally_diag_set(diag, "not a key name before the first '+'");
+        tally_diag_set(diag, "the text before the first '+' is not a valid key name");
         return TALLY_E_MALFORMED;
     }
     const char *base64 = plus + 10;
@@ -111,13 +111,15 @@ enum tally_err vkey_parse_any(const char *text, size_t size, struct vkey *ret_vk
     }
     if (base64_decoded_size(base64, base64_size) != sizeof material ||
         !base64_decode(base64, base64_size, material)) {
-        tally_diag_set(diag, "the key is not base64 of %u bytes", KEY_MATERIAL_BYTES);
+        tally_diag_set(diag, "the key is not the base64 encoding of %u bytes",
+                       KEY_MATERIAL_BYTES);
         return TALLY_E_MALFORMED;
     }
     struct vkey vkey;
     fill(text, name_size, material, &vkey);
     if (stated != vkey.id) {
-        tally_diag_set(diag, "the key id should be %08x", (unsigned)vkey.id);
+        tally_diag_set(diag, "the key id does not match the key; it should be %08x",
+                       (unsigned)vkey.id);
         return TALLY_E_MALFORMED;
     }
     *ret_vkey = vkey;

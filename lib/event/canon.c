@@ -304,7 +304,7 @@ static bool read_message(struct reading *reading, const ProtobufCMessageDescript
         else if (last <= INT32_MAX)
             field = protobuf_c_message_descriptor_get_field(descriptor, (unsigned)last);
         if (field == NULL) {
-            reading->fault = "an unknown field";
+            reading->fault = "unknown field number";
             return false;
         }
         if (!read_field(reading, field, tag, &bytes, message)) return false;
@@ -324,11 +324,11 @@ enum tally_err canon_unpack(const ProtobufCMessageDescriptor *descriptor, struct
     if (read_message(&reading, descriptor, bytes, ret_message)) return TALLY_OK;
     if (reading.no_memory) return TALLY_E_NO_MEMORY;
     if (reading.fault != NULL) {
-        tally_diag_set(diag, "%s: not valid: %s%s", descriptor->short_name, reading.fault,
-                       lines_spoiled(bytes));
+        tally_diag_set(diag, "the %s message has an invalid field: %s%s",
+                       descriptor->short_name, reading.fault, lines_spoiled(bytes));
     } else {
-        tally_diag_set(diag, "the bytes are no %s in canonical form%s", descriptor->short_name,
-                       lines_spoiled(bytes));
+        tally_diag_set(diag, "the data is not a canonically encoded %s message%s",
+                       descriptor->short_name, lines_spoiled(bytes));
     }
     return TALLY_E_MALFORMED;
 }

@@ -21,12 +21,12 @@ enum tally_err draft_parse(struct bytes text, struct json_t **ret_draft,
     json_t *draft =
         json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, &fault);
     if (draft == NULL) {
-        tally_diag_set(diag, "not JSON, line %d column %d: %s", fault.line, fault.column,
+        tally_diag_set(diag, "invalid JSON at line %d, column %d: %s", fault.line, fault.column,
                        fault.text);
         return TALLY_E_MALFORMED;
     }
     if (!json_is_object(draft)) {
-        tally_diag_set(diag, "not a JSON object");
+        tally_diag_set(diag, "the event must be a JSON object");
         json_decref(draft);
         return TALLY_E_MALFORMED;
     }
@@ -154,12 +154,15 @@ static enum tally_err fill_envelope(json_t *draft, const struct draft_fill *fill
     int status = 0;
 
     if (absent(draft, "ledger_id") && fill->ledger_id == NULL) {
-        tally_diag_set(diag, "the event has no ledger_id, and there is no trust file");
+        tally_diag_set(diag,
+                       "the event has no ledger_id, and no trust file was given to supply it");
         return TALLY_E_INVALID;
     }
     if (fill->signers_count == 0 &&
         (absent(draft, "actor") || absent(draft, "required_signers"))) {
-        tally_diag_set(diag, "the event has no actor or required_signers, and there is no key");
+        tally_diag_set(
+            diag,
+            "the event has no actor or required_signers, and no key was given to supply them");
         return TALLY_E_INVALID;
     }
     if (absent(draft, "schema"))

@@ -56,7 +56,7 @@ static struct fault check_signers(const Tally__Event *event, bool genesis)
         }
         if (i > 0 &&
             memcmp(event->required_signers[i - 1]->key_id.data, signer->key_id.data, 32) >= 0) {
-            return fault("required_signers", "must be ascending by key id, each key once");
+            return fault("required_signers", "must be sorted by key id, without duplicates");
         }
     }
     return none;
@@ -73,14 +73,14 @@ static struct fault check_envelope(const Tally__Event *event, bool genesis,
     if (event->ledger_id.len != 32) return fault("ledger_id", "must have 32 bytes");
     if (event->event_id.len != EVENT_ID_BYTES) return fault("event_id", "must have 16 bytes");
     if ((id[6] >> 4) != 7 || (id[8] >> 6) != 2) {
-        return fault("event_id", "must be a UUID of version 7");
+        return fault("event_id", "must be a version 7 UUID");
     }
     if (event->n_required_signers > LIMIT_REPEATED || event->n_artifacts > LIMIT_REPEATED ||
         event->n_refs > LIMIT_REPEATED || event->n_commitments > LIMIT_REPEATED) {
         return fault("a list", "has more than 256 elements");
     }
     *ret_subject = event_subject_kind(event->subject, &why);
-    if (*ret_subject == SUBJECT_NONE) return fault("subject", why);
+    if (*ret_subject == SUBJECT_NONE) return fault("subject is invalid:", why);
     found = check_principal("actor", event->actor); /* none: the root keys speak */
     if (found.field == NULL) {
         found = check_principal("on_behalf_of", event->on_behalf_of);
@@ -90,11 +90,12 @@ static struct fault check_envelope(const Tally__Event *event, bool genesis,
         if (event->expected_head.len != 32) return fault("expected_head", "must have 32 bytes");
         if (!event_hash_plausible(canon_bytes(event->expected_head))) {
             return fault("expected_head",
-                         "is a placeholder: give the hash of the subject's newest change");
+                         "is a placeholder; give the hash of the subject's latest change");
         }
     }
     if (event->reason[0] != '\0' && !event_segment_valid(event->reason)) {
-        return fault("reason", "must be 1 to 64 of a-z 0-9 . _ - (not . or ..)");
+        return fault("reason",
+                     "must be 1 to 64 characters from a-z 0-9 . _ - (and not . or ..)");
     }
     return check_signers(event, genesis);
 }
@@ -109,7 +110,8 @@ static enum tally_err check_lists(const Tally__Event *event, struct tally_diag *
                                  diag);
         for (size_t k = 0; k < i && err == TALLY_OK; k++) {
             if (strcmp(event->artifacts[k]->role, event->artifacts[i]->role) != 0) continue;
-            tally_diag_set(diag, "artifacts.role appears twice: give each its own");
+            tally_diag_set(
+                diag, "artifacts.role has a duplicate value; give each artifact its own role");
             err = TALLY_E_MALFORMED;
         }
     }
@@ -138,12 +140,13 @@ static enum tally_err check_refs(const Tally__Event *event, const struct event_t
             if (event->refs[k]->rel == (Tally__Rel)rules[i].rel) count++;
         }
         if (count == 0 && (rules[i].flags & REF_REQUIRED) != 0) {
-            tally_diag_set(diag, "refs must have one with %s: %s", rel->name, rules[i].text);
+            tally_diag_set(diag, "refs must contain a %s reference to %s", rel->name,
+                           rules[i].text);
             return TALLY_E_MALFORMED;
         }
         if (count > 1 && (rules[i].flags & REF_ONCE) != 0) {
-            tally_diag_set(diag, "refs must not have two with %s: it names %s", rel->name,
-                           rules[i].text);
+            tally_diag_set(diag, "refs must contain only one %s reference, which names %s",
+                           rel->name, rules[i].text);
             return TALLY_E_MALFORMED;
         }
     }
@@ -158,8 +161,8 @@ static enum tally_err check_type(const Tally__Event *event, const struct event_t
     bool has_bytes = info->artifact == NULL;
 
     if (text == NULL && info->head == HEAD_CLAIMED && event->expected_head.len == 0)
-        text = "expected_head is missing: give the hash of the subject's newest change, so "
-               "that nobody else's is overwritten";
+        text = "expected_head is missing; give the hash of the subject's latest change, so "
+               "that a concurrent change is not overwritten";
     if (text != NULL) {
         tally_diag_set(diag, "%s", text);
         return TALLY_E_MALFORMED;
@@ -169,7 +172,7 @@ static enum tally_err check_type(const Tally__Event *event, const struct event_t
             has_bytes = true;
     }
     if (!has_bytes) {
-        tally_diag_set(diag, "artifacts must have one with the role %s: the bytes",
+        tally_diag_set(diag, "artifacts must contain an artifact with the role %s",
                        info->artifact);
         return TALLY_E_MALFORMED;
     }
@@ -186,14 +189,14 @@ static enum tally_err check_payload(const Tally__Event *event, enum event_subjec
     enum tally_err err;
 
     if (info == NULL || field == NULL) {
-        tally_diag_set(diag, "payload is missing, or of a type that is not registered");
+        tally_diag_set(diag, "the payload is missing or has an unknown type");
         return TALLY_E_MALFORMED;
     }
     payload = *(ProtobufCMessage *const *)((const uint8_t *)event + field->offset);
     err = event_check_fields(payload, event_payload(info->type), field->name, diag);
     if (err != TALLY_OK) return err;
     if (!event_subject_fits(info->subject, subject)) {
-        tally_diag_set(diag, "subject must be %s in an event %s",
+        tally_diag_set(diag, "subject must have the form %s in events of type %s",
                        event_subject_form(info->subject), info->name);
         return TALLY_E_MALFORMED;
     }
@@ -210,7 +213,7 @@ enum tally_err event_check(const struct Tally__Event *event, bool cut, struct ta
     if (cut && found.field == NULL &&
         (event->payload_case != 0 || event->n_artifacts > 0 || event->n_refs > 0 ||
          event->n_commitments > 0)) {
-        found = fault("payload", "must be absent from an event that was cut");
+        found = fault("payload", "must be absent from a truncated event");
     }
     if (found.field != NULL) {
         tally_diag_set(diag, "%s %s", found.field, found.text);

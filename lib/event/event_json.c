@@ -73,12 +73,12 @@ static enum tally_err take_bytes(const struct walk *walk, const json_t *json,
     const size_t size = json_string_length(json);
 
     if (hex == NULL || size % 2 != 0)
-        return wrong(walk, place, "must be lower-case hex in a string");
+        return wrong(walk, place, "must be a string of lower-case hexadecimal digits");
     to->len = size / 2;
     to->data = arena_alloc(walk->arena, to->len);
     if (to->data == NULL) return TALLY_E_NO_MEMORY;
     if (!bytes_unhex(hex, size, to->data, to->len)) {
-        return wrong(walk, place, "must be lower-case hex in a string");
+        return wrong(walk, place, "must be a string of lower-case hexadecimal digits");
     }
     return TALLY_OK;
 }
@@ -121,7 +121,8 @@ static enum tally_err take_uint64(const struct walk *walk, const json_t *json,
             *ret_value > INT64_MAX) {
             return TALLY_OK;
         }
-        return wrong(walk, place, "must be an integer; only above 2^63 - 1 in a string");
+        return wrong(walk, place,
+                     "must be an integer; only values above 2^63 - 1 are written as strings");
     }
     err = take_integer(walk, json, place, 0, INT64_MAX, &integer);
     if (err == TALLY_OK) *ret_value = (uint64_t)integer;
@@ -139,7 +140,7 @@ static enum tally_err take_enum(const struct walk *walk, const json_t *json,
     char text[200];
 
     if (value == NULL) {
-        snprintf(text, sizeof text, "must be a name of %s, as %s", descriptor->short_name,
+        snprintf(text, sizeof text, "must be a value of %s, such as %s", descriptor->short_name,
                  descriptor->values[descriptor->n_values > 1 ? 1 : 0].name);
         return wrong(walk, place, text);
     }
@@ -225,7 +226,8 @@ static enum tally_err take_field(const struct walk *walk, const json_t *json,
     if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
         uint32_t *which = (uint32_t *)((uint8_t *)message + field->quantifier_offset);
 
-        if (*which != 0) return wrong(walk, place, "is a second payload; an event has one");
+        if (*which != 0)
+            return wrong(walk, place, "is a second payload, but an event has exactly one");
         *which = field->id;
     }
     return take_value(walk, json, field, place, (uint8_t *)message + field->offset);
@@ -249,7 +251,8 @@ static enum tally_err take_message(const struct walk *walk, const json_t *json,
             protobuf_c_message_descriptor_get_field_by_name(descriptor, key);
         enum tally_err err;
 
-        if (field == NULL) return wrong(walk, &here, "is no field here; see proto/event.proto");
+        if (field == NULL)
+            return wrong(walk, &here, "is not a known field; see proto/event.proto");
         err = take_field(walk, value, field, &here, message);
         if (err != TALLY_OK) return err;
     }

@@ -91,7 +91,8 @@ static const char *split(const char *subject, struct path *path)
         const size_t size = segment_span(at);
 
         if (!segment_valid(at, size) || (at[size] != '/' && at[size] != '\0')) {
-            return "a segment must be 1 to 64 of a-z 0-9 . _ - and not . or ..";
+            return "each segment must be 1 to 64 characters from a-z 0-9 . _ - (and not . or "
+                   "..)";
         }
         if (path->count == SEGMENTS_MAX) return "it has too many segments";
         path->segments[path->count] = at;
@@ -116,7 +117,7 @@ enum event_subject_kind event_subject_kind(const char *subject, const char **ret
 
     if (strlen(subject) <= LIMIT_SUBJECT_SIZE) fault = split(subject, &path);
     if (fault == NULL) {
-        fault = "its first segment is no registered kind";
+        fault = "its first segment is not a known kind of subject";
         for (size_t i = 0; i < FORMS_COUNT; i++) {
             if (!is_word(&path, 0, forms[i].words[0])) continue;
             if (path.count == forms[i].count &&
@@ -124,8 +125,9 @@ enum event_subject_kind event_subject_kind(const char *subject, const char **ret
                 return forms[i].kind;
             }
             fault = path.count == 1
-                        ? "it needs a name behind its kind, as in model/credit-scorer"
-                        : "its segments are not those of its kind, as in model/m/version/1";
+                        ? "it needs a name after its kind, as in model/credit-scorer"
+                        : "its segments do not match the form of its kind, such as "
+                          "model/m/version/1";
         }
     }
     if (ret_fault != NULL) *ret_fault = fault;

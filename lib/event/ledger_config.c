@@ -9,7 +9,7 @@
 
 static enum tally_err malformed(struct tally_diag *diag, const char *what)
 {
-    tally_diag_set(diag, "the Config's %s", what);
+    tally_diag_set(diag, "the membership configuration is invalid: %s", what);
     return TALLY_E_MALFORMED;
 }
 
@@ -41,19 +41,21 @@ enum tally_err ledger_member_take(const struct Tally__Member *from, struct ledge
                                   struct tally_diag *diag)
 {
     if (!event_segment_valid(from->name) || !event_segment_valid(from->site)) {
-        return malformed(diag, "members need a name and a site of a-z 0-9 . _ -");
+        return malformed(diag,
+                         "each member needs a name and a site that consist of a-z 0-9 . _ -");
     }
     if (from->log_key.len != SIGN_PUBLIC_BYTES || from->cosign_key.len != SIGN_PUBLIC_BYTES ||
         from->peer_key.len != SIGN_PUBLIC_BYTES || from->incarnation == 0 || from->id == 0 ||
         (from->tls_key.len != 0 &&
          (from->tls_key.len != SIGN_PUBLIC_BYTES || !sign_key_given(from->tls_key.data)))) {
-        return malformed(diag, "members need an id, three keys of 32 bytes and an incarnation");
+        return malformed(diag,
+                         "each member needs an id, three 32-byte keys and an incarnation");
     }
     if (from->role == TALLY__MEMBER_ROLE__MEMBER_ROLE_UNSPECIFIED) {
-        return malformed(diag, "members need a role");
+        return malformed(diag, "each member needs a role");
     }
     if (!url_valid(from->peer_url) || !url_valid(from->client_url)) {
-        return malformed(diag, "members' URLs are at most 256 printable characters");
+        return malformed(diag, "a member's URL may have at most 256 characters, all printable");
     }
     strcpy(to->peer_url, from->peer_url);
     strcpy(to->client_url, from->client_url);
@@ -67,7 +69,7 @@ enum tally_err ledger_member_take(const struct Tally__Member *from, struct ledge
     if (from->tls_key.len > 0) memcpy(to->tls_key, from->tls_key.data, SIGN_PUBLIC_BYTES);
     to->incarnation = from->incarnation;
     to->voter = from->role == TALLY__MEMBER_ROLE__MEMBER_ROLE_VOTER;
-    if (!keys_differ(to, to)) return malformed(diag, "members need three different keys");
+    if (!keys_differ(to, to)) return malformed(diag, "a member's keys must all be different");
     return TALLY_OK;
 }
 
@@ -80,12 +82,12 @@ static enum tally_err take_members(const Tally__Config *from, struct ledger_conf
 
         if (err != TALLY_OK) return err;
         if (i > 0 && member->id <= config->members[i - 1].id) {
-            return malformed(diag, "members are not ascending by id");
+            return malformed(diag, "the members are not sorted by id");
         }
         for (uint32_t k = 0; k < i; k++) {
             if (strcmp(config->members[k].name, member->name) == 0 ||
                 !keys_differ(&config->members[k], member)) {
-                return malformed(diag, "members share a name or a key");
+                return malformed(diag, "two members share a name or a key");
             }
         }
         config->members_count = i + 1;
@@ -103,16 +105,17 @@ enum tally_err ledger_config_decode(struct bytes bytes, struct arena *arena,
 
     if (err != TALLY_OK) return err;
     from = (const Tally__Config *)message;
-    if (from->version == 0) return malformed(diag, "version is missing");
+    if (from->version == 0) return malformed(diag, "the version is missing");
     if (from->previous_digest.len != (from->version == 1 ? 0 : 32)) {
-        return malformed(diag,
-                         "previous digest must have 32 bytes, and be absent in version 1");
+        return malformed(
+            diag,
+            "the previous digest must be absent in version 1 and have 32 bytes otherwise");
     }
     if (from->n_members == 0 || from->n_members > LIMIT_MEMBERS) {
-        return malformed(diag, "members are none or too many");
+        return malformed(diag, "it has no members, or too many");
     }
     if (strlen(from->publication_policy) >= sizeof config.publication) {
-        return malformed(diag, "publication policy is too long");
+        return malformed(diag, "the publication policy is too long");
     }
     config.version = from->version;
     config.has_previous = from->previous_digest.len == 32;
@@ -120,7 +123,7 @@ enum tally_err ledger_config_decode(struct bytes bytes, struct arena *arena,
         memcpy(config.previous_digest.bytes, from->previous_digest.data, 32);
     if (from->log_key.len != 0 &&
         (from->log_key.len != SIGN_PUBLIC_BYTES || !sign_key_given(from->log_key.data)))
-        return malformed(diag, "log key must have 32 bytes, or be absent");
+        return malformed(diag, "the log key must have 32 bytes or be absent");
     if (from->log_key.len > 0) memcpy(config.log_key, from->log_key.data, SIGN_PUBLIC_BYTES);
     config.authorising_index = from->authorising_index;
     strcpy(config.publication, from->publication_policy);
@@ -128,9 +131,10 @@ enum tally_err ledger_config_decode(struct bytes bytes, struct arena *arena,
     if (err != TALLY_OK) return err;
     const uint32_t voters = ledger_config_voters(&config);
 
-    if (voters == 0 || voters > LIMIT_VOTERS) return malformed(diag, "voters must be 1 to 7");
+    if (voters == 0 || voters > LIMIT_VOTERS)
+        return malformed(diag, "it must have 1 to 7 voters");
     if (config.members_count - voters > LIMIT_LEARNERS)
-        return malformed(diag, "learners are too many");
+        return malformed(diag, "it has too many learners");
     *ret_config = config;
     return TALLY_OK;
 }
@@ -258,24 +262,25 @@ static enum tally_err change_members(const struct member_change *change, uint32_
     while (at < config->members_count && config->members[at].id != change->member.id) at++;
     if (change->action == MEMBER_ADD) {
         if (change->member.id != next_id)
-            return invalid(diag, "the id is not the next free one");
-        if (change->member.voter) return invalid(diag, "a new member begins as a learner");
+            return invalid(diag, "the new member's id is not the next unused id");
+        if (change->member.voter) return invalid(diag, "a new member must join as a learner");
         if (config->members_count == LIMIT_MEMBERS)
-            return invalid(diag, "there are as many members as there can be");
+            return invalid(diag, "the ledger already has the maximum number of members");
         config->members[config->members_count++] = change->member; /* ids ascend */
         return TALLY_OK;
     }
     if (at == config->members_count || !same_member(&config->members[at], &change->member)) {
-        return invalid(diag, "there is no such member");
+        return invalid(diag, "the change does not match any current member");
     }
     if (change->action == MEMBER_PROMOTE) {
-        if (config->members[at].voter) return invalid(diag, "it is a voter already");
-        if (!change->member.voter) return invalid(diag, "a promoted member is a voter");
+        if (config->members[at].voter) return invalid(diag, "the member is already a voter");
+        if (!change->member.voter)
+            return invalid(diag, "a promotion must give the member the voter role");
         config->members[at].voter = true;
         return TALLY_OK;
     }
     if (config->members[at].voter != change->member.voter) {
-        return invalid(diag, "the member has another role");
+        return invalid(diag, "the role in the change differs from the member's current role");
     }
     config->members_count--;
     memmove(&config->members[at], &config->members[at + 1],
@@ -293,10 +298,12 @@ enum tally_err ledger_config_change(const struct ledger_config *now, struct byte
     enum tally_err err;
 
     if (change->config_version != now->version + 1) {
-        return invalid(diag, "the change was made for another version of the Config");
+        return invalid(
+            diag,
+            "the change was prepared for a different version of the membership configuration");
     }
     if (strlen(change->publication) >= sizeof next.publication)
-        return invalid(diag, "the policy is too long");
+        return invalid(diag, "the publication policy is too long");
     err = change_members(change, next_id, &next, diag);
     if (err != TALLY_OK) return err;
     next.version++;

@@ -62,9 +62,10 @@ void member_line_put(const struct ledger_member *member, char ret_line[MEMBER_LI
 
 static enum tally_err malformed(const char *line, struct tally_diag *diag)
 {
-    tally_diag_set(diag,
-                   "'%.40s%s' is no line of `tallyd setup`, or not all of it: copy it again",
-                   line, strlen(line) > 40 ? "..." : "");
+    tally_diag_set(
+        diag,
+        "'%.40s%s' is not a complete member line from `tallyd setup`; copy the line again",
+        line, strlen(line) > 40 ? "..." : "");
     return TALLY_E_MALFORMED;
 }
 

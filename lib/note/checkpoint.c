@@ -21,25 +21,25 @@ enum tally_err checkpoint_parse(struct bytes text, struct checkpoint *ret_checkp
     struct bytes root = {0};
 
     if (!lines_take(&text, &origin) || !lines_take(&text, &size) || !lines_take(&text, &root)) {
-        tally_diag_set(diag, "checkpoint: fewer than three lines");
+        tally_diag_set(diag, "the checkpoint has fewer than three lines");
         return TALLY_E_MALFORMED;
     }
     if (text.size != 0) {
-        tally_diag_set(diag, "checkpoint: extension lines are not accepted");
+        tally_diag_set(diag, "the checkpoint has extension lines, which are not supported");
         return TALLY_E_MALFORMED;
     }
     if (!vkey_name_valid((const char *)origin.data, origin.size)) {
-        tally_diag_set(diag, "checkpoint: the origin is no key name");
+        tally_diag_set(diag, "the checkpoint's origin is not a valid key name");
         return TALLY_E_MALFORMED;
     }
     if (!decimal_parse((const char *)size.data, size.size, MERKLE_SIZE_MAX - 1, &found.size)) {
-        tally_diag_set(diag, "checkpoint: the size is no decimal number below 2^63");
+        tally_diag_set(diag, "the checkpoint's size is not a decimal number below 2^63");
         return TALLY_E_MALFORMED;
     }
     if (root.size != ROOT_TEXT_SIZE ||
         base64_decoded_size((const char *)root.data, root.size) != TALLY_HASH_BYTES ||
         !base64_decode((const char *)root.data, root.size, found.root.bytes)) {
-        tally_diag_set(diag, "checkpoint: the root is not base64 of 32 bytes");
+        tally_diag_set(diag, "the checkpoint's root is not the base64 encoding of 32 bytes");
         return TALLY_E_MALFORMED;
     }
     found.origin = origin;

@@ -32,8 +32,7 @@ enum tally_err export_checkpoint_read(const char *directory, struct arena *arena
     const int size = snprintf(path, sizeof path, "%s/checkpoint", directory);
 
     if (size < 0 || (size_t)size >= sizeof path) {
-        tally_diag_set(diag, "the path of a directory is longer than %d characters",
-                       DISK_PATH_MAX);
+        tally_diag_set(diag, "the directory path is longer than %d characters", DISK_PATH_MAX);
         return TALLY_E_IO;
     }
     const enum tally_err err = disk_read_note(path, LIMIT_NOTE_SIZE, arena, &note, diag);

@@ -13,7 +13,7 @@ static const char dash[] = "\xE2\x80\x94 "; /* U+2014 and a space begin a signat
 
 static enum tally_err malformed(struct tally_diag *diag, const char *text)
 {
-    tally_diag_set(diag, "note: %s", text);
+    tally_diag_set(diag, "the signed note %s", text);
     return TALLY_E_MALFORMED;
 }
 
@@ -23,9 +23,9 @@ static enum tally_err check_characters(struct bytes all, struct tally_diag *diag
         return malformed(diag, "does not end with a newline");
     for (size_t i = 0; i < all.size; i++) {
         if (all.data[i] < 0x20 && all.data[i] != '\n')
-            return malformed(diag, "has a control character");
+            return malformed(diag, "contains a control character");
     }
-    if (!bytes_utf8(all.data, all.size)) return malformed(diag, "is not UTF-8");
+    if (!bytes_utf8(all.data, all.size)) return malformed(diag, "is not valid UTF-8");
     return TALLY_OK;
 }
 
@@ -74,7 +74,7 @@ enum tally_err note_parse(const void *data, size_t size, struct note *ret_note,
     const struct bytes all = bytes_of(data, size);
 
     if (size > LIMIT_NOTE_SIZE) {
-        tally_diag_set(diag, "note: over %d bytes", LIMIT_NOTE_SIZE);
+        tally_diag_set(diag, "the signed note is larger than %d bytes", LIMIT_NOTE_SIZE);
         return TALLY_E_TOO_LARGE;
     }
     const enum tally_err err = check_characters(all, diag);
@@ -90,12 +90,15 @@ enum tally_err note_parse(const void *data, size_t size, struct note *ret_note,
         const size_t line_size = (size_t)(end - (all.data + at));
 
         if (ret_note->lines_count == LIMIT_NOTE_SIGNATURES) {
-            tally_diag_set(diag, "note: over %d signature lines", LIMIT_NOTE_SIGNATURES);
+            tally_diag_set(diag, "the signed note has more than %d signature lines",
+                           LIMIT_NOTE_SIGNATURES);
             return TALLY_E_TOO_LARGE;
         }
         if (!parse_line(bytes_of(all.data + at, line_size),
                         &ret_note->lines[ret_note->lines_count])) {
-            tally_diag_set(diag, "note: signature line %u is not `<dash> <name> <base64>`",
+            tally_diag_set(diag,
+                           "signature line %u of the signed note is not of the form `<dash> "
+                           "<name> <base64>`",
                            (unsigned)ret_note->lines_count + 1);
             return TALLY_E_MALFORMED;
         }

@@ -48,20 +48,20 @@ static enum tally_err parse_head(struct lines *lines, struct tlogproof *proof,
     struct bytes line = {0};
 
     if (!take(lines, &line) || !bytes_equal(line, bytes_of(magic, MAGIC_SIZE)))
-        return malformed(lines, "is not `c2sp.org/tlog-proof@v1`", diag);
-    if (!take(lines, &line)) return malformed(lines, "is missing", diag);
+        return malformed(lines, "expected `c2sp.org/tlog-proof@v1`", diag);
+    if (!take(lines, &line)) return malformed(lines, "the file ends too early", diag);
     if (starts_with(line, extra_word)) {
         const struct bytes text = bytes_of(line.data + WORD_SIZE, line.size - WORD_SIZE);
 
         if (text.size == 0 || !base64_decode((const char *)text.data, text.size, NULL))
-            return malformed(lines, "extra is not base64", diag);
+            return malformed(lines, "the extra data is not valid base64", diag);
         proof->extra_base64 = text;
-        if (!take(lines, &line)) return malformed(lines, "is missing", diag);
+        if (!take(lines, &line)) return malformed(lines, "the file ends too early", diag);
     }
     if (!starts_with(line, index_word) ||
         !decimal_parse((const char *)line.data + WORD_SIZE, line.size - WORD_SIZE,
                        MERKLE_SIZE_MAX - 1, &proof->index))
-        return malformed(lines, "is not `index <number below 2^63>`", diag);
+        return malformed(lines, "expected `index <number below 2^63>`", diag);
     return TALLY_OK;
 }
 
@@ -72,16 +72,17 @@ static enum tally_err parse_hashes(struct lines *lines, struct tlogproof *proof,
     for (;;) {
         struct bytes line = {0};
 
-        if (!take(lines, &line)) return malformed(lines, "is missing", diag);
+        if (!take(lines, &line)) return malformed(lines, "the file ends too early", diag);
         if (line.size == 0) return TALLY_OK;
         if (proof->hashes_count == TALLY_PROOF_HASHES_MAX) {
-            tally_diag_set(diag, "proof file: over %u hashes", TALLY_PROOF_HASHES_MAX);
+            tally_diag_set(diag, "proof file: the inclusion path has more than %u hashes",
+                           TALLY_PROOF_HASHES_MAX);
             return TALLY_E_TOO_LARGE;
         }
         const char *text = (const char *)line.data;
         if (base64_decoded_size(text, line.size) != TALLY_HASH_BYTES ||
             !base64_decode(text, line.size, proof->hashes[proof->hashes_count].bytes))
-            return malformed(lines, "is not base64 of a 32-byte hash", diag);
+            return malformed(lines, "expected a 32-byte hash in base64", diag);
         proof->hashes_count++;
     }
 }
@@ -93,7 +94,8 @@ enum tally_err tlogproof_parse(const void *data, size_t size, struct tlogproof *
     struct tlogproof proof = {.index = 0};
 
     if (size > LIMIT_PROOF_FILE_SIZE) {
-        tally_diag_set(diag, "proof file: over %d bytes", LIMIT_PROOF_FILE_SIZE);
+        tally_diag_set(diag, "proof file: the file is larger than %d bytes",
+                       LIMIT_PROOF_FILE_SIZE);
         return TALLY_E_TOO_LARGE;
     }
     enum tally_err err = parse_head(&lines, &proof, diag);

@@ -131,9 +131,8 @@ uint32_t trust_tolerates(const struct trust *trust)
 }
 
 /* What to do when others signed than the file names. */
-static const char too_old[] =
-    "'tally trust update' brings a file to today's members; a receipt of before a change needs "
-    "the file of then";
+static const char too_old[] = "if the members have changed, run 'tally trust update'; a "
+                              "receipt from before the change needs the earlier trust file";
 
 /* The signature of at least one log key, and no bad one. */
 static enum tally_err check_logs(const struct trust *trust, const struct note *note,
@@ -145,7 +144,8 @@ static enum tally_err check_logs(const struct trust *trust, const struct note *n
 
         if (err == TALLY_E_NOT_FOUND) continue;
         if (err != TALLY_OK) {
-            tally_diag_set(diag, "the signature of log key %08x is bad", (unsigned)key->id);
+            tally_diag_set(diag, "the checkpoint's signature by log key %08x is invalid",
+                           (unsigned)key->id);
             return err;
         }
         if (found->log == TRUST_LOGS_MAX) found->log = i;
@@ -163,7 +163,8 @@ static enum tally_err check_witnesses(const struct trust *trust, const struct no
         const enum tally_err err = cosignature_find(note, &witness->key, &found->times_s[i]);
         if (err == TALLY_E_NOT_FOUND) continue;
         if (err != TALLY_OK) {
-            tally_diag_set(diag, "the cosignature of witness %s is bad", witness->name);
+            tally_diag_set(diag, "the checkpoint's cosignature by witness %s is invalid",
+                           witness->name);
             return err;
         }
         found->witnesses |= UINT32_C(1) << i;
@@ -193,7 +194,7 @@ static enum tally_err read_checkpoint(const struct trust *trust, const void *not
         return TALLY_E_MALFORMED; /* too large is malformed here, too */
     found->text = ret_note->text;
     if (of_another_log(found->text, bytes_of(origin, strlen(origin)))) {
-        tally_diag_set(diag, "the checkpoint is of another log than %s", origin);
+        tally_diag_set(diag, "the checkpoint belongs to a log other than %s", origin);
         return TALLY_E_WRONG_LEDGER;
     }
     return checkpoint_parse(found->text, &found->checkpoint, diag);
@@ -227,12 +228,13 @@ static enum tally_err no_quorum(const struct trust *trust, const struct note *no
     const uint32_t strangers = count_strangers(trust, note);
 
     if (strangers == 0)
-        tally_diag_set(diag, "%d of the trust file's %u witnesses cosigned: no quorum",
-                       cosigned, (unsigned)trust->witnesses_count);
+        tally_diag_set(
+            diag, "no quorum: only %d of the trust file's %u witnesses cosigned the checkpoint",
+            cosigned, (unsigned)trust->witnesses_count);
     else
         tally_diag_set(diag,
-                       "%d of the trust file's %u witnesses cosigned, and %u whom it does not "
-                       "know: no quorum; %s",
+                       "no quorum: only %d of the trust file's %u witnesses cosigned, plus %u "
+                       "that it does not list; %s",
                        cosigned, (unsigned)trust->witnesses_count, (unsigned)strangers,
                        too_old);
     return TALLY_E_QUORUM;
@@ -249,7 +251,7 @@ static enum tally_err check(const struct trust *trust, const void *note, size_t 
     if (err == TALLY_OK) err = check_logs(trust, &parsed, &found, diag);
     if (err != TALLY_OK) return err;
     if (found.log == TRUST_LOGS_MAX && !any_log) {
-        tally_diag_set(diag, "no log key of the trust file signed the checkpoint: %s", too_old);
+        tally_diag_set(diag, "no log key in the trust file signed the checkpoint; %s", too_old);
         return TALLY_E_SIGNATURE;
     }
     err = check_witnesses(trust, &parsed, &found, diag);
@@ -275,11 +277,11 @@ enum tally_err trust_check_later(const struct trust *trust, const void *note, si
     if (err == TALLY_OK && trust->quorum == TRUST_NOBODY && found.log == TRUST_LOGS_MAX)
         err = TALLY_E_QUORUM; /* without witnesses its log keys must vouch */
     if (err == TALLY_E_QUORUM)
-        tally_diag_set(diag,
-                       "too few whom the trust file knows signed the checkpoint: %d of its %u "
-                       "witnesses%s",
-                       __builtin_popcount(found.witnesses), (unsigned)trust->witnesses_count,
-                       found.log == TRUST_LOGS_MAX ? ", and none of its log keys" : "");
+        tally_diag_set(
+            diag,
+            "too few keys in the trust file signed the checkpoint: %d of its %u witnesses%s",
+            __builtin_popcount(found.witnesses), (unsigned)trust->witnesses_count,
+            found.log == TRUST_LOGS_MAX ? ", and none of its log keys" : "");
     if (err == TALLY_OK || err == TALLY_E_QUORUM) *ret_found = found;
     return err;
 }

@@ -115,7 +115,7 @@ static bool split_words(struct parser *parser, struct bytes line)
             find_name(parser->trust, word) == TRUST_NOBODY)
             return true;
         if (parser->words_count == WORDS_MAX) {
-            fault(parser, "too many words");
+            fault(parser, "the line has too many words");
             return false;
         }
         parser->words[parser->words_count++] = word;
@@ -132,12 +132,12 @@ static void parse_roots(struct parser *parser)
     uint64_t threshold = 0;
 
     if (trust->roots_count > 0) {
-        fault(parser, "a second `# tally root`");
+        fault(parser, "`# tally root` appears twice");
         return;
     }
     if (count < 1 || count > LIMIT_GENESIS_SIGNERS ||
         !word_number(parser->words[3], count, &threshold) || threshold == 0) {
-        fault(parser, "not `# tally root <threshold> <hex key ids...>`");
+        fault(parser, "expected `# tally root <threshold> <hex key ids...>`");
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -162,13 +162,13 @@ static void parse_last_checkpoint(struct parser *parser)
     const struct bytes root = parser->words[4];
 
     if (trust->has_checkpoint) {
-        fault(parser, "a second `# tally checkpoint`");
+        fault(parser, "`# tally checkpoint` appears twice");
     } else if (parser->words_count != 5 ||
                !word_number(parser->words[3], MERKLE_SIZE_MAX - 1, &trust->checkpoint_size) ||
                base64_decoded_size((const char *)root.data, root.size) != TALLY_HASH_BYTES ||
                !base64_decode((const char *)root.data, root.size,
                               trust->checkpoint_root.bytes)) {
-        fault(parser, "not `# tally checkpoint <size> <base64 root>`");
+        fault(parser, "expected `# tally checkpoint <size> <base64 root>`");
     } else {
         trust->has_checkpoint = true;
     }
@@ -181,10 +181,10 @@ static void parse_one_number(struct parser *parser, uint64_t *ret_value)
     uint64_t value = 0;
 
     if (*ret_value != 0)
-        fault(parser, "a second `# tally %s`", word.text);
+        fault(parser, "`# tally %s` appears twice", word.text);
     else if (parser->words_count != 4 || !word_number(parser->words[3], INT64_MAX, &value) ||
              value == 0)
-        fault(parser, "not `# tally %s <number above 0>`", word.text);
+        fault(parser, "expected `# tally %s <number above 0>`", word.text);
     else
         *ret_value = value;
 }
@@ -196,7 +196,7 @@ static void parse_other(struct parser *parser)
     const struct bytes value = parser->words[3];
 
     if (parser->words_count > 3 && value.data[0] >= '0' && value.data[0] <= '9')
-        fault(parser, "unknown `# tally %s`", show(parser->words[2]).text);
+        fault(parser, "unknown directive `# tally %s`", show(parser->words[2]).text);
 }
 
 /* `# tally-tls ...`: for programs that do not know it a comment like any other. */
@@ -207,11 +207,11 @@ static void parse_tls(struct parser *parser, struct bytes line)
 
     if (!split_words(parser, line)) return;
     if (trust->tls_count == LIMIT_MEMBERS) {
-        fault(parser, "over %d keys for TLS", LIMIT_MEMBERS);
+        fault(parser, "the file has more than %d TLS keys", LIMIT_MEMBERS);
     } else if (parser->words_count != 4 || parser->words[2].size > LIMIT_NAME_SIZE ||
                !bytes_unhex((const char *)parser->words[3].data, parser->words[3].size,
                             tls->key, sizeof tls->key)) {
-        fault(parser, "not `# tally-tls <member> <64 hex digits>`");
+        fault(parser, "expected `# tally-tls <member> <64 hex digits>`");
     } else {
         copy_word(parser->words[2], tls->name, sizeof tls->name);
         trust->tls_count++;
@@ -231,9 +231,9 @@ static void parse_comment(struct parser *parser, struct bytes line)
     const struct bytes word = parser->words[2];
     if (word_is(word, "ledger")) {
         if (trust->has_ledger)
-            fault(parser, "a second `# tally ledger`");
+            fault(parser, "`# tally ledger` appears twice");
         else if (parser->words_count != 4 || !word_hash(parser->words[3], &trust->ledger_id))
-            fault(parser, "not `# tally ledger <64 hex digits>`");
+            fault(parser, "expected `# tally ledger <64 hex digits>`");
         else
             trust->has_ledger = true;
     } else if (word_is(word, "config")) {
@@ -254,7 +254,7 @@ static void parse_comment(struct parser *parser, struct bytes line)
 static bool new_name(struct parser *parser, struct bytes name)
 {
     if (name.size > LIMIT_KEY_NAME_SIZE)
-        fault(parser, "a name is over %d bytes", LIMIT_KEY_NAME_SIZE);
+        fault(parser, "a name is longer than %d bytes", LIMIT_KEY_NAME_SIZE);
     else if (word_is(name, "none"))
         fault(parser, "the name `none` is reserved");
     else if (find_name(parser->trust, name) != TRUST_NOBODY)
@@ -273,8 +273,8 @@ static bool parse_key(struct parser *parser, struct bytes word, enum vkey_type t
     if (vkey_parse_any((const char *)word.data, word.size, ret_key, &detail) != TALLY_OK)
         fault(parser, "key: %s", detail.text);
     else if (ret_key->type == (type == VKEY_ED25519 ? VKEY_COSIGNATURE : VKEY_ED25519))
-        fault(parser, "key: type 0x%02x where 0x%02x belongs", (unsigned)ret_key->type,
-              (unsigned)type);
+        fault(parser, "the key has type 0x%02x, but this line needs 0x%02x",
+              (unsigned)ret_key->type, (unsigned)type);
     else
         return true;
     return false;
@@ -284,7 +284,7 @@ static bool parse_key(struct parser *parser, struct bytes word, enum vkey_type t
 static bool parse_url(struct parser *parser, uint32_t place)
 {
     if (parser->words_count <= place + 1) return true;
-    fault(parser, "words after the URL");
+    fault(parser, "unexpected text after the URL");
     return false;
 }
 
@@ -302,20 +302,20 @@ static void parse_log(struct parser *parser)
     struct trust_log *log = &trust->logs[trust->logs_count];
 
     if (trust->logs_count == TRUST_LOGS_MAX) {
-        fault(parser, "over %d logs", TRUST_LOGS_MAX);
+        fault(parser, "the file has more than %d log keys", TRUST_LOGS_MAX);
         return;
     }
     if (parser->words_count < 2) {
-        fault(parser, "not `log <vkey> [<url>]`");
+        fault(parser, "expected `log <vkey> [<url>]`");
         return;
     }
     if (!parse_key(parser, parser->words[1], VKEY_ED25519, &log->key) || !parse_url(parser, 2))
         return;
     for (uint32_t i = 0; i < trust->logs_count; i++) {
         if (strcmp(trust->logs[i].key.name, log->key.name) != 0)
-            fault(parser, "another log than %.60s", trust->logs[i].key.name);
+            fault(parser, "the key belongs to a log other than %.60s", trust->logs[i].key.name);
         else if (keys_clash(&trust->logs[i].key, &log->key))
-            fault(parser, "the same log key twice");
+            fault(parser, "the log key appears twice");
         else
             continue;
         return;
@@ -330,11 +330,11 @@ static void parse_witness(struct parser *parser)
     struct trust_witness *witness = &trust->witnesses[trust->witnesses_count];
 
     if (trust->witnesses_count == TRUST_WITNESSES_MAX) {
-        fault(parser, "over %d witnesses", TRUST_WITNESSES_MAX);
+        fault(parser, "the file has more than %d witnesses", TRUST_WITNESSES_MAX);
         return;
     }
     if (parser->words_count < 3) {
-        fault(parser, "not `witness <name> <vkey> [<url>]`");
+        fault(parser, "expected `witness <name> <vkey> [<url>]`");
         return;
     }
     if (!new_name(parser, parser->words[1]) ||
@@ -343,7 +343,7 @@ static void parse_witness(struct parser *parser)
         return;
     for (uint32_t i = 0; i < trust->witnesses_count; i++) {
         if (!keys_clash(&trust->witnesses[i].key, &witness->key)) continue;
-        fault(parser, "the key of witness %.60s again", trust->witnesses[i].name);
+        fault(parser, "witness %.60s already has this key", trust->witnesses[i].name);
         return;
     }
     copy_word(parser->words[1], witness->name, sizeof witness->name);
@@ -358,11 +358,11 @@ static void parse_group(struct parser *parser)
     uint64_t threshold = 0;
 
     if (trust->groups_count == TRUST_GROUPS_MAX) {
-        fault(parser, "over %d groups", TRUST_GROUPS_MAX);
+        fault(parser, "the file has more than %d groups", TRUST_GROUPS_MAX);
         return;
     }
     if (parser->words_count < 4) {
-        fault(parser, "not `group <name> all|any|<k> <members...>`");
+        fault(parser, "expected `group <name> all|any|<k> <members...>`");
         return;
     }
     if (!new_name(parser, parser->words[1])) return;
@@ -372,7 +372,7 @@ static void parse_group(struct parser *parser)
     } else if (word_is(parser->words[2], "any")) {
         threshold = 1;
     } else if (!word_number(parser->words[2], count, &threshold) || threshold == 0) {
-        fault(parser, "the threshold is not all, any or 1 to %u", (unsigned)count);
+        fault(parser, "the threshold must be all, any or 1 to %u", (unsigned)count);
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -384,7 +384,7 @@ static void parse_group(struct parser *parser)
             return;
         }
         if (parser->used[member]) {
-            fault(parser, "%s is a group member already", show(name).text);
+            fault(parser, "%s is already a member of a group", show(name).text);
             return;
         }
         parser->used[member] = true;
@@ -400,12 +400,12 @@ static void parse_group(struct parser *parser)
 static void parse_quorum(struct parser *parser)
 {
     if (parser->has_quorum) {
-        fault(parser, "a second quorum");
+        fault(parser, "`quorum` appears twice");
         return;
     }
     parser->has_quorum = true; /* even a bad one: it is reported once */
     if (parser->words_count != 2) {
-        fault(parser, "not `quorum <name>|none`");
+        fault(parser, "expected `quorum <name>|none`");
         return;
     }
     parser->trust->quorum = find_name(parser->trust, parser->words[1]);
@@ -418,7 +418,7 @@ static void parse_line(struct parser *parser, struct bytes line)
     /* C2SP: tab, newline, printable ASCII, and any byte with the high bit. */
     for (size_t i = 0; i < line.size; i++) {
         if ((line.data[i] >= 0x20 && line.data[i] != 0x7F) || line.data[i] == '\t') continue;
-        fault(parser, "a control character");
+        fault(parser, "the line contains a control character");
         return;
     }
     while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
@@ -438,7 +438,7 @@ static void parse_line(struct parser *parser, struct bytes line)
     else if (word_is(parser->words[0], "quorum"))
         parse_quorum(parser);
     else
-        fault(parser, "unknown word %s", show(parser->words[0]).text);
+        fault(parser, "unknown keyword %s", show(parser->words[0]).text);
 }
 
 enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trust,
@@ -449,7 +449,8 @@ enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trus
     struct parser parser = {.trust = ret_trust};
 
     if (size > LIMIT_TRUST_FILE_SIZE) {
-        tally_diag_set(diag, "trust file: over %d bytes", LIMIT_TRUST_FILE_SIZE);
+        tally_diag_set(diag, "trust file: the file is larger than %d bytes",
+                       LIMIT_TRUST_FILE_SIZE);
         return TALLY_E_TOO_LARGE;
     }
     *ret_trust = (struct trust){.quorum = TRUST_NOBODY};
@@ -459,9 +460,10 @@ enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trus
     }
     parser.line++;
     if (rest.size > 0)
-        fault(&parser, "no newline at the end: is the file cut off? If it is whole, add one");
-    if (!parser.has_quorum) fault(&parser, "the file ends without a quorum");
-    if (ret_trust->logs_count == 0) fault(&parser, "the file ends without a valid log");
+        fault(&parser, "the final newline is missing, so the file may be truncated; if it is "
+                       "complete, add a newline");
+    if (!parser.has_quorum) fault(&parser, "the file has no `quorum` line");
+    if (ret_trust->logs_count == 0) fault(&parser, "the file has no valid `log` line");
     if (parser.faults_count > 0) {
         tally_diag_set(diag, "trust file: %s", parser.faults.text);
         return TALLY_E_MALFORMED;

@@ -167,8 +167,9 @@ enum tally_err trust_put_members(struct bytes_writer *writer, const char *origin
     }
     bytes_put_text(writer, policy);
     if (err == TALLY_OK && !writer->bad && policy_valid(policy)) return TALLY_OK;
-    tally_diag_set(diag, "the publication policy is too long, or has other lines than `group` "
-                         "and `quorum`");
+    tally_diag_set(
+        diag,
+        "the publication policy is too long, or has lines other than `group` and `quorum`");
     return TALLY_E_MALFORMED;
 }
 
@@ -301,11 +302,10 @@ static enum tally_err put_voters_group(const struct updating *updating,
     const int threshold = threshold_now(updating, group->threshold, group->members_count);
 
     if (threshold > (int)count) {
-        tally_diag_set(
-            updating->diag,
-            "line %u: %u members cannot tolerate as many stolen keys as the group %s "
-            "did: say how many with --stolen-keys",
-            (unsigned)group->line, (unsigned)count, group->name);
+        tally_diag_set(updating->diag,
+                       "line %u: %u members cannot tolerate as many compromised keys as the "
+                       "group %s did; choose a number with `--stolen-keys`",
+                       (unsigned)group->line, (unsigned)count, group->name);
         return TALLY_E_INVALID;
     }
     put_group_head(updating->writer, group, (uint32_t)threshold);
@@ -322,8 +322,8 @@ static enum tally_err put_own_group(const struct updating *updating,
 {
     if (group->threshold + left > group->members_count) {
         tally_diag_set(updating->diag,
-                       "line %u: the group %s needs members who left the ledger: write in the "
-                       "file who counts instead",
+                       "line %u: the group %s needs members that have left the ledger; edit "
+                       "the file to replace them",
                        (unsigned)group->line, group->name);
         return TALLY_E_INVALID;
     }
@@ -443,7 +443,8 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
 
     if (quorum < TRUST_GROUP && has_left(&updating, quorum)) {
         tally_diag_set(diag,
-                       "the quorum is %s, who left the ledger: write another one in the file",
+                       "the quorum is the member %s, which has left the ledger; edit the file "
+                       "to name another quorum",
                        update->old->witnesses[quorum].name);
         return TALLY_E_INVALID;
     }
@@ -458,7 +459,7 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
         if (number == last.voter) put_new_voters(&updating);
     }
     if (err == TALLY_OK && writer->bad) {
-        tally_diag_set(diag, "the file would be too large");
+        tally_diag_set(diag, "the updated trust file would be too large");
         return TALLY_E_TOO_LARGE;
     }
     return err;

@@ -43,7 +43,7 @@ enum tally_err config_proof_check(const struct trust *known, struct bytes proof,
     if (err == TALLY_OK) err = take_record(parsed, &found.checkpoint, arena, &record, diag);
     if (err != TALLY_OK) return err;
     if (record.kind != RECORD_CONFIG) {
-        tally_diag_set(diag, "the proof is of another record than a Config");
+        tally_diag_set(diag, "the proof's record is not a membership configuration");
         return TALLY_E_MALFORMED;
     }
     *ret_encoded = record.config;

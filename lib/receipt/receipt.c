@@ -92,7 +92,7 @@ static enum tally_err check_trust(const struct trust *trust, struct tally_diag *
     bytes_hex(trust->ledger_id.bytes, TALLY_HASH_BYTES, hex);
     if (slash == NULL || strlen(slash + 1) != 32 || strncmp(slash + 1, hex, 32) != 0) {
         tally_diag_set(diag,
-                       "the trust file's origin %.120s is not that of its ledger %.32s...",
+                       "the trust file's origin %.120s does not match its ledger id %.32s...",
                        origin, hex);
         return TALLY_E_WRONG_LEDGER;
     }
@@ -163,12 +163,13 @@ static enum tally_err check_checkpoint(struct receipt_judge *judge, struct bytes
         forget_note(judge);
         return unreadable(err);
     }
-    /* What was verified before is final; without a consistency proof only equal sizes compare.
-     */
+    /* Without a consistency proof, only checkpoints of equal size can be compared. */
     if (trust->has_checkpoint && trust->checkpoint_size == found->checkpoint.size &&
         !hash_equal(&trust->checkpoint_root, &found->checkpoint.root)) {
-        tally_diag_set(diag, "two trees of %llu records: keep both files as evidence",
-                       (unsigned long long)found->checkpoint.size);
+        tally_diag_set(
+            diag,
+            "two different trees of %llu records were signed; keep both files as evidence",
+            (unsigned long long)found->checkpoint.size);
         forget_note(judge);
         return TALLY_E_SPLIT_VIEW;
     }
@@ -183,7 +184,7 @@ static enum tally_err check_inclusion(struct checked *checked, struct tally_diag
     uint8_t *extra = NULL;
 
     if (extra_size == 0 || extra_size > PROOF_EXTRA_SIZE_MAX) {
-        tally_diag_set(diag, extra_size == 0 ? "proof file: the record is not in it (no extra)"
+        tally_diag_set(diag, extra_size == 0 ? "proof file: the record (`extra`) is missing"
                                              : "proof file: its extra data is too large");
         return TALLY_E_MALFORMED;
     }
@@ -198,14 +199,14 @@ static enum tally_err check_inclusion(struct checked *checked, struct tally_diag
     err = tally_verify_inclusion(&checked->leaf, proof->index, checkpoint->size, proof->hashes,
                                  proof->hashes_count, &checkpoint->root);
     if (err != TALLY_OK) {
-        tally_diag_set(diag, "the record is not number %llu of the %llu in the tree",
+        tally_diag_set(diag, "the inclusion proof fails for record %llu of %llu",
                        (unsigned long long)proof->index, (unsigned long long)checkpoint->size);
         return TALLY_E_PROOF;
     }
     err = record_decode(checked->extra.record, checked->arena, &checked->record, diag);
     if (err != TALLY_OK) return unreadable(err);
     if (checked->record.index != proof->index) {
-        tally_diag_set(diag, "the record says it is number %llu, the proof says %llu",
+        tally_diag_set(diag, "the record has index %llu, but the proof has %llu",
                        (unsigned long long)checked->record.index,
                        (unsigned long long)proof->index);
         return TALLY_E_PROOF;
@@ -269,18 +270,18 @@ static enum tally_err check_signer(struct checked *checked, uint32_t number,
 
     sign_key_id(public_key, &key_id);
     if (!hash_equal(&key_id, &signer->key_id))
-        return bad_signature(diag, number, "the public key is not that of its key id");
+        return bad_signature(diag, number, "the public key does not match its key id");
     if (!hash_equal(&event->signers[number].key_id, &key_id) ||
         event->signers[number].meaning != signer->meaning)
-        return bad_signature(diag, number, "not a signer that the event requires");
+        return bad_signature(diag, number, "the event does not require this signer");
     if (signer->batch_size > LIMIT_BLOCK_EVENTS ||
         receipt_path_root(&event->hash, signer->batch_index, signer->batch_size,
                           checked->extra.batch_path, checked->extra.batch_path_count,
                           &root) != TALLY_OK)
-        return bad_signature(diag, number, "the batch path does not fit");
+        return bad_signature(diag, number, "the batch's inclusion path is invalid");
     batch_message(&event->ledger_id, signer->meaning, signer->batch_size, &root, message);
     if (!verified(&checked->judge->signatures[number], public_key, message, signer->signature))
-        return bad_signature(diag, number, "does not verify");
+        return bad_signature(diag, number, "verification failed");
 
     struct tally_receipt_signer *to = &checked->signers[number];
     memcpy(to->key_id, key_id.bytes, sizeof to->key_id);
@@ -385,13 +386,14 @@ static enum tally_err compare_bytes(const struct tally_receipt *receipt,
 
     if (manifest_root == NULL) return TALLY_OK;
     if (!receipt->has_manifest_root) {
-        tally_diag_set(diag, "the record speaks of no adapter");
+        tally_diag_set(diag, "the record does not refer to an artifact");
         return TALLY_E_MISMATCH;
     }
     if (memcmp(receipt->manifest_root, manifest_root, TALLY_HASH_BYTES) == 0) return TALLY_OK;
     bytes_hex(receipt->manifest_root, TALLY_HASH_BYTES, recorded);
     bytes_hex(manifest_root, TALLY_HASH_BYTES, found);
-    tally_diag_set(diag, "recorded manifest root %s, these bytes have %s", recorded, found);
+    tally_diag_set(diag, "the recorded manifest root is %s, but the files have %s", recorded,
+                   found);
     return TALLY_E_MISMATCH;
 }
 

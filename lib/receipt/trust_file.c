@@ -18,7 +18,8 @@ enum tally_err trust_file_policy(const struct ledger_config *config, uint32_t st
     char text[64];
 
     if (stolen_keys >= voters) {
-        tally_diag_set(diag, "%u stolen keys of %u members: at most %u can be tolerated",
+        tally_diag_set(diag,
+                       "cannot tolerate %u compromised keys with %u voters; the maximum is %u",
                        stolen_keys, voters, voters - 1);
         return TALLY_E_INVALID;
     }

@@ -46,8 +46,8 @@ static enum tally_err take_signers(const Tally__Batch *from, struct arena *arena
         if (signer->public_key.len != SIGN_PUBLIC_BYTES ||
             signer->signature.len != SIGN_SIGNATURE_BYTES ||
             signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED) {
-            tally_diag_set(diag,
-                           "signer %zu has no key of 32 bytes, meaning and signature of 64", i);
+            tally_diag_set(
+                diag, "signer %zu needs a 32-byte key, a meaning and a 64-byte signature", i);
             return TALLY_E_MALFORMED;
         }
         memcpy(signers[i].public_key, signer->public_key.data, SIGN_PUBLIC_BYTES);
@@ -72,8 +72,8 @@ enum tally_err batch_split(struct bytes bytes, struct arena *arena,
 
     /* With its framing: a batch is never divided, so one that fits no block has no place. */
     if (block_batch_size(bytes.size) > LIMIT_BLOCK_SIZE) {
-        tally_diag_set(diag, "the batch has %zu bytes; a block holds %d", bytes.size,
-                       (int)LIMIT_BLOCK_SIZE);
+        tally_diag_set(diag, "the batch has %zu bytes and does not fit in a block of %d bytes",
+                       bytes.size, (int)LIMIT_BLOCK_SIZE);
         return TALLY_E_TOO_LARGE;
     }
     err = canon_unpack(&tally__batch__descriptor, bytes, arena, &message, diag);
@@ -85,7 +85,8 @@ enum tally_err batch_split(struct bytes bytes, struct arena *arena,
         return from->n_events == 0 ? TALLY_E_MALFORMED : TALLY_E_TOO_LARGE;
     }
     if (from->n_signers == 0 || from->n_signers > LIMIT_GENESIS_SIGNERS) {
-        tally_diag_set(diag, "the batch has %zu signers", from->n_signers);
+        tally_diag_set(diag, "the batch has an invalid number of signers (%zu)",
+                       from->n_signers);
         return TALLY_E_MALFORMED;
     }
     events = arena_zalloc(arena, from->n_events, sizeof *events);
@@ -129,7 +130,7 @@ enum tally_err batch_decode_events(struct batch *batch, const struct bytes *enco
             return TALLY_E_WRONG_LEDGER;
         }
         if (!signers_match(&events[i], batch)) {
-            tally_diag_set(diag, "the signatures are not those that event %u requires",
+            tally_diag_set(diag, "the batch's signers are not the required signers of event %u",
                            (unsigned)i);
             return TALLY_E_SIGNERS;
         }

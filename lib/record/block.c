@@ -49,14 +49,14 @@ enum tally_err block_header_decode(struct bytes block, struct block_header *ret_
     struct bytes_reader reader = bytes_reader(block.data, block.size);
     struct block_header header;
 
-    if (block.size < BLOCK_HEADER_SIZE) return malformed(diag, "header is cut short");
+    if (block.size < BLOCK_HEADER_SIZE) return malformed(diag, "header is truncated");
     if (bytes_get_u8(&reader) != BLOCK_VERSION) return malformed(diag, "version is not 1");
     const uint8_t kind = bytes_get_u8(&reader);
     const uint8_t flags = bytes_get_u8(&reader);
 
-    if (kind < BLOCK_GENESIS || kind > BLOCK_TICK) return malformed(diag, "kind is not known");
+    if (kind < BLOCK_GENESIS || kind > BLOCK_TICK) return malformed(diag, "kind is unknown");
     if (flags > FLAG_BOUNDARY || bytes_get_u8(&reader) != 0)
-        return malformed(diag, "flags are not known");
+        return malformed(diag, "flags are unknown");
     header.kind = (enum block_kind)kind;
     header.boundary = flags == FLAG_BOUNDARY;
     header.leader = bytes_get_u32(&reader);
@@ -70,7 +70,7 @@ enum tally_err block_header_decode(struct bytes block, struct block_header *ret_
     ASSERT(!reader.bad);
     if (header.body_size > LIMIT_BLOCK_SIZE ||
         header.body_size != block.size - BLOCK_HEADER_SIZE) {
-        return malformed(diag, "body has not the size that its header says");
+        return malformed(diag, "body size is too large or does not match its header");
     }
     if (header.index == 0 || header.index > INT64_MAX || header.term > INT64_MAX ||
         header.time_ms > INT64_MAX) {
@@ -123,7 +123,7 @@ enum tally_err block_verify(struct bytes block, const struct block_header *heade
 
     hash_sha256(body.data, body.size, &hash);
     if (!hash_equal(&hash, &header->body_hash)) {
-        tally_diag_set(diag, "the body of block %llu is not the one its header names",
+        tally_diag_set(diag, "the body of block %llu does not match the hash in its header",
                        (unsigned long long)header->index);
         return TALLY_E_CORRUPT;
     }
@@ -194,7 +194,7 @@ enum tally_err block_body_split(struct bytes body, struct arena *arena,
     while (!bytes_reader_done(&reader)) {
         if (bytes_get_u8(&reader) != BATCHES_TAG || !get_length(&reader, &length) ||
             length == 0 || bytes_get(&reader, length) == NULL || ++count > LIMIT_BLOCK_EVENTS) {
-            return malformed(diag, "body is no list of batches");
+            return malformed(diag, "body is not a list of batches");
         }
     }
     batches = arena_zalloc(arena, count, sizeof *batches);

@@ -145,7 +145,8 @@ enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
     err = canon_unpack(&tally__config__descriptor, config_bytes, arena, &config, diag);
     if (err != TALLY_OK) return err;
     if (spec->root_keys_count == 0 || spec->root_keys_count > LIMIT_GENESIS_SIGNERS) {
-        tally_diag_set(diag, "a ledger has 1 to %d root keys", (int)LIMIT_GENESIS_SIGNERS);
+        tally_diag_set(diag, "a ledger must have 1 to %d root keys",
+                       (int)LIMIT_GENESIS_SIGNERS);
         return TALLY_E_INVALID;
     }
     snprintf(subject, sizeof subject, "ledger/%s", spec->name);
@@ -186,7 +187,7 @@ static enum tally_err check_keys(const struct event_genesis *facts, struct tally
 {
     for (uint32_t i = 1; i < facts->root_keys_count; i++) {
         if (memcmp(facts->root_keys[i - 1], facts->root_keys[i], SIGN_PUBLIC_BYTES) >= 0) {
-            tally_diag_set(diag, "root keys are not ascending, each once");
+            tally_diag_set(diag, "the root keys must be sorted, without duplicates");
             return TALLY_E_MALFORMED;
         }
     }
@@ -222,7 +223,8 @@ static enum tally_err check_required(const struct event *event, struct tally_dia
                        hash_equal(&event->signers[k].key_id, &key_id);
         }
         if (!required) {
-            tally_diag_set(diag, "root key %u is no required signer of the event", (unsigned)i);
+            tally_diag_set(diag, "root key %u is not a required signer of the event",
+                           (unsigned)i);
             return TALLY_E_MALFORMED;
         }
     }
@@ -238,7 +240,9 @@ static enum tally_err check_envelope(const struct genesis *genesis, struct tally
     if (event->type != EVENT_LEDGER_GENESIS || !hash_equal(&event->ledger_id, &no_ledger) ||
         event->actor[0] != '\0' || event->on_behalf_of[0] != '\0' ||
         event->signers_count != event->genesis.root_keys_count) {
-        tally_diag_set(diag, "the event is no ledger.genesis that every root key must sign");
+        tally_diag_set(
+            diag,
+            "the event is not a ledger.genesis that requires the signature of every root key");
         return TALLY_E_MALFORMED;
     }
     if (strcmp(strchr(event->subject, '/') + 1, event->genesis.name) != 0) {
@@ -247,7 +251,8 @@ static enum tally_err check_envelope(const struct genesis *genesis, struct tally
         return TALLY_E_MALFORMED;
     }
     if (event->claimed_time_ms != genesis->time_ms) {
-        tally_diag_set(diag, "the file's time is not the one that the root keys sign");
+        tally_diag_set(diag,
+                       "the genesis file's time differs from the time in its signed event");
         return TALLY_E_MALFORMED;
     }
     return check_required(event, diag);
@@ -267,7 +272,7 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
         if (from->public_key.len != SIGN_PUBLIC_BYTES ||
             from->signature.len != SIGN_SIGNATURE_BYTES ||
             from->meaning != TALLY__MEANING__MEANING_AUTHOR) {
-            tally_diag_set(diag, "signer %u is not well-formed", (unsigned)i);
+            tally_diag_set(diag, "signer %u is malformed", (unsigned)i);
             return TALLY_E_MALFORMED;
         }
         memcpy(to->public_key, from->public_key.data, SIGN_PUBLIC_BYTES);
@@ -275,7 +280,7 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
         to->meaning = MEANING_AUTHOR;
         sign_key_id(to->public_key, &to->key_id);
         if (i > 0 && memcmp(genesis->signers[i - 1].key_id.bytes, to->key_id.bytes, 32) >= 0) {
-            tally_diag_set(diag, "signers are not ascending by key id");
+            tally_diag_set(diag, "the signers are not sorted by key id");
             return TALLY_E_MALFORMED;
         }
         for (uint32_t k = 0; k < genesis->event.genesis.root_keys_count; k++) {
@@ -285,7 +290,7 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
             }
         }
         if (!root) {
-            tally_diag_set(diag, "a signature is by a key that is no root key");
+            tally_diag_set(diag, "the genesis file is signed by a key that is not a root key");
             return TALLY_E_SIGNERS;
         }
         if (sign_verify(to->public_key, message, sizeof message, to->signature,
@@ -317,7 +322,8 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
     enum tally_err err;
 
     if (file.size > LIMIT_GENESIS_SIZE) {
-        tally_diag_set(diag, "a genesis file has at most %d bytes", (int)LIMIT_GENESIS_SIZE);
+        tally_diag_set(diag, "the genesis file is larger than %d bytes",
+                       (int)LIMIT_GENESIS_SIZE);
         return TALLY_E_TOO_LARGE;
     }
     if (genesis == NULL) return TALLY_E_NO_MEMORY;
@@ -326,7 +332,7 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
     from = (const Tally__GenesisFile *)message;
     if (from->n_signers > LIMIT_GENESIS_SIGNERS || from->time_ms == 0 ||
         from->time_ms > INT64_MAX) {
-        tally_diag_set(diag, "a genesis file has a time and at most %d signers",
+        tally_diag_set(diag, "a genesis file must have a valid time and at most %d signers",
                        (int)LIMIT_GENESIS_SIGNERS);
         return TALLY_E_MALFORMED;
     }
@@ -343,7 +349,9 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
     }
     if (err == TALLY_OK &&
         (genesis->config.version != 1 || genesis->config.authorising_index != 0)) {
-        tally_diag_set(diag, "the first Config has version 1");
+        tally_diag_set(
+            diag,
+            "the first membership configuration must have version 1 and no authorising record");
         err = TALLY_E_MALFORMED;
     }
     if (err == TALLY_OK) err = check_signers(from, genesis, diag);
@@ -366,7 +374,7 @@ enum tally_err genesis_sign(const struct genesis *genesis, const struct sign_key
         }
     }
     if (!root) {
-        tally_diag_set(diag, "this key is none of the root keys");
+        tally_diag_set(diag, "this key is not one of the root keys");
         return TALLY_E_SIGNERS;
     }
     batch_sign(&genesis->event_bytes, 1, &no_ledger, MEANING_AUTHOR, root_key, &own);
@@ -374,7 +382,7 @@ enum tally_err genesis_sign(const struct genesis *genesis, const struct sign_key
         const int order = memcmp(own.key_id.bytes, genesis->signers[i].key_id.bytes, 32);
 
         if (order == 0) {
-            tally_diag_set(diag, "this key has signed already");
+            tally_diag_set(diag, "this key has already signed the genesis file");
             return TALLY_E_CONFLICT;
         }
         if (order < 0 && !placed) {

@@ -24,7 +24,8 @@ static enum tally_err check_log_ids(const struct genesis *genesis,
         for (uint32_t k = 0; k < i; k++) {
             if (keys[k].id != keys[i].id) continue;
             tally_diag_set(diag,
-                           "the log keys of %s and %s have the same id: generate one again",
+                           "the log keys of %s and %s have the same key id; generate a new key "
+                           "for one of them",
                            genesis->config.members[k].name, member->name);
             return TALLY_E_CONFLICT;
         }

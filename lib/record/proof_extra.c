@@ -119,7 +119,7 @@ static enum tally_err take_shown(const Tally__ProofExtra *message, struct arena 
         shown[i].key = canon_bytes(from->key);
         if (from->key.len == 0 ||
             (from->same && (i == 0 || shown[i - 1].key.size <= NAME_SIZE))) {
-            tally_diag_set(diag, "the proof's extra data: an entry without a key");
+            tally_diag_set(diag, "the proof's extra data has a state entry without a key");
             return TALLY_E_MALFORMED;
         }
         if (from->same)
@@ -144,7 +144,8 @@ static enum tally_err check_form(const struct proof_extra *extra, struct bytes b
     again = proof_extra_encode(extra, arena);
     if (again.data == NULL) return TALLY_E_NO_MEMORY;
     if (bytes_equal(again, bytes)) return TALLY_OK;
-    tally_diag_set(diag, "the proof's extra data: its entries have another form");
+    tally_diag_set(diag,
+                   "the state entries in the proof's extra data are not in canonical form");
     return TALLY_E_MALFORMED;
 }
 
@@ -156,7 +157,7 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
     uint8_t(*path)[32] = NULL;
 
     if (bytes.size > PROOF_EXTRA_SIZE_MAX) {
-        tally_diag_set(diag, "the proof's extra data has %zu bytes, the limit is %d",
+        tally_diag_set(diag, "the proof's extra data has %zu bytes, over the limit of %d",
                        bytes.size, PROOF_EXTRA_SIZE_MAX);
         return TALLY_E_TOO_LARGE;
     }
@@ -169,12 +170,14 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
         message->n_public_keys > LIMIT_GENESIS_SIGNERS ||
         message->n_batch_path > PROOF_EXTRA_PATH_MAX ||
         message->n_shown > PROOF_EXTRA_SHOWN_MAX) {
-        tally_diag_set(diag, "the proof's extra data: no record, or too much of something");
+        tally_diag_set(
+            diag, "the proof's extra data has no record, or one of its fields exceeds a limit");
         return TALLY_E_MALFORMED;
     }
     if (!take_list(message->public_keys, message->n_public_keys, arena, &keys) ||
         !take_list(message->batch_path, message->n_batch_path, arena, &path)) {
-        tally_diag_set(diag, "the proof's extra data: keys and hashes have 32 bytes");
+        tally_diag_set(diag,
+                       "the proof's extra data has a key or hash that is not 32 bytes long");
         return TALLY_E_MALFORMED;
     }
     if (keys == NULL || path == NULL) return TALLY_E_NO_MEMORY;

@@ -215,7 +215,8 @@ static enum tally_err decode_decision(const Tally__Decision *from, struct arena 
         return malformed(diag, "decision is missing");
     }
     to->allowed = from->verdict == TALLY__VERDICT__VERDICT_ALLOW;
-    if (from->n_failed_rules > LIMIT_FAILED_RULES) return malformed(diag, "rules are too many");
+    if (from->n_failed_rules > LIMIT_FAILED_RULES)
+        return malformed(diag, "list of failed rules is too long");
     if (to->allowed != (from->n_failed_rules == 0)) {
         return malformed(diag, "verdict and failed rules contradict each other");
     }
@@ -224,7 +225,7 @@ static enum tally_err decode_decision(const Tally__Decision *from, struct arena 
     for (size_t i = 0; i < from->n_failed_rules; i++) {
         if (from->failed_rules[i] == 0 || from->failed_rules[i] > UINT16_MAX ||
             (i > 0 && from->failed_rules[i] <= from->failed_rules[i - 1])) {
-            return malformed(diag, "failed rules are not ascending");
+            return malformed(diag, "failed rules are not valid ids in ascending order");
         }
         rules[i] = (uint16_t)from->failed_rules[i];
     }
@@ -233,7 +234,9 @@ static enum tally_err decode_decision(const Tally__Decision *from, struct arena 
     to->policy_version = from->policy_version;
     to->has_policy_digest = from->policy_digest.len > 0;
     if (from->policy_digest.len != (from->policy_version == 0 ? 0 : 32)) {
-        return malformed(diag, "policy digest must have 32 bytes, and be absent for version 0");
+        return malformed(
+            diag,
+            "policy digest must be absent for policy version 0 and have 32 bytes otherwise");
     }
     if (to->has_policy_digest) memcpy(to->policy_digest.bytes, from->policy_digest.data, 32);
     return TALLY_OK;
@@ -243,7 +246,7 @@ static enum tally_err decode_event(const Tally__SequencedEvent *from, struct are
                                    struct record *to, struct tally_diag *diag)
 {
     if (from->n_signers == 0 || from->n_signers > LIMIT_GENESIS_SIGNERS) {
-        return malformed(diag, "signers are none or too many");
+        return malformed(diag, "list of signers is empty or too long");
     }
     for (size_t i = 0; i < from->n_signers; i++) {
         const Tally__Signer *signer = from->signers[i];
@@ -253,7 +256,7 @@ static enum tally_err decode_event(const Tally__SequencedEvent *from, struct are
             signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED || signer->batch_size == 0 ||
             signer->batch_size > LIMIT_BLOCK_EVENTS ||
             signer->batch_index >= signer->batch_size) {
-            return malformed(diag, "signer is not well-formed");
+            return malformed(diag, "signer is malformed");
         }
         memcpy(view->key_id.bytes, signer->key_id.data, 32);
         memcpy(view->signature, signer->signature.data, SIGN_SIGNATURE_BYTES);
@@ -266,7 +269,7 @@ static enum tally_err decode_event(const Tally__SequencedEvent *from, struct are
     if (to->event.event.size > LIMIT_EVENT_SIZE) return malformed(diag, "event is too large");
     to->event.cut = from->event_hash.len > 0;
     if (to->event.cut && from->event_hash.len != 32)
-        return malformed(diag, "event hash is no hash");
+        return malformed(diag, "event hash is not 32 bytes long");
     if (to->event.cut) {
         memcpy(to->event.event_hash.bytes, from->event_hash.data, 32);
     } else {
@@ -276,7 +279,7 @@ static enum tally_err decode_event(const Tally__SequencedEvent *from, struct are
         decode_decision(from->decision, arena, &to->event.decision, diag);
 
     if (err == TALLY_OK && to->event.cut && to->event.decision.allowed) {
-        return malformed(diag, "event was cut, and yet allowed");
+        return malformed(diag, "event is truncated although it was allowed");
     }
     return err;
 }
@@ -308,7 +311,7 @@ enum tally_err record_decode(struct bytes bytes, struct arena *arena, struct rec
         break;
     case TALLY__RECORD__BODY_STATE:
         if (from->state->map_root.len != 32)
-            return malformed(diag, "map root has not 32 bytes");
+            return malformed(diag, "state tree root is not 32 bytes long");
         record.state.covers = from->state->covers;
         memcpy(record.state.map_root.bytes, from->state->map_root.data, 32);
         record.state.subjects = from->state->subjects;
@@ -327,7 +330,7 @@ enum tally_err record_decode(struct bytes bytes, struct arena *arena, struct rec
     case TALLY__RECORD__BODY_VOID:
         if (from->void_->block_hash.len != 32 || from->void_->head.len > 64 ||
             from->void_->reason == TALLY__VOID_REASON__VOID_REASON_UNSPECIFIED) {
-            return malformed(diag, "void is not well-formed");
+            return malformed(diag, "void entry is malformed");
         }
         memcpy(record.void_.block_hash.bytes, from->void_->block_hash.data, 32);
         record.void_.reason = (uint8_t)from->void_->reason;
@@ -345,7 +348,7 @@ enum tally_err record_event(const struct record *record, struct arena *arena,
                             struct event *ret_event, struct tally_diag *diag)
 {
     if (record->kind != RECORD_EVENT) {
-        tally_diag_set(diag, "record %llu holds no event but a %s",
+        tally_diag_set(diag, "record %llu is not an event; its kind is %s",
                        (unsigned long long)record->index, record_kind_name(record->kind));
         return TALLY_E_INVALID;
     }

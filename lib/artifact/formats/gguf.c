@@ -200,20 +200,21 @@ enum tally_err gguf_visit(int fd, uint64_t size, const struct tensor_visitor *vi
                               .alignment = ALIGNMENT};
 
     if (!take_header(&reading)) {
-        tally_diag_set(diag, reading.file.at >= size
-                                 ? "the file ends in its header: it is cut"
-                                 : "no header of GGUF version 1 to 3, or the file is cut");
+        tally_diag_set(
+            diag, reading.file.at >= size
+                      ? "the file is truncated inside its GGUF header"
+                      : "the file has no valid GGUF header (versions 1 to 3), or is truncated");
         return TALLY_E_MALFORMED;
     }
     const uint64_t at =
         (reading.file.at + reading.alignment - 1) / reading.alignment * reading.alignment;
 
     if (reading.data_end > 0 && (at > size || reading.data_end > size - at)) {
-        tally_diag_set(
-            diag,
-            "its tensors need %llu bytes behind byte %llu, and the file has %llu: it is cut",
-            (unsigned long long)reading.data_end, (unsigned long long)at,
-            (unsigned long long)size);
+        tally_diag_set(diag,
+                       "the file is truncated: its tensors need %llu bytes after offset %llu, "
+                       "but its size is %llu",
+                       (unsigned long long)reading.data_end, (unsigned long long)at,
+                       (unsigned long long)size);
         return TALLY_E_MALFORMED;
     }
     view.data_at = at;

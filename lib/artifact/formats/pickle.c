@@ -162,17 +162,18 @@ const char *pickle_text(enum pickle_kind kind)
 {
     switch (kind) {
     case PICKLE_NONE:
-        return "no pickle";
+        return "it is not a pickle";
     case PICKLE_NAME:
-        return "programs that read such a name unpickle it";
+        return "loaders unpickle files with this extension";
     case PICKLE_PROTOCOL:
         return "its content is a pickle";
     case PICKLE_TEXT:
-        return "its content is a pickle in text form";
+        return "its content is a text-protocol pickle";
     case PICKLE_ZIP:
-        return "a zip with a pickle in it, as PyTorch writes, or one that cannot be read";
+        return "it is a zip file that contains a pickle (PyTorch's format), or a zip file that "
+               "cannot be read";
     case PICKLE_ARRAY:
-        return "a NumPy array of objects";
+        return "it is a NumPy array of Python objects";
     }
     return "";
 }

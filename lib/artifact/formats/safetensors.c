@@ -67,7 +67,7 @@ static enum tally_err refuse_all(const struct parse *parse, const char *why)
     return TALLY_E_MALFORMED;
 }
 
-static const char not_json[] = "is not JSON";
+static const char not_json[] = "is not valid JSON";
 
 /* ---- one tensor ---------------------------------------------------------------------- */
 
@@ -93,9 +93,9 @@ static const char *take_shape(struct parse *parse, struct fields *fields)
     fields->parameters = 1;
     while (json_scan_next(&parse->scan, &item) != JSON_KIND_END) {
         if (item.kind == JSON_KIND_BAD) return not_json;
-        if (!number_of(&item, &value)) return "shape must be a list of whole numbers";
+        if (!number_of(&item, &value)) return "shape must be a list of non-negative integers";
         if (__builtin_mul_overflow(fields->parameters, value, &fields->parameters))
-            return "shape is larger than any memory";
+            return "shape has too many elements";
         if (fields->entry.rank < TENSOR_RANK_MAX)
             fields->entry.shape[fields->entry.rank] = value;
         fields->entry.rank++;
@@ -112,10 +112,10 @@ static const char *take_offsets(struct parse *parse, struct fields *fields)
     while (json_scan_next(&parse->scan, &item) != JSON_KIND_END) {
         if (item.kind == JSON_KIND_BAD) return not_json;
         if (count == 2 || !number_of(&item, &values[count]))
-            return "data_offsets must be two whole numbers";
+            return "data_offsets must be two non-negative integers";
         count++;
     }
-    if (count != 2) return "data_offsets must be two whole numbers";
+    if (count != 2) return "data_offsets must be two non-negative integers";
     fields->begin = values[0];
     fields->end = values[1];
     return NULL;
@@ -133,17 +133,17 @@ static const char *take_field(struct parse *parse, const struct json_item *item,
         parse->view->oddities |= SAFETENSORS_FIELDS;
         return json_scan_skip(&parse->scan, item) ? NULL : not_json;
     }
-    if (*has) return "a field is there twice";
+    if (*has) return "a field appears twice";
     *has = true;
     if (has == &fields->has_dtype) {
-        if (item->kind != JSON_KIND_STRING) return "dtype must be a text";
+        if (item->kind != JSON_KIND_STRING) return "dtype must be a string";
         fields->dtype = dtype_of(item->text);
         fields->entry.dtype = item->text;
         return NULL;
     }
     if (item->kind != JSON_KIND_ARRAY)
-        return has == &fields->has_shape ? "shape must be a list of whole numbers"
-                                         : "data_offsets must be two whole numbers";
+        return has == &fields->has_shape ? "shape must be a list of non-negative integers"
+                                         : "data_offsets must be two non-negative integers";
     return has == &fields->has_shape ? take_shape(parse, fields) : take_offsets(parse, fields);
 }
 
@@ -158,14 +158,14 @@ static const char *check_fields(const struct parse *parse, const struct fields *
     if (!fields->has_offsets) return "data_offsets is missing";
     if (fields->begin > fields->end) return "data_offsets ends before it begins";
     if (fields->end > parse->view->data_size)
-        return "data_offsets leads out of the file: it is cut";
+        return "data_offsets points past the end of the file, so the file is truncated";
     if (fields->dtype == DTYPE_UNKNOWN) return NULL;
     if (__builtin_mul_overflow(fields->parameters, (uint64_t)bits, &size))
-        return "shape is larger than any memory";
-    if (size % 8 != 0) return "its numbers do not fill whole bytes";
+        return "shape has too many elements";
+    if (size % 8 != 0) return "its elements do not fill a whole number of bytes";
     return size / 8 == fields->end - fields->begin
                ? NULL
-               : "data_offsets and shape speak of different sizes";
+               : "data_offsets and shape give different sizes";
 }
 
 /* ---- the header ---------------------------------------------------------------------- */
@@ -219,7 +219,7 @@ static enum tally_err add_tensor(struct parse *parse, struct bytes name,
     parse->tensors[parse->count++] = (struct tensor){name, fields->begin, fields->end};
     if (__builtin_add_overflow(parse->view->parameters, fields->parameters,
                                &parse->view->parameters))
-        return refuse(parse, name, "shape is larger than any memory");
+        return refuse(parse, name, "shape has too many elements");
     if (fields->parameters == 0 && parse->view->hollow == NULL && is_weight(name)) {
         parse->view->hollow = (const char *)arena_copy(parse->arena, name).data;
         if (parse->view->hollow == NULL) return TALLY_E_NO_MEMORY;
@@ -239,7 +239,8 @@ static enum tally_err take_tensor(struct parse *parse, const struct json_item *m
     const char *why = NULL;
 
     if (name.data == NULL) return TALLY_E_NO_MEMORY;
-    if (member->kind != JSON_KIND_OBJECT) return refuse(parse, name, "it must be an object");
+    if (member->kind != JSON_KIND_OBJECT)
+        return refuse(parse, name, "its entry must be a JSON object");
     while (why == NULL && json_scan_next(&parse->scan, &item) != JSON_KIND_END)
         why = item.kind == JSON_KIND_BAD ? not_json : take_field(parse, &item, &fields);
     if (why == not_json) return refuse_all(parse, not_json);
@@ -277,7 +278,7 @@ static enum tally_err check_keys(const struct parse *parse)
     if (view->metadata_count > 0) qsort(keys, view->metadata_count, sizeof *keys, compare_keys);
     for (uint32_t i = 1; i < view->metadata_count; i++)
         if (strcmp(keys[i - 1], keys[i]) == 0)
-            return refuse_all(parse, "has a key of __metadata__ twice");
+            return refuse_all(parse, "has a duplicate key in __metadata__");
     return TALLY_OK;
 }
 
@@ -292,11 +293,11 @@ static enum tally_err take_metadata(struct parse *parse, const struct json_item 
     if (parse->has_metadata) return refuse_all(parse, "has __metadata__ twice");
     parse->has_metadata = true;
     if (member->kind != JSON_KIND_OBJECT)
-        return refuse_all(parse, "has a __metadata__ that is no object");
+        return refuse_all(parse, "has a __metadata__ that is not an object");
     while (json_scan_next(&ahead, &item) == JSON_KIND_STRING) count++;
     if (item.kind == JSON_KIND_BAD) return refuse_all(parse, not_json);
     if (item.kind != JSON_KIND_END)
-        return refuse_all(parse, "has something else than texts in __metadata__");
+        return refuse_all(parse, "has a value in __metadata__ that is not a string");
     pairs = arena_zalloc(parse->arena, count, sizeof *pairs);
     if (pairs == NULL) return TALLY_E_NO_MEMORY;
     view->metadata = pairs;
@@ -332,17 +333,17 @@ static enum tally_err check_tensors(struct parse *parse)
     if (parse->count > 0) qsort(tensors, parse->count, sizeof *tensors, compare_names);
     for (size_t i = 1; i < parse->count; i++)
         if (bytes_equal(tensors[i - 1].name, tensors[i].name))
-            return refuse(parse, tensors[i].name, "the name is there twice");
+            return refuse(parse, tensors[i].name, "the name appears twice");
     if (parse->count > 0) qsort(tensors, parse->count, sizeof *tensors, compare_places);
     for (size_t i = 0; i < parse->count; i++) {
         if (tensors[i].begin < end)
-            return refuse(parse, tensors[i].name, "its bytes overlap those of another one");
+            return refuse(parse, tensors[i].name, "its data overlaps that of another tensor");
         if (tensors[i].begin > end)
-            return refuse(parse, tensors[i].name, "bytes before it belong to no tensor");
+            return refuse(parse, tensors[i].name, "the bytes before it belong to no tensor");
         end = tensors[i].end;
     }
     if (end == parse->view->data_size) return TALLY_OK;
-    tally_diag_set(parse->diag, "%llu bytes at the end belong to no tensor",
+    tally_diag_set(parse->diag, "the last %llu bytes of the file belong to no tensor",
                    (unsigned long long)(parse->view->data_size - end));
     return TALLY_E_MALFORMED;
 }
@@ -353,7 +354,8 @@ static enum tally_err take_members(struct parse *parse)
     enum tally_err err = TALLY_OK;
 
     if (json_scan_next(&parse->scan, &member) != JSON_KIND_OBJECT)
-        return refuse_all(parse, member.kind == JSON_KIND_BAD ? not_json : "is no JSON object");
+        return refuse_all(parse,
+                          member.kind == JSON_KIND_BAD ? not_json : "is not a JSON object");
     while (err == TALLY_OK && json_scan_next(&parse->scan, &member) != JSON_KIND_END) {
         if (member.kind == JSON_KIND_BAD) return refuse_all(parse, not_json);
         err = json_string_is(member.key, "__metadata__") ? take_metadata(parse, &member)
@@ -362,7 +364,7 @@ static enum tally_err take_members(struct parse *parse)
     if (err != TALLY_OK) return err;
     return json_scan_next(&parse->scan, &member) == JSON_KIND_DONE
                ? TALLY_OK
-               : refuse_all(parse, "has something behind its end");
+               : refuse_all(parse, "has extra data after its JSON object");
 }
 
 static void finish_view(struct parse *parse, struct bytes header)
@@ -423,14 +425,16 @@ enum tally_err safetensors_header_size(const uint8_t *first, uint64_t file_size,
     const uint64_t size = bytes_little(first, 8);
 
     if (file_size < 8) {
-        tally_diag_set(diag, "%llu bytes: too short for a safetensors file",
+        tally_diag_set(diag,
+                       "the file has %llu bytes, which is too short for a safetensors file",
                        (unsigned long long)file_size);
         return TALLY_E_MALFORMED;
     }
     if (size > SAFETENSORS_HEADER_MAX || size > file_size - 8) {
-        tally_diag_set(diag, "a header of %llu bytes, more than the %s",
+        tally_diag_set(diag, "the header size is %llu bytes, more than the %s",
                        (unsigned long long)size,
-                       size > SAFETENSORS_HEADER_MAX ? "format allows" : "file has: it is cut");
+                       size > SAFETENSORS_HEADER_MAX ? "format allows"
+                                                     : "file holds, so the file is truncated");
         return TALLY_E_MALFORMED;
     }
     *ret_size = size;
@@ -455,7 +459,7 @@ enum tally_err safetensors_visit(int fd, const struct tensor_visitor *visitor,
 
     if (fstat(fd, &status) != 0 ||
         (status.st_size >= 8 && !file_read_at(fd, first, sizeof first, 0))) {
-        tally_diag_set(diag, "it cannot be read");
+        tally_diag_set(diag, "cannot read the file");
         return TALLY_E_IO;
     }
     err = safetensors_header_size(first, (uint64_t)status.st_size, &size, diag);
@@ -463,7 +467,7 @@ enum tally_err safetensors_visit(int fd, const struct tensor_visitor *visitor,
     header = malloc((size_t)size + 1);
     if (header == NULL) return TALLY_E_NO_MEMORY;
     if (!file_read_at(fd, header, (size_t)size, 8)) {
-        tally_diag_set(diag, "it cannot be read");
+        tally_diag_set(diag, "cannot read the file");
         err = TALLY_E_IO;
     } else {
         err = parse_header(bytes_of(header, (size_t)size), (uint64_t)status.st_size - 8 - size,
@@ -477,17 +481,18 @@ const char *safetensors_oddity(uint32_t bit)
 {
     switch (bit) {
     case SAFETENSORS_SPACED:
-        return "white space inside the header: not written by the usual library";
+        return "the header contains white space, so the safetensors library did not write it";
     case SAFETENSORS_PADDED:
-        return "other padding behind the header than alignment needs";
+        return "the padding after the header differs from the padding that alignment requires";
     case SAFETENSORS_UNALIGNED:
-        return "the tensors begin at no multiple of 8: some programs cannot map the file";
+        return "the tensor data is not aligned to 8 bytes, so some programs cannot memory-map "
+               "the file";
     case SAFETENSORS_UNORDERED:
-        return "tensors are not listed in the order of their bytes";
+        return "the tensors are not listed in the order of their offsets";
     case SAFETENSORS_FIELDS:
-        return "a tensor has a field that the format does not know";
+        return "a tensor has a field that the format does not define";
     case SAFETENSORS_DTYPE:
-        return "a dtype that is not known here: its size is not checked";
+        return "a tensor has an unknown dtype, so its size was not checked";
     default:
         return "";
     }

@@ -139,8 +139,8 @@ static bool is_several(struct bytes text)
 
 static enum tally_err refuse_inner(struct tally_diag *diag)
 {
-    tally_diag_set(diag, "a statement lies inside of other JSON: put the bundle or envelope "
-                         "into a file of its own");
+    tally_diag_set(diag, "the statement is nested inside other JSON; put the bundle or "
+                         "envelope into a file of its own");
     return TALLY_E_MALFORMED;
 }
 
@@ -153,8 +153,9 @@ static enum tally_err read_broken(struct bytes text, struct tally_diag *diag)
     if (!looks_signed(text)) return TALLY_OK;
     if (json_scan_next(&scan, &item) == JSON_KIND_ARRAY) return refuse_inner(diag);
     if (is_several(text))
-        tally_diag_set(diag, "several statements in one file, and each gets a record of its "
-                             "own: split it into one statement a file ('split -l 1 FILE')");
+        tally_diag_set(diag,
+                       "the file contains several statements, and each needs its own record; "
+                       "split it into one file per statement ('split -l 1 FILE')");
     return TALLY_E_MALFORMED;
 }
 
@@ -167,7 +168,7 @@ enum tally_err attest_read(struct bytes document, struct arena *arena,
     size_t count = 4;
 
     if (document.size > ATTEST_SIZE_MAX) {
-        tally_diag_set(diag, "the document is longer than 128 MiB");
+        tally_diag_set(diag, "the document is larger than 128 MiB");
         return TALLY_E_TOO_LARGE;
     }
     hash_sha256(document.data, document.size, &view.digest);

@@ -41,7 +41,7 @@ static enum tally_err decode(const json_t *value, size_t size_max, struct arena 
     const char *text = json_string_value(value);
 
     if (text == NULL || length == 0 || length / 4 * 3 > size_max) {
-        tally_diag_set(diag, "%s is missing, no text or too long", what);
+        tally_diag_set(diag, "%s is missing, too long or not a string", what);
         return TALLY_E_MALFORMED;
     }
     char *copy = arena_alloc(arena, length + padding);
@@ -53,7 +53,7 @@ static enum tally_err decode(const json_t *value, size_t size_max, struct arena 
     memset(copy + length, '=', padding);
     *ret_bytes = bytes_of(to, base64_decoded_size(copy, length + padding));
     if (ret_bytes->size > 0 && base64_decode(copy, length + padding, to)) return TALLY_OK;
-    tally_diag_set(diag, "%s is no base64 text", what);
+    tally_diag_set(diag, "%s is not valid base64", what);
     return TALLY_E_MALFORMED;
 }
 
@@ -73,7 +73,7 @@ static enum tally_err take_certificate(const json_t *value, struct arena *arena,
     if (memmem(data.data, data.size, begin, sizeof begin - 1) != NULL)
         return pem_certificates(data, arena, to->certificates, &to->certificates_count, diag);
     if (to->certificates_count == PEM_CHAIN_MAX)
-        return fault(diag, "more than 16 certificates");
+        return fault(diag, "a signature has more than 16 certificates");
     to->certificates[to->certificates_count++] = data;
     return TALLY_OK;
 }
@@ -84,7 +84,7 @@ static enum tally_err read_signature(const json_t *value, struct arena *arena,
 {
     const json_t *others = json_object_get(value, "intermediates");
     enum tally_err err = decode(json_object_get(value, "sig"), DSSE_SIGNATURE_SIZE_MAX, arena,
-                                "the sig of a signature", &to->bytes, diag);
+                                "the 'sig' field of a signature", &to->bytes, diag);
 
     if (err == TALLY_OK)
         err = take_certificate(json_object_get(value, "cert"), arena, to, diag);
@@ -113,7 +113,8 @@ static enum tally_err read_envelope(const json_t *envelope, struct arena *arena,
                  diag);
     if (err != TALLY_OK) return err;
     if (count == 0) return fault(diag, "the envelope has no signatures");
-    if (count > DSSE_SIGNATURES_MAX) return fault(diag, "more than 16 signatures");
+    if (count > DSSE_SIGNATURES_MAX)
+        return fault(diag, "the envelope has more than 16 signatures");
     for (size_t i = 0; i < count && err == TALLY_OK; i++)
         err = read_signature(json_array_get(list, i), arena, &to->signatures[i], diag);
     to->signatures_count = (uint32_t)count;
@@ -130,7 +131,9 @@ static enum tally_err read_material(const json_t *material, struct arena *arena,
     enum tally_err err = TALLY_OK;
 
     if (one != NULL && list != NULL)
-        return fault(diag, "verificationMaterial has a certificate and a chain");
+        return fault(
+            diag,
+            "verificationMaterial must have a certificate or a certificate chain, not both");
     if (one != NULL) err = take_certificate(json_object_get(one, "rawBytes"), arena, to, diag);
     for (size_t i = 0; i < json_array_size(list) && err == TALLY_OK; i++)
         err = take_certificate(json_object_get(json_array_get(list, i), "rawBytes"), arena, to,
@@ -141,8 +144,10 @@ static enum tally_err read_material(const json_t *material, struct arena *arena,
 /* The signature of bytes that are somewhere else says nothing of what they are. */
 static enum tally_err refuse_blob(struct tally_diag *diag)
 {
-    return fault(diag, "it signs the bytes of one file (cosign sign-blob), and is no statement "
-                       "about files: have one made by model_signing or 'cosign attest-blob'");
+    return fault(
+        diag,
+        "the document is a signature of a single file (cosign sign-blob), not a statement that "
+        "lists files; create one with model_signing or 'cosign attest-blob'");
 }
 
 static enum tally_err read_bundle(const json_t *root, struct arena *arena,
@@ -154,10 +159,11 @@ static enum tally_err read_bundle(const json_t *root, struct arena *arena,
     if (envelope == NULL && json_object_get(root, "messageSignature") != NULL)
         return refuse_blob(diag);
     if (!json_is_object(envelope))
-        return fault(diag, "the bundle has no dsseEnvelope: nothing in it is signed");
+        return fault(diag,
+                     "the bundle has no dsseEnvelope, so it contains no signed statement");
     err = read_envelope(envelope, arena, to, diag);
     if (err == TALLY_OK && to->signatures_count != 1)
-        return fault(diag, "a bundle has exactly one signature; this one has more");
+        return fault(diag, "the bundle has several signatures, but must have exactly one");
     return err == TALLY_OK ? read_material(json_object_get(root, "verificationMaterial"), arena,
                                            &to->signatures[0], diag)
                            : err;
@@ -306,13 +312,13 @@ static enum tally_err verify_with(const struct verifier *verifier, const struct 
 
     if (err != TALLY_E_SIGNATURE) return err;
     if (pem_verify_sha256(key, verifier->message, signature->bytes) == TALLY_OK)
-        tally_diag_set(
-            diag,
-            "this key signed it with SHA-256, which older programs do on every curve: "
-            "have it signed anew (%s)",
-            pem_key_kind(key));
+        tally_diag_set(diag,
+                       "this key signed the document with SHA-256, as older tools do on every "
+                       "curve; have it signed again with %s",
+                       pem_key_kind(key));
     else
-        tally_diag_set(diag, "no signature in it is one of this key (%s)", pem_key_kind(key));
+        tally_diag_set(diag, "the document has no valid signature by this key (%s)",
+                       pem_key_kind(key));
     return err;
 }
 
@@ -326,7 +332,8 @@ static enum tally_err verify(const struct verifier *verifier,
     enum tally_err err = TALLY_OK;
 
     if (trust->root != NULL && signature->certificates_count == 0) {
-        tally_diag_set(diag, "it carries no certificate that could lead to the root");
+        tally_diag_set(
+            diag, "the signature has no certificate to verify against the root certificate");
         return TALLY_E_SIGNATURE;
     }
     if (trust->root != NULL)
@@ -337,7 +344,7 @@ static enum tally_err verify(const struct verifier *verifier,
     if (err != TALLY_OK) return err;
     const struct pem_key *key = trust->root != NULL ? own : trust->key;
     err = verify_with(verifier, key, signature, diag);
-    *ret_kind = verifier->old ? "ECDSA with SHA-256, as model_signing signed before 0.3"
+    *ret_kind = verifier->old ? "ECDSA with SHA-256, as used by model_signing before 0.3"
                               : pem_key_kind(key);
     pem_key_free(own);
     return err;

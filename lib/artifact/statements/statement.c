@@ -128,9 +128,12 @@ static enum tally_err take_entry(struct reader *reader, const char *name, const 
     if (own == NULL || entry->algorithm == NULL) return TALLY_E_NO_MEMORY;
     /* A subject may be something else than a file, known by no digest at all. */
     if (!read_digest(hex, entry) && (entry->kind != NULL || reader->model != NULL))
-        return fault(reader, "not a digest in hexadecimal, of the length of its kind: ", name);
+        return fault(reader,
+                     "the digest is not hexadecimal, or has the wrong length for its "
+                     "algorithm, in the entry ",
+                     name);
     if (entry->piece_size > 0 && !read_range(own, entry))
-        return fault(reader, "a piece of a file without its range: ", name);
+        return fault(reader, "the byte range is missing from the file shard ", name);
     return TALLY_OK;
 }
 
@@ -194,14 +197,14 @@ static enum tally_err check_model(struct reader *reader, const json_t *subjects)
     struct hash_state state;
 
     if (json_array_size(subjects) != 1)
-        return fault(reader, "a model signature has exactly one subject", "");
+        return fault(reader, "a model signature must have exactly one subject", "");
     hash_begin(&state);
     for (size_t i = 0; i < reader->count; i++)
         hash_update(&state, reader->entries[i].digest, reader->entries[i].digest_size);
     hash_finish(&state, &have);
     if (read_digest(hex, &model) && memcmp(model.digest, have.bytes, TALLY_HASH_BYTES) == 0)
         return TALLY_OK;
-    return fault(reader, "the digest of the model is not that of its list of files", "");
+    return fault(reader, "the model's digest does not match the signature's list of files", "");
 }
 
 /* The files of a model, each with one digest, or one for each piece of it. */
@@ -223,7 +226,8 @@ static enum tally_err read_resources(struct reader *reader, const json_t *subjec
         read_algorithm(text_of(resource, "algorithm"), entry);
         if (shards && shard_size > 0) entry->piece_size = (uint64_t)shard_size;
         if (shards && entry->piece_size == 0)
-            return fault(reader, "the size of the pieces of files is missing", "");
+            return fault(
+                reader, "the model signature lists file shards, but shard_size is missing", "");
         if (!known) { /* pieces of another sort */
             entry->kind = NULL;
             entry->algorithm = method;
@@ -301,9 +305,9 @@ static enum tally_err make_files(struct reader *reader, struct statement *statem
         struct statement_file *file = &files[statement->files_count++];
 
         if (after < 0)
-            return fault(reader, "the pieces do not follow each other of ", at->name);
+            return fault(reader, "the shards are not contiguous in the file ", at->name);
         if (statement->is_model && at > reader->entries && strcmp(at[-1].name, at->name) == 0)
-            return fault(reader, "the model has a file twice: ", at->name);
+            return fault(reader, "the model signature lists a file twice: ", at->name);
         *file = (struct statement_file){
             .name = at->name, .algorithm = at->algorithm, .size = at[after].end};
         statement->in_pieces = statement->in_pieces || at->piece_size > 0;
@@ -351,9 +355,9 @@ static enum tally_err read_type(struct reader *reader, const json_t *root,
     const char *type = text_of(root, "predicateType");
 
     if (!statement_is(text_of(root, "_type")))
-        return fault(reader, "the payload is no in-toto statement", "");
+        return fault(reader, "the payload is not an in-toto statement", "");
     if (type[0] == '\0' || strlen(type) > LIMIT_TEXT_SIZE)
-        return fault(reader, "predicateType of the statement is missing or too long", "");
+        return fault(reader, "the statement's predicateType is missing or too long", "");
     for (size_t i = 0; i < sizeof model_types / sizeof model_types[0]; i++)
         if (strcmp(model_types[i].type, type) == 0) reader->model = &model_types[i];
     statement->is_model = reader->model != NULL;

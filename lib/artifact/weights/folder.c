@@ -56,7 +56,7 @@ static enum tally_err classify_all(struct folder *folder)
 
         item->file = &manifest->files[i];
         if (classify_file(folder->root, item->file, &item->class) == TALLY_OK) continue;
-        tally_diag_set(folder->diag, "%s/%s: it cannot be read, or has changed: try again",
+        tally_diag_set(folder->diag, "%s/%s: the file cannot be read or has changed; try again",
                        folder->directory, item->file->path);
         return TALLY_E_IO;
     }
@@ -85,7 +85,8 @@ static enum tally_err read_tensors(struct folder *folder, struct manifest_hash h
     for (size_t i = 0; err == TALLY_OK && i < count; i++) {
         if (hash_equal(&files[i].digest, &manifest_find(manifest, files[i].path)->digest))
             continue;
-        tally_diag_set(folder->diag, "%s/%s: it changed while the folder was read: try again",
+        tally_diag_set(folder->diag,
+                       "%s/%s: the file changed while the folder was being read; try again",
                        folder->directory, files[i].path);
         return TALLY_E_MISMATCH;
     }

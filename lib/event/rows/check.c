@@ -48,10 +48,10 @@ static enum tally_err check_bytes(const struct event_field *row, struct bytes va
     case FORM_HASH:
         if (value.size != 32) return wrong(place, "must have 32 bytes");
         if (event_hash_plausible(value)) return TALLY_OK;
-        return wrong(place, "is a placeholder: give the SHA-256 of the real bytes");
+        return wrong(place, "is a placeholder; give the SHA-256 of the real data");
     case FORM_KEY:
         if (value.size == EVENT_KEY_BYTES) return TALLY_OK;
-        return wrong(place, "must be an Ed25519 key of 32 bytes");
+        return wrong(place, "must be a 32-byte Ed25519 key");
     default:
         ASSERT(row->form == FORM_BYTES);
         if (value.size >= row->min && value.size <= row->max) return TALLY_OK;
@@ -71,16 +71,16 @@ static enum tally_err check_string(const struct event_field *row, const char *va
     switch (row->form) {
     case FORM_SEGMENT:
         if (event_segment_valid(value)) return TALLY_OK;
-        return wrong(place, "must be 1 to 64 of a-z 0-9 . _ - (not . or ..)");
+        return wrong(place, "must be 1 to 64 characters from a-z 0-9 . _ - (and not . or ..)");
     case FORM_SUBJECT:
         if (event_subject_fits(row->kind, event_subject_kind(value, NULL))) return TALLY_OK;
         (void)snprintf(text, sizeof text, "must be %s",
-                       row->kind == SUBJECT_ANY ? "a subject, as model/m"
+                       row->kind == SUBJECT_ANY ? "a subject, such as model/m"
                                                 : event_subject_form(row->kind));
         return wrong(place, text);
     case FORM_SCOPE:
         if (event_scope_valid(value)) return TALLY_OK;
-        return wrong(place, "must be the first segments of a subject, as in model/m");
+        return wrong(place, "must be a subject or its leading segments, such as model/m");
     default:
         ASSERT(row->form == FORM_TEXT);
         if (row->printable && !event_text_printable(value))
@@ -99,8 +99,8 @@ static enum tally_err check_enum(const struct event_field *row,
     char text[128];
 
     if (value != 0 || row->optional) return TALLY_OK; /* canon.c: it is registered */
-    (void)snprintf(text, sizeof text, "is missing: a name of %s, as %s", values->short_name,
-                   values->values[1].name);
+    (void)snprintf(text, sizeof text, "is missing; give a value of %s, such as %s",
+                   values->short_name, values->values[1].name);
     return wrong(place, text);
 }
 
@@ -193,7 +193,7 @@ static enum tally_err check_list(const struct event_field *row,
 
         if (err != TALLY_OK) return err;
         if (i > 0 && row->sorted && !ascends(field, items + (i - 1) * size, items + i * size)) {
-            return wrong(place, "must be ascending, each once");
+            return wrong(place, "must be sorted in ascending order, without duplicates");
         }
     }
     return TALLY_OK;

@@ -9,57 +9,71 @@
 #include "event/rows/rows.h"
 
 static const struct event_field member[] = {
-    FIELD_NUMBER("id", 1, 0, "4", "1 and up; never used again"),
-    FIELD_SEGMENT("name", "n4", "its name"),
-    FIELD_SEGMENT("site", "oslo", "where it stands"),
-    FIELD_KEY("log_key", "signs checkpoints"),
-    FIELD_KEY("cosign_key", "cosigns checkpoints"),
-    FIELD_KEY("peer_key", "signs block headers and hellos"),
-    FIELD_NUMBER("incarnation", 1, 0, "7234", "a random number, born with the node's keys"),
-    FIELD_ENUM("role", "what it may do"),
-    FIELD_TEXT("peer_url", NULL, "where it listens for members", MAYBE, .max = LIMIT_URL_SIZE),
-    FIELD_TEXT("client_url", NULL, "and for clients", MAYBE, .max = LIMIT_URL_SIZE),
-    FIELD_KEY("tls_key", "of its certificate; from feature level 3 on", MAYBE),
+    FIELD_NUMBER("id", 1, 0, "4", "the member's id; ids start at 1 and are never reused"),
+    FIELD_SEGMENT("name", "n4", "the member's name"),
+    FIELD_SEGMENT("site", "oslo", "the member's site"),
+    FIELD_KEY("log_key", "the key that signs checkpoints"),
+    FIELD_KEY("cosign_key", "the key that cosigns checkpoints"),
+    FIELD_KEY("peer_key", "the key that signs block headers and peer handshakes"),
+    FIELD_NUMBER("incarnation", 1, 0, "7234",
+                 "a random number generated together with the node's keys"),
+    FIELD_ENUM("role", "whether the member is a voter or a learner"),
+    FIELD_TEXT("peer_url", NULL, "the URL at which other members reach it", MAYBE,
+               .max = LIMIT_URL_SIZE),
+    FIELD_TEXT("client_url", NULL, "the URL at which clients reach it", MAYBE,
+               .max = LIMIT_URL_SIZE),
+    FIELD_KEY("tls_key", "the key of its TLS certificate; requires feature level 3", MAYBE),
 };
 static const struct event_message part_member = EVENT_MESSAGE(member, member);
 
 enum { POLICY_TEXT_MAX = 4095 };
 #define POLICY_LINES                                                                           \
     FIELD_TEXT("publication_policy", "group g 1 n1\nquorum g\n",                               \
-               "its lines 'group' and 'quorum', complete", .max = POLICY_TEXT_MAX)
+               "the complete 'group' and 'quorum' lines of the publication policy",            \
+               .max = POLICY_TEXT_MAX)
 
 static const struct event_field config[] = {
-    FIELD_NUMBER("version", 1, 0, "1", "counts the changes of members"),
-    FIELD_BYTES("previous_digest", 0, 32, "SHA-256 of the Config before", MAYBE),
-    FIELD_NUMBER("authorising_index", 0, 0, NULL, "the record that allowed it"),
-    FIELD_PART("members", &part_member, "all of them, by id"),
+    FIELD_NUMBER("version", 1, 0, "1", "the version of the membership configuration"),
+    FIELD_BYTES("previous_digest", 0, 32,
+                "the SHA-256 of the previous membership configuration", MAYBE),
+    FIELD_NUMBER("authorising_index", 0, 0, NULL,
+                 "the index of the record that authorised this configuration"),
+    FIELD_PART("members", &part_member, "all members, sorted by id"),
     POLICY_LINES,
-    FIELD_KEY("log_key", "of the ledger: all members sign checkpoints with it", MAYBE),
+    FIELD_KEY("log_key", "the ledger's log key, with which all members sign checkpoints",
+              MAYBE),
 };
 static const struct event_message part_config = EVENT_MESSAGE(config, config);
 
 static const struct event_field genesis_principal[] = {
-    FIELD_SEGMENT("id", "alice", "principal/<id>"),
-    FIELD_ENUM("kind", "what it is"),
-    FIELD_KEY("public_keys", "keys that speak for it", MAYBE),
-    FIELD_SEGMENT("roles", "admin", "its roles, everywhere and for ever", MAYBE, SORTED),
+    FIELD_SEGMENT("id", "alice", "the <id> in principal/<id>"),
+    FIELD_ENUM("kind", "the kind of principal"),
+    FIELD_KEY("public_keys", "the principal's public keys", MAYBE),
+    FIELD_SEGMENT("roles", "admin", "the principal's roles, without scope or expiry", MAYBE,
+                  SORTED),
 };
 static const struct event_message part_genesis_principal =
     EVENT_MESSAGE(genesis_principal, genesis_principal);
 
 static const struct event_field ledger_genesis[] = {
-    FIELD_SEGMENT("name", "acme-ledger", "of the ledger", INTO(genesis.name)),
-    FIELD_NUMBER("feature_level", 1, LEVEL_NEWEST, "1", "which rules hold",
+    FIELD_SEGMENT("name", "acme-ledger", "the name of the ledger", INTO(genesis.name)),
+    FIELD_NUMBER("feature_level", 1, LEVEL_NEWEST, "1",
+                 "the feature level, which selects the rules that apply",
                  INTO(genesis.feature_level)),
-    FIELD_PART("config", &part_config, "the members, and when a checkpoint is published"),
-    FIELD_KEY("root_keys", "Ed25519 public keys, 1 to 16", INTO_LIST(genesis.root_keys)),
-    FIELD_NUMBER("root_threshold", 1, LIMIT_ROOT_THRESHOLD, "1", "so many of them together",
+    FIELD_PART("config", &part_config,
+               "the members, and the quorum needed to publish a checkpoint"),
+    FIELD_KEY("root_keys", "the 1 to 16 Ed25519 public root keys",
+              INTO_LIST(genesis.root_keys)),
+    FIELD_NUMBER("root_threshold", 1, LIMIT_ROOT_THRESHOLD, "1",
+                 "the number of root keys that must sign together",
                  INTO(genesis.root_threshold)),
-    FIELD_PART("principals", &part_genesis_principal, "who exists, by id", MAYBE, SHOWN),
-    FIELD_NUMBER("stolen_keys", 0, 0, NULL, "node keys that a verifier's policy tolerates",
+    FIELD_PART("principals", &part_genesis_principal, "the initial principals, sorted by id",
+               MAYBE, SHOWN),
+    FIELD_NUMBER("stolen_keys", 0, 0, NULL,
+                 "the number of compromised node keys that a verifier's trust file tolerates",
                  INTO(genesis.stolen_keys)),
-    FIELD_BYTES("policy", 0, 40960, "compiled, in force from the beginning", MAYBE,
-                INTO(genesis.policy)),
+    FIELD_BYTES("policy", 0, 40960, "the compiled policy that is in force from the start",
+                MAYBE, INTO(genesis.policy)),
 };
 static const char *check_genesis(const Tally__Event *event)
 {
@@ -69,23 +83,24 @@ static const char *check_genesis(const Tally__Event *event)
         return "ledger_genesis.root_keys must have 1 to 16 elements";
     }
     if (!level_known(genesis->feature_level)) {
-        return "ledger_genesis.feature_level is one that this program does not know";
+        return "ledger_genesis.feature_level is not supported by this version of Tally";
     }
     if (genesis->policy.len > 0 && genesis->feature_level < LEVEL_STANDING)
         return "ledger_genesis.policy needs feature level 3";
     if (genesis->config->log_key.len > 0)
-        return "ledger_genesis.config.log_key must be absent: the first leader draws it";
+        return "ledger_genesis.config.log_key must be absent, because the first leader "
+               "generates it";
     for (size_t i = 0; i < genesis->config->n_members; i++) {
         if (genesis->config->members[i]->tls_key.len > 0 &&
             genesis->feature_level < LEVEL_STANDING)
             return "ledger_genesis.config.members.tls_key needs feature level 3";
     }
     if (genesis->root_threshold > genesis->n_root_keys) {
-        return "ledger_genesis.root_threshold must be 1 to the number of root keys";
+        return "ledger_genesis.root_threshold must be between 1 and the number of root keys";
     }
     for (size_t i = 1; i < genesis->n_principals; i++) {
         if (strcmp(genesis->principals[i - 1]->id, genesis->principals[i]->id) >= 0) {
-            return "ledger_genesis.principals must be ascending by id, each once";
+            return "ledger_genesis.principals must be sorted by id, without duplicates";
         }
     }
     for (size_t i = 0; i < genesis->n_principals; i++) {
@@ -124,17 +139,21 @@ static bool view_genesis(const Tally__Event *event, struct arena *arena, struct 
     to->genesis.config = canon_pack(from->config, arena);
     return principals != NULL && to->genesis.config.data != NULL;
 }
-EVENT_TYPE(ledger_genesis, "ledger.genesis", "the ledger begins", .subject = SUBJECT_LEDGER,
-           .need = NEED_NOTHING, .head = HEAD_MOVES, .effect = EFFECT_REGISTERS,
-           .closed = "a ledger begins once: 'tally genesis' makes this event", .policy = 0,
+EVENT_TYPE(ledger_genesis, "ledger.genesis", "the ledger was created",
+           .subject = SUBJECT_LEDGER, .need = NEED_NOTHING, .head = HEAD_MOVES,
+           .effect = EFFECT_REGISTERS,
+           .closed = "this event occurs only once, and 'tally genesis' creates it", .policy = 0,
            .check = check_genesis, .view = view_genesis);
 
 static const struct event_field ledger_member_changed[] = {
-    FIELD_ENUM("action", "what changes"),
-    FIELD_PART("member", &part_member, "as it is from then on, or as it stands"),
+    FIELD_ENUM("action", "the kind of membership change"),
+    FIELD_PART("member", &part_member,
+               "the member after the change or, for a removal, before it"),
     POLICY_LINES,
-    FIELD_NUMBER("config_version", 2, 0, "2", "of the Config that follows"),
-    FIELD_FLAG("new_log_key", "the leader draws another log key; from feature level 3 on"),
+    FIELD_NUMBER("config_version", 2, 0, "2",
+                 "the version of the resulting membership configuration"),
+    FIELD_FLAG("new_log_key",
+               "whether the leader generates a new log key; requires feature level 3"),
 };
 static const char *check_member_changed(const Tally__Event *event)
 {
@@ -144,7 +163,7 @@ static const char *check_member_changed(const Tally__Event *event)
         return NULL;
     }
     return "ledger_member_changed.member needs an id, a name and a site (a-z 0-9 . _ -), three "
-           "different keys of 32 bytes, an incarnation and a role; URLs have at most 256 "
+           "different 32-byte keys, an incarnation and a role; URLs may have at most 256 "
            "characters";
 }
 static bool view_member_changed(const Tally__Event *event, struct arena *arena,
@@ -159,27 +178,28 @@ static bool view_member_changed(const Tally__Event *event, struct arena *arena,
     change->config_version = from->config_version;
     change->new_log_key = from->new_log_key != 0;
     if (ledger_member_take(from->member, &change->member, NULL) != TALLY_OK) {
-        UNREACHABLE("event_check took it");
+        UNREACHABLE("event_check accepted an invalid member");
     }
     to->member_changed = change;
     return true;
 }
-EVENT_TYPE(ledger_member_changed, "ledger.member_changed",
-           "a change of the members is authorised", .subject = SUBJECT_LEDGER, .roles = ADMIN,
-           .need = NEED_NOTHING, .head = HEAD_MOVES, .policy = 1, .check = check_member_changed,
-           .view = view_member_changed);
+EVENT_TYPE(ledger_member_changed, "ledger.member_changed", "a membership change was authorised",
+           .subject = SUBJECT_LEDGER, .roles = ADMIN, .need = NEED_NOTHING, .head = HEAD_MOVES,
+           .policy = 1, .check = check_member_changed, .view = view_member_changed);
 
 static const struct event_field level_support[] = {
-    FIELD_NUMBER("member", 1, 0, "1", "its id"),
-    FIELD_BYTES("signature", SIGN_SIGNATURE_BYTES, SIGN_SIGNATURE_BYTES,
-                "by its peer key: its tallyd knows the level"),
+    FIELD_NUMBER("member", 1, 0, "1", "the member's id"),
+    FIELD_BYTES(
+        "signature", SIGN_SIGNATURE_BYTES, SIGN_SIGNATURE_BYTES,
+        "a signature by the member's peer key, stating that its tallyd supports the level"),
 };
 static const struct event_message part_level_support =
     EVENT_MESSAGE(level_support, level_support);
 
 static const struct event_field ledger_upgraded[] = {
-    FIELD_NUMBER("feature_level", 2, 0, "2", "the next one", INTO(upgraded.level)),
-    FIELD_PART("support", &part_level_support, "of every voter, by member"),
+    FIELD_NUMBER("feature_level", 2, 0, "2", "the next feature level", INTO(upgraded.level)),
+    FIELD_PART("support", &part_level_support,
+               "a statement of support from every voter, sorted by member id"),
 };
 static const char *check_upgraded(const Tally__Event *event)
 {
@@ -187,7 +207,7 @@ static const char *check_upgraded(const Tally__Event *event)
 
     for (size_t i = 1; i < upgraded->n_support; i++) {
         if (upgraded->support[i - 1]->member >= upgraded->support[i]->member)
-            return "ledger_upgraded.support must be ascending by member, each once";
+            return "ledger_upgraded.support must be sorted by member, without duplicates";
     }
     return NULL;
 }
@@ -206,16 +226,18 @@ static bool view_upgraded(const Tally__Event *event, struct arena *arena, struct
     return support != NULL;
 }
 EVENT_TYPE(ledger_upgraded, "ledger.upgraded",
-           "the rules of the next feature level hold from here on", .subject = SUBJECT_LEDGER,
+           "the ledger was upgraded to the next feature level", .subject = SUBJECT_LEDGER,
            .roles = ADMIN, .head = HEAD_MOVES, .policy = 2, .check = check_upgraded,
            .view = view_upgraded);
 
 static const struct event_field root_rotated[] = {
-    FIELD_KEY("root_keys", "all root keys from then on, ascending; 1 to 16", SORTED,
+    FIELD_KEY("root_keys", "the complete new set of 1 to 16 root keys, sorted", SORTED,
               INTO_LIST(root_rotated.keys)),
-    FIELD_NUMBER("root_threshold", 1, LIMIT_ROOT_THRESHOLD, "1", "so many of them together",
+    FIELD_NUMBER("root_threshold", 1, LIMIT_ROOT_THRESHOLD, "1",
+                 "the number of root keys that must sign together",
                  INTO(root_rotated.threshold)),
-    FIELD_HASH("previous", "the event that set the keys before", INTO(root_rotated.previous)),
+    FIELD_HASH("previous", "the hash of the event that set the previous root keys",
+               INTO(root_rotated.previous)),
 };
 static const char *check_root(const Tally__Event *event)
 {
@@ -225,7 +247,7 @@ static const char *check_root(const Tally__Event *event)
         return "root_rotated.root_keys must have 1 to 16 elements";
     }
     if (root->root_threshold > root->n_root_keys) {
-        return "root_rotated.root_threshold must be 1 to the number of root keys";
+        return "root_rotated.root_threshold must be between 1 and the number of root keys";
     }
     /* So its record is never cut, and always shows the new keys that signed it. */
     if (event->n_artifacts > 0 || event->n_refs > 0 || event->n_commitments > 0) {
@@ -233,15 +255,19 @@ static const char *check_root(const Tally__Event *event)
     }
     return NULL;
 }
-EVENT_TYPE(root_rotated, "root.rotated", "the root keys are others", .subject = SUBJECT_LEDGER,
-           .head = HEAD_MOVES, .policy = 3, .level = LEVEL_ROOT_KEYS, .check = check_root);
+EVENT_TYPE(root_rotated, "root.rotated", "the root keys were replaced",
+           .subject = SUBJECT_LEDGER, .head = HEAD_MOVES, .policy = 3, .level = LEVEL_ROOT_KEYS,
+           .check = check_root);
 
 static const struct event_field policy_published[] = {
-    FIELD_NUMBER("version", 1, 0, "1", "1, 2, ...", INTO(policy_published.version)),
-    FIELD_HASH("previous_digest", "SHA-256 of the policy before; absent in version 1", MAYBE,
-               INTO(policy_published.previous_digest)),
-    FIELD_BYTES("policy", 1, 40960, "compiled, complete", INTO(policy_published.policy)),
-    FIELD_NUMBER("delay_ms", 0, 0, "86400000", "in force so long after its record",
+    FIELD_NUMBER("version", 1, 0, "1", "the policy's version number, counted from 1",
+                 INTO(policy_published.version)),
+    FIELD_HASH("previous_digest", "the SHA-256 of the previous policy; absent in version 1",
+               MAYBE, INTO(policy_published.previous_digest)),
+    FIELD_BYTES("policy", 1, 40960, "the complete compiled policy",
+                INTO(policy_published.policy)),
+    FIELD_NUMBER("delay_ms", 0, 0, "86400000",
+                 "the delay between this record and the policy taking effect",
                  INTO(policy_published.delay_ms)),
 };
 static const char *check_policy(const Tally__Event *event)
@@ -250,27 +276,31 @@ static const char *check_policy(const Tally__Event *event)
 
     if ((policy->version == 1) == (policy->previous_digest.len == 0)) return NULL;
     return policy->version == 1 ? "policy_published.previous_digest must be absent in version 1"
-                                : "policy_published.previous_digest is missing: give the "
-                                  "SHA-256 of the policy before";
+                                : "policy_published.previous_digest is missing; give the "
+                                  "SHA-256 of the previous policy";
 }
-EVENT_TYPE(policy_published, "policy.published", "a version of a policy holds after a delay",
+EVENT_TYPE(policy_published, "policy.published",
+           "a policy version was published, and takes effect after its delay",
            .subject = SUBJECT_POLICY, .roles = ADMIN, .need = NEED_NOTHING, .head = HEAD_MOVES,
            .policy = 4, .check = check_policy);
 
 static const struct event_field audit_exported[] = {
-    FIELD_NUMBER("from_size", 0, 0, NULL, "the first record that was taken out"),
-    FIELD_NUMBER("to_size", 1, 0, "1", "one behind the last; at most the size of the ledger",
+    FIELD_NUMBER("from_size", 0, 0, NULL, "the index of the first exported record"),
+    FIELD_NUMBER("to_size", 1, 0, "1",
+                 "the index after the last exported record; at most the size of the ledger",
                  INTO(audit_exported.to_size)),
-    FIELD_HASH("root", "of the tree of to_size records"),
-    FIELD_ENUM("purpose", "what for"),
-    FIELD_SUBJECT("recipient", SUBJECT_ORGANISATION, "organisation/acme", "for whom", MAYBE,
+    FIELD_HASH("root", "the Merkle root of the first to_size records"),
+    FIELD_ENUM("purpose", "the purpose of the export"),
+    FIELD_SUBJECT("recipient", SUBJECT_ORGANISATION, "organisation/acme",
+                  "the organisation that receives the export", MAYBE,
                   INTO(audit_exported.recipient)),
 };
 static const char *check_exported(const Tally__Event *event)
 {
     if (event->audit_exported->from_size < event->audit_exported->to_size) return NULL;
-    return "audit_exported.to_size must be above from_size: the records [from_size, to_size)";
+    return "audit_exported.to_size must be greater than from_size; the exported range is "
+           "[from_size, to_size)";
 }
-EVENT_TYPE(audit_exported, "audit.exported", "a part of the log was taken out",
+EVENT_TYPE(audit_exported, "audit.exported", "a range of the log was exported",
            .subject = SUBJECT_LEDGER, .roles = AUDITOR | ADMIN, .policy = 18,
            .check = check_exported);
