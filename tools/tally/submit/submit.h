@@ -49,7 +49,8 @@ struct json_t;
 #define SUBMIT_DENIAL                                                                          \
     {                                                                                          \
         .name = "record-denial", .type = CLI_FLAG,                                             \
-        .text = "have it recorded, too, when it is denied for a slip, which else is only said" \
+        .text = "record the denial even if only a precondition failed (default: print it and " \
+                "record nothing)"                                                              \
     }
 
 /* Of their exit statuses. */
