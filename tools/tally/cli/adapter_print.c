@@ -86,12 +86,12 @@ static void print_settings(struct cli *cli, const struct adapter_view *view)
 
 static void print_config(struct cli *cli, const struct adapter_view *view)
 {
-    static const char *const bases[] = {"", "a name, which names no bytes",
-                                        "a path, which means nothing elsewhere"};
+    static const char *const bases[] = {"", "a name only; it does not identify an artifact",
+                                        "a local path; it has no meaning on other machines"};
     char hex[OUT_HEX_SIZE];
 
     if (!view->found) {
-        out_line(cli, "config", "none that is known");
+        out_line(cli, "config", "no configuration file in a known format");
         return;
     }
     out_line(cli, "config", "%s %s", out_hex(view->raw_digest.bytes, hex), view->file);
@@ -134,7 +134,7 @@ static void print_weights(struct cli *cli, const struct adapter_weights *weights
     for (uint32_t i = 0; i < view->metadata_count && i < SHOWN_MAX; i++)
         out_line(cli, "", "%.100s = %.400s", view->metadata[i].key, view->metadata[i].value);
     if (view->metadata_count > SHOWN_MAX)
-        out_line(cli, "", "and %u more texts (--json shows all)",
+        out_line(cli, "", "and %u more metadata entries (--json shows all)",
                  view->metadata_count - SHOWN_MAX);
 }
 

@@ -32,7 +32,7 @@ static void print_signature(struct cli *cli, const struct attest_found *found)
 
     if (found->verdict == ATTEST_UNSIGNED) {
         out_line(cli, "signature",
-                 "none: only the bytes are recorded, nobody vouches for them");
+                 "none: the document is unsigned, and only its digest is recorded");
     } else if (found->verdict == ATTEST_FAILED) {
         out_line(cli, "signature", "does not verify with %s: %s", found->trust_option,
                  found->why.text);
@@ -43,8 +43,8 @@ static void print_signature(struct cli *cli, const struct attest_found *found)
     }
     if (result->time_unproven)
         out_line(cli, "time",
-                 "unproven: its certificate is not valid now, and no time that we trust shows "
-                 "that it was when it signed");
+                 "unproven: the certificate is not currently valid, and no trusted timestamp "
+                 "shows that it was valid at the time of signing");
 }
 
 static void print_files(struct cli *cli, const struct attest_found *found)
@@ -53,13 +53,15 @@ static void print_files(struct cli *cli, const struct attest_found *found)
 
     if (found->view.statement.files_count == 0) return;
     if (!found->has_directory) {
-        out_line(cli, "files", "%" PRIu32 " named, not compared: say --dir=DIR",
+        out_line(cli, "files",
+                 "%" PRIu32
+                 " listed in the statement but not compared; add --dir=DIR to compare them",
                  found->view.statement.files_count);
         return;
     }
     out_line(cli, "files",
              "%" PRIu32 " match, %" PRIu32 " differ, %" PRIu32 " missing, %" PRIu32
-             " not compared; %zu of the directory not named",
+             " not compared; %zu in the directory but not in the statement",
              counts[COMPARE_MATCHES], counts[COMPARE_DIFFERS], counts[COMPARE_MISSING],
              counts[COMPARE_NOT_COMPARED] + counts[COMPARE_NO_PART], found->compared.unnamed);
 }
@@ -77,18 +79,20 @@ void attest_print(struct cli *cli, const struct attest_found *found)
     print_files(cli, found);
     out_line(cli, "unchecked", "%s",
              found->verdict == ATTEST_UNSIGNED
-                 ? "whether it is true what it says"
-                 : "whether it is true what it says; revocation of keys; timestamps and "
-                   "transparency logs in the bundle");
+                 ? "whether the document's claims are true"
+                 : "whether the document's claims are true; key revocation; timestamps and "
+                   "transparency log entries in the bundle");
 }
 
 void attest_warn(struct cli *cli, const struct attest_found *found)
 {
     static const char *const words[] = {
         [COMPARE_DIFFERS] = "differs from the statement",
-        [COMPARE_MISSING] = "is in the statement and not in the directory",
-        [COMPARE_NOT_COMPARED] = "is not compared: the statement knows it by",
-        [COMPARE_NO_PART] = "is in the statement and no part of what is recorded",
+        [COMPARE_MISSING] = "is listed in the statement but missing from the directory",
+        [COMPARE_NOT_COMPARED] =
+            "was not compared, because the statement uses the unsupported digest algorithm",
+        [COMPARE_NO_PART] = "is listed in the statement but is an ignored file, which is not "
+                            "part of the artifact",
     };
     const struct statement *statement = &found->view.statement;
     uint32_t told = 0, left = 0;
@@ -99,7 +103,7 @@ void attest_warn(struct cli *cli, const struct attest_found *found)
 
         if (match == COMPARE_MATCHES) continue;
         if (told++ < LISTED_MAX)
-            cli_note(cli, "%s %s%s%s", file->name[0] == '\0' ? "a subject" : file->name,
+            cli_note(cli, "%s %s%s%s", file->name[0] == '\0' ? "an unnamed entry" : file->name,
                      words[match], match == COMPARE_NOT_COMPARED ? " " : "",
                      match == COMPARE_NOT_COMPARED ? file->algorithm : "");
         else
@@ -108,7 +112,7 @@ void attest_warn(struct cli *cli, const struct attest_found *found)
     for (size_t i = 0; i < found->manifest.files_count; i++) {
         if (found->compared.named[i]) continue;
         if (told++ < LISTED_MAX)
-            cli_note(cli, "%s is not named by the statement", found->manifest.files[i].path);
+            cli_note(cli, "%s is not listed in the statement", found->manifest.files[i].path);
         else
             left++;
     }

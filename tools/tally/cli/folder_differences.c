@@ -25,16 +25,18 @@ static size_t find_differences(const struct tally_manifest_file *recorded, size_
         const int order = i == count                   ? 1
                           : j == manifest->files_count ? -1
                                                        : strcmp(then->path, now->path);
-        struct difference one = {order < 0 ? "is missing" : "was not recorded",
+        struct difference one = {order < 0 ? "is missing"
+                                           : "is not part of the recorded artifact",
                                  order < 0 ? then->path : now->path};
 
         i += order <= 0 ? 1 : 0;
         j += order >= 0 ? 1 : 0;
         if (order == 0) {
             if (memcmp(then->digest.bytes, now->digest.bytes, TALLY_HASH_BYTES) == 0) continue;
-            one.what = now->size < then->size   ? "is shorter than it was"
-                       : now->size > then->size ? "is longer than it was"
-                                                : "has other content";
+            one.what = now->size < then->size ? "is shorter than the recorded file"
+                       : now->size > then->size
+                           ? "is longer than the recorded file"
+                           : "has different content from the recorded file";
         }
         if (differences < DIFFERENCES_MAX) found[differences] = one;
         differences++;
@@ -66,8 +68,9 @@ void folder_differences(struct cli *cli, const char *receipt,
             cli_note(cli, "and %zu more files", differences - DIFFERENCES_MAX);
     } else {
         cli_note(cli,
-                 "recorded were %llu files with %llu bytes, here are %zu with %llu; which ones "
-                 "differ would be in the list that 'tally register' wrote: %s",
+                 "the recorded artifact has %llu files with %llu bytes, and the directory has "
+                 "%zu files with %llu bytes; the files that differ cannot be named without the "
+                 "file list that 'tally register' wrote: %s",
                  (unsigned long long)recorded->file_count, (unsigned long long)recorded->size,
                  manifest->files_count, (unsigned long long)manifest->size, diag.text);
     }

@@ -44,13 +44,15 @@ static enum tally_err take_signer(struct pending *pending, const struct batch_si
 
     if (want == NULL || want->meaning != signer->meaning ||
         signed_by(pending, &signer->key_id)) {
-        tally_diag_set(diag, "a signature that the event does not require, or one twice");
+        tally_diag_set(
+            diag,
+            "the file contains a duplicate signature, or one that the event does not require");
         return TALLY_E_SIGNERS;
     }
     batch_message(&pending->event.ledger_id, signer->meaning, 1, &pending->event.hash, message);
     if (sign_verify(signer->public_key, message, sizeof message, signer->signature,
                     sizeof signer->signature) != TALLY_OK) {
-        tally_diag_set(diag, "a signature in it does not verify");
+        tally_diag_set(diag, "a signature in the file does not verify");
         return TALLY_E_SIGNATURE;
     }
     pending->signers[pending->signers_count++] = *signer;
@@ -64,7 +66,7 @@ enum tally_err pending_new(struct bytes event, struct arena *arena, struct pendi
     const enum tally_err err = event_decode(event, arena, &ret_pending->event, diag);
     if (err != TALLY_OK) return err;
     if (ret_pending->event.type == EVENT_LEDGER_GENESIS) {
-        tally_diag_set(diag, "a genesis is not appended: see 'tally help genesis'");
+        tally_diag_set(diag, "a genesis event cannot be appended; see 'tally help genesis'");
         return TALLY_E_INVALID;
     }
     ASSERT(ret_pending->event.signers_count <= LIMIT_EVENT_SIGNERS);
@@ -88,7 +90,9 @@ enum tally_err pending_parse(struct bytes file, struct arena *arena,
                     &events_count, &signers, &signers_count, diag);
     if (err != TALLY_OK) return err;
     if (events_count != 1) {
-        tally_diag_set(diag, "it holds %u events instead of one", events_count);
+        tally_diag_set(
+            diag, "the file contains %u events, but a .pending file must contain exactly one",
+            events_count);
         return TALLY_E_MALFORMED;
     }
     err = pending_new(events[0], arena, ret_pending, diag);
@@ -143,7 +147,7 @@ enum tally_err pending_sign(struct pending *pending, const struct sign_key *key,
         char hex[2 * TALLY_HASH_BYTES + 1];
 
         bytes_hex(key_id.bytes, TALLY_HASH_BYTES, hex);
-        tally_diag_set(diag, "the event's required_signers do not name this key (key id %s)",
+        tally_diag_set(diag, "this key (key id %s) is not one of the event's required_signers",
                        hex);
         return TALLY_E_SIGNERS;
     }

@@ -72,18 +72,19 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "files", .type = CLI_FLAG, .text = "list the files with size and SHA-256"},
+    {.name = "files", .type = CLI_FLAG, .text = "list each file with its size and SHA-256"},
     {.name = "with-leftovers",
      .type = CLI_FLAG,
-     .text = "count them, too: the root that the first release recorded"},
+     .text = "include the files that are normally ignored; this gives the manifest root that "
+             "Tally's first release recorded"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID,
-     "a special file, a link to one or to a directory, or two paths too alike"},
-    {TALLY_E_NOT_FOUND, "no such directory, or no file in it"},
+    {TALLY_E_INVALID, "DIR contains a special file, a symbolic link to a special file or a "
+                      "directory, or two paths that are too similar"},
+    {TALLY_E_NOT_FOUND, "DIR does not exist or contains no files"},
     {TALLY_E_IO, "a file cannot be read"},
-    {TALLY_E_MISMATCH, "a file changed while it was read"},
+    {TALLY_E_MISMATCH, "a file changed while it was being read"},
 };
 const struct cli_command command_adapter_root = {
     .name = "adapter root",
@@ -92,11 +93,11 @@ const struct cli_command command_adapter_root = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "print the manifest root of a directory: the identity of its bytes",
-    .description =
-        "Every regular file below DIR counts, with its path, size and SHA-256; a symbolic link "
-        "to a regular file counts as that file. What other programs leave there, such as "
-        "'.cache/huggingface' or '.DS_Store', is left out, and listed as ignored.",
+    .summary = "print the manifest root, the hash that identifies a directory",
+    .description = "The manifest root covers the path, size and SHA-256 of every regular file "
+                   "below DIR. A symbolic link to a regular file is treated as that file. "
+                   "Files that other programs leave in the directory, such as "
+                   "'.cache/huggingface' or '.DS_Store', are excluded and listed as ignored.",
     .examples = "tally adapter root --files ./credit-scorer-lora",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

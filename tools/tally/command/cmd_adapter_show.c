@@ -30,7 +30,8 @@ static enum tally_err show(struct cli *cli, const struct tally_manifest *manifes
         if (err != TALLY_OK) return err;
     } else {
         adapter_print(cli, manifest, &adapter);
-        out_line(cli, "kind", "%s", word[0] == '\0' ? "its files do not tell" : word);
+        out_line(cli, "kind", "%s",
+                 word[0] == '\0' ? "cannot be determined from the files" : word);
     }
     adapter_warn(&cli->talk, &adapter);
     adapter_warn_calls(&cli->talk, kind.config, kind.calls, kind.calls_count);
@@ -59,15 +60,15 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID,
-     "a special file, a link to one or to a directory, two paths too alike, or "
-     "no whole model: what is missing, and what mends it, is said"},
+    {TALLY_E_INVALID, "DIR contains a special file, a symbolic link to a special file or a "
+                      "directory, or two paths that are too similar; or the model is "
+                      "incomplete, and the message names the missing files and the remedy"},
     {TALLY_E_MALFORMED,
-     "adapter_config.json is no JSON object, or a file of weights is damaged"},
-    {TALLY_E_NOT_FOUND, "no such directory, or no file in it"},
+     "adapter_config.json is not a JSON object, or a weights file is damaged"},
+    {TALLY_E_NOT_FOUND, "DIR does not exist or contains no files"},
     {TALLY_E_IO, "a file cannot be read"},
-    {TALLY_E_MISMATCH, "a file changed while it was read"},
-    {TALLY_E_TOO_LARGE, "adapter_config.json"},
+    {TALLY_E_MISMATCH, "a file changed while it was being read"},
+    {TALLY_E_TOO_LARGE, "adapter_config.json is too large"},
 };
 const struct cli_command command_adapter_show = {
     .name = "adapter show",
@@ -76,16 +77,19 @@ const struct cli_command command_adapter_show = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "show what is understood of an adapter directory; asks no node",
+    .summary = "inspect an adapter directory, offline",
     .description =
-        "The manifest root; the configuration, recognised by its content (PEFT, MLX-LM, "
-        "AdapterHub), with sets sorted and numbers exact; the headers of safetensors files, "
-        "without their weights; the files that can run code when they are loaded (pickle), by "
-        "name and by content.\n\n"
-        "The base model's name in a configuration is a hint: it names no bytes.\n\n"
-        "A safetensors file is broken when two programs could read different tensors from it: "
-        "a name twice, bytes in two tensors, in none, or outside the file, a size that is not "
-        "that of the shape. 'tally register' refuses it.",
+        "Prints the manifest root of DIR, the adapter's configuration, the headers of its "
+        "safetensors files, and the files that can run code when they are loaded (pickle). The "
+        "format of the configuration (PEFT, MLX-LM or AdapterHub) is detected from its "
+        "content; sets are sorted and numbers are shown exactly. Pickle files are detected by "
+        "name and by content. The command does not contact a node.\n\n"
+        "The base model name in a configuration is only a hint, because a name does not "
+        "identify an artifact.\n\n"
+        "A safetensors file is reported as broken if two programs could read different tensors "
+        "from it: a tensor name occurs twice, a byte belongs to two tensors or to none, a "
+        "tensor extends beyond the file, or a tensor's size does not match its shape. 'tally "
+        "register' refuses such a file.",
     .examples = "tally adapter show ./credit-scorer-lora\n"
                 "tally adapter show --json ./credit-scorer-lora",
     .exits = exits,

@@ -61,7 +61,8 @@ static const struct cli_option options[] = {
     {.name = "key",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "secret key to sign with; not needed for a .pending file that all have signed"},
+     .text =
+         "secret key to sign with; not needed for a .pending file that has all its signatures"},
     SIGNERS_WITH,
     SUBMIT_OUT,
     SUBMIT_ACK,
@@ -72,18 +73,23 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "options that do not fit together; the receipt exists"},
-    {TALLY_E_MALFORMED, "EVENT.json or a file; the message names the field"},
-    {TALLY_E_SIGNATURE, "refused: a signature is wrong; or the receipt's does not verify"},
-    {TALLY_E_TIMEOUT, "the outcome is unknown; run the same command again"},
+    {TALLY_E_INVALID, "the options conflict, or the receipt file already exists"},
+    {TALLY_E_MALFORMED,
+     "EVENT.json or another input file is malformed; the message names the field"},
+    {TALLY_E_SIGNATURE, "the event was refused because a signature is invalid, or a signature "
+                        "in the receipt does not verify"},
+    {TALLY_E_TIMEOUT,
+     "the request timed out and its outcome is unknown; run the same command again"},
     {TALLY_E_CONFLICT,
-     "the event id stands for other bytes, or FILE.pending holds another event"},
-    {TALLY_E_QUORUM, "recorded; too few cosignatures for the trust file came in time"},
+     "a different event already has this event id, or FILE.pending contains a different event"},
+    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
+                     "requires did not arrive in time"},
     SUBMIT_DENIED,
-    {TALLY_E_UNKNOWN_KEY, "refused: the key is not enrolled"},
-    {TALLY_E_WRONG_LEDGER, "refused: made for another ledger"},
-    {TALLY_E_TOO_LARGE, "refused: over a limit"},
-    {TALLY_E_SIGNERS, "signatures are missing; FILE.pending goes to who must sign next"},
+    {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
+    {TALLY_E_WRONG_LEDGER,
+     "the event was refused because it was created for a different ledger"},
+    {TALLY_E_TOO_LARGE, "the event was refused because it exceeds a limit"},
+    {TALLY_E_SIGNERS, "signatures are missing; pass FILE.pending to the next signer"},
 };
 const struct cli_command command_append = {
     .name = "append",
@@ -92,19 +98,21 @@ const struct cli_command command_append = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "sign an event, have it recorded, and get its receipt",
+    .summary = "sign and record an event from a JSON file, and save its receipt",
     .description =
-        "EVENT.json names a subject and one payload; fields are called as in "
-        "proto/event.proto, bytes are lower-case hex. What the envelope leaves out is filled "
-        "in and signed: schema, ledger_id, event_id, actor (principal/<name of the key>), "
-        "required_signers (the keys of --key and --with), claimed_time_ms.\n\n"
-        "Before the first send the signed event is written to FILE.pending; it is removed when "
-        "the receipt is on disk. After a time-out or a crash the same command finds it, sends "
-        "the same bytes and ends with the one receipt of the one record.\n\n"
-        "An event that several keys must sign lists them in required_signers, or --with names "
-        "them. FILE.pending then goes from hand to hand with 'tally sign', and 'tally append "
-        "FILE.pending' sends it "
-        "when nobody is missing.",
+        "EVENT.json contains a subject and one payload. Field names are those of "
+        "proto/event.proto, and byte strings are written in lower-case hexadecimal. The "
+        "command fills in these fields if they are absent, and then signs the event: schema, "
+        "ledger_id, event_id, actor (principal/<name of the key>), required_signers (the keys "
+        "of --key and --with) and claimed_time_ms.\n\n"
+        "The command is safe to retry. Before it sends the signed event, it saves the event as "
+        "FILE.pending, where FILE is the receipt file (--out). It removes FILE.pending once "
+        "the receipt is on disk. After a timeout or a crash, the same command finds "
+        "FILE.pending and sends the identical event again, so the event is recorded only "
+        "once.\n\n"
+        "If several keys must sign an event, list them in required_signers or name them with "
+        "--with. Each signer then adds a signature to FILE.pending with 'tally sign'. When all "
+        "have signed, send the event with 'tally append FILE.pending'.",
     .examples = "tally append --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
                 "--trust=acme.trust --out=model.tlog-proof model.json",
     .exits = exits,

@@ -30,16 +30,20 @@ static enum tally_err choose_kind(struct cli *cli, struct attest_view *view)
 
     if (said == ATTEST_UNKNOWN && view->kind == ATTEST_UNKNOWN)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "%s: the content does not tell what it is; say --kind=model-card, "
-                         "data-sheet, annex-iv, dpia, fria, conformity, cyclonedx or spdx",
+                         "cannot determine the kind of document from the content of %s; add "
+                         "--kind=KIND, where KIND is model-card, data-sheet, annex-iv, dpia, "
+                         "fria, conformity, cyclonedx or spdx",
                          cli->arguments[0]);
     if (view->kind != ATTEST_UNKNOWN && said != ATTEST_UNKNOWN && said != view->kind)
-        return cli_failf(cli, TALLY_E_INVALID, "--kind=%s: the content of %s is %s", word,
-                         cli->arguments[0], attest_kind_word(view->kind));
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--kind=%s does not match %s, whose content is of kind %s; correct or omit --kind",
+            word, cli->arguments[0], attest_kind_word(view->kind));
     if (view->kind == ATTEST_UNKNOWN && attest_kind_signs(said))
-        return cli_failf(cli, TALLY_E_MALFORMED,
-                         "%s is neither a bundle, an envelope nor a statement of kind %s",
-                         cli->arguments[0], word);
+        return cli_failf(
+            cli, TALLY_E_MALFORMED,
+            "%s is not a signature bundle, a DSSE envelope or a statement of kind %s",
+            cli->arguments[0], word);
     if (view->kind == ATTEST_UNKNOWN) view->kind = said;
     return TALLY_OK;
 }
@@ -71,11 +75,12 @@ static enum tally_err check_options(struct cli *cli)
         return cli_failf(cli, TALLY_E_INVALID, "--subject=%.200s: %s", subject, why);
     if (kind != NULL && attest_kind_of(kind) == ATTEST_UNKNOWN)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--kind=%.60s: use oms, in-toto, slsa, cyclonedx, spdx, model-card, "
-                         "data-sheet, annex-iv, dpia, fria or conformity",
+                         "--kind=%.60s is not a known kind; use oms, in-toto, slsa, cyclonedx, "
+                         "spdx, model-card, data-sheet, annex-iv, dpia, fria or conformity",
                          kind);
     if (cli_text(cli, "public-key") != NULL && cli_text(cli, "root") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "say --public-key or --root, not both");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give either --public-key or --root, but not both");
     return TALLY_OK;
 }
 
@@ -86,12 +91,12 @@ static enum tally_err check_trust(struct cli *cli, const struct attest_found *fo
 {
     if (found->view.has_envelope && found->trust_option == NULL)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "%s is signed: say --public-key=PEM or --root=PEM; what it carries "
-                         "itself proves nothing",
+                         "%s is signed, so add --public-key=PEM or --root=PEM to verify it; a "
+                         "key or certificate inside the file is not trusted",
                          cli->arguments[0]);
     if (!found->view.has_envelope && found->trust_option != NULL)
         return cli_failf(cli, TALLY_E_SIGNATURE,
-                         "%s has no signature that %s could verify; nothing was recorded",
+                         "%s has no signature to verify with %s; nothing was recorded",
                          cli->arguments[0], found->trust_option);
     return TALLY_OK;
 }
@@ -164,13 +169,13 @@ static enum tally_err refuse_other(struct cli *cli, const struct attest_found *f
 
     if (counts[COMPARE_DIFFERS] > 0 || counts[COMPARE_MISSING] > 0)
         return cli_failf(cli, TALLY_E_MISMATCH,
-                         "%s: %u files differ and %u are missing: the statement is about other "
-                         "bytes than %s; nothing was recorded",
+                         "%s: %u files differ and %u are missing, so the statement does not "
+                         "describe the artifact in %s; nothing was recorded",
                          cli->arguments[0], counts[COMPARE_DIFFERS], counts[COMPARE_MISSING],
                          cli_text(cli, "dir"));
     return cli_failf(cli, TALLY_E_MISMATCH,
-                     "%s: %zu files of %s are not signed with the others: have the whole model "
-                     "signed; nothing was recorded",
+                     "%s: the signature does not cover %zu files in %s; ask the signer to sign "
+                     "the whole model; nothing was recorded",
                      cli->arguments[0], found->compared.unsigned_count, cli_text(cli, "dir"));
 }
 
@@ -202,12 +207,13 @@ static void lower_verdict(struct cli *cli, struct attest_found *found)
         (found->has_directory && found->compared.answer == COMPARE_SAME))
         return;
     found->verdict = ATTEST_NOT_COMPARED;
-    cli_note(
-        cli,
-        "%s: its signature verifies, but nobody knows whether it is about these bytes: %s. "
-        "It is recorded as not compared, which no policy takes for evidence",
-        cli->arguments[0],
-        found->has_directory ? "have it signed with sha256" : "say --dir=DIR");
+    cli_note(cli,
+             "%s: the signature is valid, but the signed digests were not compared with the "
+             "artifact's files; %s. The verdict is 'not compared', which no policy accepts as "
+             "evidence",
+             cli->arguments[0],
+             found->has_directory ? "ask the signer to use SHA-256 digests"
+                                  : "add --dir=DIR to compare them");
 }
 
 /* Signers put the signature beside the files that it signs, after these were registered. */
@@ -249,7 +255,8 @@ static enum tally_err find_root(struct submit *submit, const struct attest_found
     if (!found->has_directory) return TALLY_OK;
     if (!*ret_has_root)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--dir: the subject '%s' has no bytes of its own; leave --dir out",
+                         "--dir cannot be used because the subject '%s' has no registered "
+                         "artifact; omit --dir",
                          subject);
     const bool same = recorded_without_it(found, arena, ret_root) ||
                       folder_recorded(&cli->talk, cli_text(cli, "dir"), &found->manifest,
@@ -257,9 +264,10 @@ static enum tally_err find_root(struct submit *submit, const struct attest_found
 
     tally_manifest_free(&whole);
     if (!same)
-        return cli_failf(cli, TALLY_E_MISMATCH,
-                         "%s is not the directory that '%s' was registered with",
-                         cli_text(cli, "dir"), subject);
+        return cli_failf(
+            cli, TALLY_E_MISMATCH,
+            "the files in %s differ from the artifact that was registered for '%s'",
+            cli_text(cli, "dir"), subject);
     return TALLY_OK;
 }
 
@@ -336,32 +344,34 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    CLI_KEY("secret key of the author of the event"),
+    CLI_KEY("secret key of the event's author"),
     SIGNERS_WITH,
     {.name = "subject",
      .type = CLI_TEXT,
      .required = true,
      .argument = "SUBJECT",
-     .text = "what it is about: model/M/version/V, base/B, ..."},
+     .text = "subject that the document is about, such as model/M/version/V or base/B"},
     {.name = "kind",
      .type = CLI_TEXT,
      .argument = "KIND",
-     .text = "what FILE is, if its content does not tell: model-card, data-sheet, dpia, ..."},
+     .text = "kind of document, if it cannot be detected from FILE: model-card, data-sheet, "
+             "dpia, ..."},
     {.name = "public-key",
      .type = CLI_TEXT,
      .argument = "PEM",
-     .text = "public key that must have signed it"},
+     .text = "public key to verify the signature with"},
     {.name = "root",
      .type = CLI_TEXT,
      .argument = "PEM",
-     .text = "certificate that the signer's certificate must lead to"},
+     .text = "root certificate that the signer's certificate must chain to"},
     {.name = "dir",
      .type = CLI_TEXT,
      .argument = "DIR",
-     .text = "adapter directory to compare with the files that the statement names"},
+     .text = "adapter directory to compare with the files that the statement lists"},
     {.name = "record-failed",
      .type = CLI_FLAG,
-     .text = "record a signature that does not verify, with the verdict failed"},
+     .text =
+         "if the signature does not verify, record the attestation with the verdict 'failed'"},
     SUBMIT_RECEIPT,
     SUBMIT_ACK,
     SUBMIT_TRUST,
@@ -372,19 +382,21 @@ static const struct cli_option options[] = {
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,
-     "options that do not fit FILE, or a kind of key or digest that is not supported"},
+     "the options do not apply to FILE, or a key type or digest algorithm is not supported"},
     {TALLY_E_MALFORMED,
-     "FILE is no whole bundle, envelope or statement, or a PEM file is none"},
-    {TALLY_E_SIGNATURE, "the signature does not verify, or there is none; nothing is recorded"},
-    {TALLY_E_NOT_FOUND, "no such file, or the subject is not registered"},
-    {TALLY_E_TIMEOUT, "the outcome is unknown; run the same command again"},
-    {TALLY_E_CONFLICT, "FILE.pending holds another event"},
-    {TALLY_E_QUORUM, "recorded; too few cosignatures for the trust file came in time"},
-    {TALLY_E_MISMATCH, "DIR is not what the statement or the subject names"},
+     "FILE is not a complete bundle, envelope or statement, or a PEM file is invalid"},
+    {TALLY_E_SIGNATURE, "the signature is invalid or absent; nothing was recorded"},
+    {TALLY_E_NOT_FOUND, "a file does not exist, or the subject is not registered"},
+    {TALLY_E_TIMEOUT,
+     "the request timed out and its outcome is unknown; run the same command again"},
+    {TALLY_E_CONFLICT, "FILE.pending contains a different event"},
+    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
+                     "requires did not arrive in time"},
+    {TALLY_E_MISMATCH, "DIR does not match the statement or the subject's registered artifact"},
     SUBMIT_DENIED,
-    {TALLY_E_UNKNOWN_KEY, "refused: the key is not enrolled"},
-    {TALLY_E_TOO_LARGE, "FILE is longer than 128 MiB, or a PEM file longer than 64 KiB"},
-    {TALLY_E_SIGNERS, "signatures are missing; FILE.pending goes to who must sign next"},
+    {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
+    {TALLY_E_TOO_LARGE, "FILE is larger than 128 MiB, or a PEM file is larger than 64 KiB"},
+    {TALLY_E_SIGNERS, "signatures are missing; pass FILE.pending to the next signer"},
 };
 const struct cli_command command_attest = {
     .name = "attest",
@@ -393,26 +405,28 @@ const struct cli_command command_attest = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "record a document or a signed statement about a subject, and get its receipt",
+    .summary = "record a document or a signed statement about a subject",
     .description =
-        "Appends attestation.attached: the SHA-256 of FILE, its kind, and a verdict. FILE "
-        "itself is kept elsewhere.\n\n"
-        "A bundle of OpenSSF Model Signing and an in-toto or SLSA statement in a DSSE "
-        "envelope are verified here, against the key of --public-key or the certificate of "
-        "--root, never against a key that only the bundle knows. The hash follows the key: "
-        "P-256 signs SHA-256, P-384 SHA-384, P-521 SHA-512; Ed25519 has its own. A "
-        "certificate that is not valid now gives the verdict 'time unproven', since "
-        "timestamps and transparency logs in a bundle are not verified. Revocation lists are "
-        "not asked. A file holds one statement: split a .jsonl of several.\n\n"
-        "CycloneDX and SPDX documents (JSON) are known by their content; name other kinds "
-        "with --kind. They are recorded as unsigned: the digest proves which bytes, not that "
-        "they are true.\n\n"
-        "With --dir the files that the statement names are compared with DIR, whole or in "
-        "pieces, by SHA-2, SHA-3, BLAKE2 or BLAKE3 digests; DIR must be what the subject was "
-        "registered with. Refused is what differs, is missing, or is not signed with the rest "
-        "of its model. Without --dir, and when a digest is not known here, such as SHA-1, the "
-        "verdict is 'not compared', which no policy takes for evidence.\n\n"
-        "The receipt, FILE.pending and repeated runs work as in 'tally append'.",
+        "Records an attestation.attached event with the SHA-256 of FILE, its kind and a "
+        "verdict, and saves the receipt. The ledger does not store FILE itself.\n\n"
+        "The command verifies OpenSSF Model Signing bundles, and in-toto or SLSA statements in "
+        "a DSSE envelope. It verifies them against the key of --public-key or the certificate "
+        "of --root, and never against a key that appears only in the bundle. The key type "
+        "determines the hash: SHA-256 for P-256, SHA-384 for P-384 and SHA-512 for P-521; "
+        "Ed25519 defines its own. A certificate that is not currently valid gives the verdict "
+        "'time unproven', because timestamps and transparency log entries in a bundle are not "
+        "verified. Revocation lists are not checked. FILE must contain one statement, so split "
+        "a .jsonl file that has several.\n\n"
+        "CycloneDX and SPDX documents in JSON are detected from their content. For other "
+        "documents, give the kind with --kind. Documents are recorded as unsigned: the digest "
+        "identifies the document but does not show that its claims are true.\n\n"
+        "With --dir, the command compares the files that the statement lists with DIR. It "
+        "supports SHA-2, SHA-3, BLAKE2 and BLAKE3 digests, of whole files or of pieces. DIR "
+        "must be the artifact that was registered for the subject. The attestation is refused "
+        "if a file differs, is missing, or belongs to the model but is not covered by the "
+        "signature. Without --dir, or with an unsupported digest such as SHA-1, the verdict is "
+        "'not compared', which no policy accepts as evidence.\n\n"
+        "The receipt, FILE.pending and retries work as in 'tally append'.",
     .examples = "tally attest --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
                 "--trust=acme.trust --subject=model/credit-scorer/version/7 "
                 "--public-key=signer.pem --dir=./credit-scorer-lora --out=oms.tlog-proof "

@@ -91,7 +91,9 @@ static enum tally_err keep_proof(const struct check *check, struct arena *arena,
     if (query->endpoint != NULL && query->model == NULL) query->model = check->answer->model;
     query->endpoint = NULL;
     if (proof.size == 0)
-        return cli_failf(cli, TALLY_E_LEVEL, "the node that answered knows no such proofs");
+        return cli_failf(
+            cli, TALLY_E_LEVEL,
+            "the node that answered does not support status proofs; upgrade it, or omit --out");
     if (cli_text(cli, "trust") != NULL) {
         err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust,
                               &diag);
@@ -156,7 +158,7 @@ static enum tally_err copy(struct cli *cli, const char *option,
         tally_manifest_copy(&artifact->manifest, artifact->directory, to, NULL, NULL, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (!cli_flag(cli, "quiet"))
-        cli_note(cli, "%zu files are in %s", artifact->manifest.files_count, to);
+        cli_note(cli, "the %zu checked files are in %s", artifact->manifest.files_count, to);
     return TALLY_OK;
 }
 
@@ -167,14 +169,18 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
     const char *base = cli_text(cli, "base");
 
     if ((cli_text(cli, "environment") == NULL) == (cli_text(cli, "endpoint") == NULL))
-        return cli_failf(cli, TALLY_E_INVALID, "name either --environment or --endpoint");
-    if (directory == NULL && cli_text(cli, "root") == NULL && cli_text(cli, "version") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "name the bytes: DIR, --root or --version");
-    if (directory == NULL && cli_text(cli, "copy") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "--copy needs the bytes: DIR");
-    if (cli_text(cli, "copy-base") != NULL && (base == NULL || !disk_exists(base)))
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--copy-base needs the folder of the base: add --base=DIR");
+                         "give exactly one of --environment and --endpoint");
+    if (directory == NULL && cli_text(cli, "root") == NULL && cli_text(cli, "version") == NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "no artifact was given; identify it with DIR, --root or --version");
+    if (directory == NULL && cli_text(cli, "copy") != NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--copy requires DIR, the directory to copy from");
+    if (cli_text(cli, "copy-base") != NULL && (base == NULL || !disk_exists(base)))
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--copy-base requires the directory of the base model; add --base=DIR");
     return TALLY_OK;
 }
 
@@ -203,62 +209,69 @@ static const struct cli_option options[] = {
     {.name = "environment",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "where they are to run; or:"},
+     .text = "environment in which the artifact is to run; give this or --endpoint"},
     {.name = "endpoint",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "the endpoint that is to serve them"},
+     .text = "endpoint that is to serve the artifact; give this or --environment"},
     {.name = "model",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "only an approval as a version of this model counts"},
+     .text = "accept only an approval of the artifact as a version of this model"},
     {.name = "version",
      .type = CLI_TEXT,
      .argument = "MODEL/VERSION",
-     .text = "only an approval as this version counts; its own bytes when none are named"},
+     .text = "accept only an approval of the artifact as this version; without DIR or --root, "
+             "check the version's registered artifact"},
     {.name = "root",
      .type = CLI_TEXT,
      .argument = "HEX",
-     .text = "the manifest root of the bytes, in the place of DIR"},
+     .text = "manifest root of the artifact, instead of DIR"},
     QUESTION_BASE(""),
     QUESTION_STRICT(""),
     {.name = "copy",
      .type = CLI_TEXT,
      .argument = "TO",
-     .text = "on a yes, copy exactly the files that were checked to this new or empty folder"},
+     .text =
+         "if the answer is yes, copy exactly the checked files to this new or empty directory"},
     {.name = "copy-base",
      .type = CLI_TEXT,
      .argument = "TO",
-     .text = "on a yes, do the same with the folder of --base"},
+     .text = "like --copy, but for the directory of --base"},
     {.name = "out",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "write the answer as a proof that 'tally verify --environment' checks offline"},
+     .text = "write a status proof, which 'tally verify --environment' can check offline"},
     {.name = "trust",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "--out: trust file; the proof is checked against it, and its answer counts",
+     .text = "with --out: verify the status proof against this trust file, and report the "
+             "proof's answer instead of the node's",
      .variable = "TALLY_TRUST"},
-    {.name = "quiet", .type = CLI_FLAG, .text = "say nothing: the exit status is the answer"},
+    {.name = "quiet",
+     .type = CLI_FLAG,
+     .text = "do not print the answer; the exit status gives it"},
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_CONFLICT, "--copy: other files are in TO"},
-    {TALLY_E_MISMATCH, "--copy: a file changed after it was checked; TO is empty"},
-    {TALLY_E_STALE, "--out: the node's proof is old; or the trust file is, or has expired"},
-    {TALLY_E_NOT_APPROVED,
-     "no: not approved there or on this base, retired, or the approval has expired"},
-    {TALLY_E_REVOKED, "no: the bytes are revoked, whatever name they have"},
-    {TALLY_E_BLOCKED, "no: in quarantine, or built on something revoked"},
-    {TALLY_E_ABSENT, "no: never recorded"},
-    {TALLY_E_TOO_LARGE, "--out: the answer rests on too much for one file"},
-    {TALLY_E_LEVEL, "the node is too old for --base or --strict; or with --out, the ledger's "
-                    "feature level is below 3, or below 4 for these two options"},
-    {TALLY_E_WITHDRAWN, "no: learned from data that are withdrawn or in quarantine"},
-    {TALLY_E_FAILED, "no: the newest test of some suite failed"},
-    {TALLY_E_IN_DOUBT, "no: approved with a vote of a stolen key"},
+    {TALLY_E_CONFLICT, "with --copy: TO already contains other files"},
+    {TALLY_E_MISMATCH, "with --copy: a file changed after it was checked; TO is left empty"},
+    {TALLY_E_STALE, "with --out: the node's proof is too old, or the trust file is out of date "
+                    "or has expired"},
+    {TALLY_E_NOT_APPROVED, "no: the artifact is not approved for this environment or base, its "
+                           "version is retired, or its approval has expired"},
+    {TALLY_E_REVOKED, "no: the artifact's weights are revoked, under this or any other name"},
+    {TALLY_E_BLOCKED, "no: the artifact is in quarantine, or was built on a revoked input"},
+    {TALLY_E_ABSENT, "no: the artifact was never registered"},
+    {TALLY_E_TOO_LARGE, "with --out: the status proof would exceed its size limit"},
+    {TALLY_E_LEVEL, "the node is too old for --base or --strict; or --out was given and the "
+                    "ledger's feature level is below 3 (below 4 with --base or --strict)"},
+    {TALLY_E_WITHDRAWN,
+     "no: the artifact was trained on data that are withdrawn or in quarantine"},
+    {TALLY_E_FAILED, "no: the latest evaluation of a test suite failed"},
+    {TALLY_E_IN_DOUBT, "no: the approval depends on a signature by a compromised key"},
     {TALLY_E_WARNING, "no: --strict was given, and there is a warning"},
 };
 const struct cli_command command_check = {
@@ -267,23 +280,26 @@ const struct cli_command command_check = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "say whether these bytes may run in an environment, now",
+    .summary = "check whether an artifact may run in an environment",
     .description =
-        "For deploy scripts, init containers and people. The bytes are enough: no name is "
-        "needed. Exit status 0 means yes, 20 to 23 and 27 to 30 mean no; with every other "
-        "status nothing was found out, and nothing should run.\n\nThe leader answers, so that "
-        "a "
-        "revocation of a moment ago counts. The answer is a node's word; with --out it is a "
-        "file "
-        "that proves it to anybody, as of then.\n\nWho writes to DIR could change it between "
-        "the check and the "
-        "load: let servers load the copy that --copy makes, where only this command writes. "
-        "Run "
-        "again, it finds its copy and checks that.\n\nAn adapter is approved on one base, "
-        "which the answer names; --base makes any other base a no. A yes also lists its "
-        "warnings, each on a line that begins with 'but', and the time at which it ends. If "
-        "DIR is unknown but its weights are registered, the answer names that version and the "
-        "files that differ.",
+        "Checks whether the artifact (a model's files) in DIR may currently run in an "
+        "environment. Use it by hand, in deployment scripts or in init containers. The "
+        "artifact is identified by its content, so no model name is needed. Exit status 0 "
+        "means yes, and 20 to 23 and 27 to 30 mean no. Any other status means that the check "
+        "could not be completed, and the artifact should not run.\n\n"
+        "The leader answers, so the answer reflects even a revocation that has just been "
+        "recorded. By default it is an unverified response from that node. With --out, the "
+        "command also writes a status proof, with which anyone can verify the answer as of "
+        "that time.\n\n"
+        "A process that can write to DIR could change the files between the check and the "
+        "load. To prevent this, use --copy with a directory that only this command writes to, "
+        "and have servers load the copy. If the copy already exists, the command verifies "
+        "it.\n\n"
+        "An adapter is approved for one base model, which the answer names. With --base, the "
+        "answer is no for any other base. A yes also lists its warnings, each on a line that "
+        "begins with 'but', and the time at which it expires. If DIR is not registered but its "
+        "weights are, the answer names the version with those weights and the files that "
+        "differ.",
     .examples =
         "tally check --environment=production ./credit-scorer-lora\n"
         "tally check --environment=production --copy=/models/scorer ./credit-scorer-lora\n"

@@ -86,8 +86,9 @@ static void list_markdown(struct cli *cli)
         [HEAD_STAYS] = "", [HEAD_MOVES] = "moves", [HEAD_CLAIMED] = "claimed"};
     char who[WHO_SIZE], facts[WHO_SIZE];
 
-    (void)fprintf(cli->out, "| number | type | subject | it says | signed as | head | who may "
-                            "append it | policies see |\n|---|---|---|---|---|---|---|---|\n");
+    (void)fprintf(cli->out,
+                  "| number | type | subject | description | signed as | head | who may append "
+                  "it | policies can match on |\n|---|---|---|---|---|---|---|---|\n");
     for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
         const struct event_type_info *info = event_types[i];
 
@@ -103,7 +104,8 @@ static enum tally_err run_events(struct cli *cli)
     char who[WHO_SIZE];
 
     if (cli_flag(cli, "json") && cli_flag(cli, "markdown")) {
-        return cli_failf(cli, TALLY_E_INVALID, "--json or --markdown, not both");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give either --json or --markdown, but not both");
     }
     if (cli_flag(cli, "json")) return list_json(cli);
     if (cli_flag(cli, "markdown")) {
@@ -120,20 +122,22 @@ static enum tally_err run_events(struct cli *cli)
 }
 
 static const struct cli_option events_options[] = {
-    {.name = "markdown", .type = CLI_FLAG, .text = "print the table of docs/governance.md"},
+    {.name = "markdown", .type = CLI_FLAG, .text = "print a detailed table in Markdown"},
     CLI_JSON,
 };
 static const struct cli_exit events_exits[] = {
-    {TALLY_E_INVALID, "options that do not fit together"},
+    {TALLY_E_INVALID, "the options conflict"},
 };
 const struct cli_command command_events = {
     .name = "events",
     .arguments = "",
     .options = events_options,
     .options_count = CLI_COUNT(events_options),
-    .summary = "list the types of events: number, name, subject, who may append them",
-    .description = "'nobody' stands for types that are registered, and denied by the rule "
-                   "type_closed until this program can decide on them.",
+    .summary = "list the event types",
+    .description =
+        "Prints the number and name of each event type, the form of its subject, and who may "
+        "append it. 'nobody' marks a type that is defined but that this program cannot "
+        "evaluate yet. The rule type_closed denies events of such a type.",
     .examples = "tally events",
     .exits = events_exits,
     .exits_count = CLI_COUNT(events_exits),
@@ -149,7 +153,8 @@ static const struct event_type_info *find_type(struct cli *cli)
 
 static enum tally_err no_type(struct cli *cli)
 {
-    return cli_failf(cli, TALLY_E_NOT_FOUND, "no type '%s'; 'tally events' lists them",
+    return cli_failf(cli, TALLY_E_NOT_FOUND,
+                     "unknown event type '%s'; run 'tally events' to list the types",
                      cli->arguments[0]);
 }
 
@@ -207,7 +212,7 @@ static void print_refs(struct cli *cli, const json_t *refs)
                  json_string_value(json_object_get(ref, "text")),
                  json_array_size(types) > 0 ? ", a " : "",
                  json_array_size(types) > 0 ? joined(types, " or ", names, sizeof names) : "",
-                 json_is_true(json_object_get(ref, "same_subject")) ? ", of the same subject"
+                 json_is_true(json_object_get(ref, "same_subject")) ? ", with the same subject"
                                                                     : "");
     }
 }
@@ -231,16 +236,21 @@ static void print_description(struct cli *cli, const struct event_type_info *inf
         out_line(cli, "subject", "%s; it must be %s", event_subject_form(info->subject),
                  json_string_value(json_object_get(json, "subject_must_be")));
     out_line(cli, "effect", "%s%s", json_string_value(json_object_get(json, "effect")),
-             info->head == HEAD_STAYS ? "" : "; it becomes the subject's newest change");
+             info->head == HEAD_STAYS
+                 ? ""
+                 : "; the event becomes the subject's head (its latest change)");
     if (info->head == HEAD_CLAIMED)
-        out_line(cli, "head", "expected_head is required: the subject's newest change");
+        out_line(
+            cli, "head",
+            "expected_head is required and must be the hash of the subject's latest change");
     if (info->artifact != NULL)
-        out_line(cli, "bytes", "an artifact with the role %s is required", info->artifact);
+        out_line(cli, "artifact", "an artifact with the role %s is required", info->artifact);
     print_refs(cli, json_object_get(json, "refs"));
-    out_line(cli, "payload", "%s; in brackets: may be absent",
+    out_line(cli, "payload", "%s (fields in brackets are optional)",
              json_string_value(json_object_get(json, "payload")));
     print_fields(cli, json_object_get(json, "fields"));
-    if (example != NULL) (void)fprintf(cli->out, "\nFor 'tally append':\n%s\n", example);
+    if (example != NULL)
+        (void)fprintf(cli->out, "\nExample for 'tally append':\n%s\n", example);
     free(example);
 }
 
@@ -282,7 +292,7 @@ static enum tally_err run_describe(struct cli *cli)
 
 static const struct cli_option describe_options[] = {CLI_JSON};
 static const struct cli_exit type_exits[] = {
-    {TALLY_E_NOT_FOUND, "no such type"},
+    {TALLY_E_NOT_FOUND, "the event type does not exist"},
 };
 const struct cli_command command_events_describe = {
     .name = "events describe",
@@ -291,10 +301,11 @@ const struct cli_command command_events_describe = {
     .arguments_max = 1,
     .options = describe_options,
     .options_count = CLI_COUNT(describe_options),
-    .summary = "explain a type of event: its fields, who may append it, an example",
+    .summary = "describe an event type and its fields, with an example",
     .description =
-        "The example is what 'tally append' takes, once the hashes of events in it are those "
-        "of your ledger: refs, expected_head, and the fields that name events.",
+        "Prints the fields of an event type, who may append it, and an example. To use the "
+        "example with 'tally append', replace its event hashes with hashes from your ledger. "
+        "They appear in refs, in expected_head and in the fields that refer to events.",
     .examples = "tally events describe version.registered",
     .exits = type_exits,
     .exits_count = CLI_COUNT(type_exits),
@@ -321,11 +332,11 @@ const struct cli_command command_schema = {
     .arguments_max = 1,
     .options = describe_options,
     .options_count = CLI_COUNT(describe_options),
-    .summary = "print the JSON Schema of a type of event",
-    .description =
-        "The schema (2020-12) is of EVENT.json as 'tally append' takes it; with or without "
-        "--json. What 'tally append' fills in may be absent. A few rules between fields are "
-        "not in it; 'tally append' checks all of them.",
+    .summary = "print the JSON Schema of an event type",
+    .description = "The schema (draft 2020-12) describes the EVENT.json file that 'tally "
+                   "append' reads. The output is the same with and without --json. Fields that "
+                   "'tally append' fills in are optional. The schema omits a few constraints "
+                   "between fields, but 'tally append' checks all of them.",
     .examples = "tally schema evaluation.recorded",
     .exits = type_exits,
     .exits_count = CLI_COUNT(type_exits),

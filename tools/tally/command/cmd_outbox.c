@@ -80,9 +80,9 @@ static enum tally_err show(struct cli *cli, const char *path)
                                        out_json_number(age_ms), "records_seen",
                                        out_json_number(seen.size), "waiting", shown.events));
     if (shown.count == 0)
-        out_line(cli, NULL, "nothing waits");
+        out_line(cli, NULL, "no events are queued");
     else
-        out_line(cli, NULL, "%llu events wait, the oldest for %llu s",
+        out_line(cli, NULL, "%llu events are queued; the oldest was queued %llu s ago",
                  (unsigned long long)shown.count, (unsigned long long)(age_ms / 1000));
     return TALLY_OK;
 }
@@ -102,7 +102,8 @@ static void sent(void *context, const struct tally_recorded *recorded)
                  recorded->err == TALLY_OK ? "" : ", denied");
     } else {
         shown->refused++;
-        cli_note(shown->cli, "%s was refused, and is kept: %s",
+        cli_note(shown->cli,
+                 "the ledger refused event %s, which is kept in the outbox's .refused file: %s",
                  out_hex(recorded->event_hash, hex), recorded->why);
     }
     if (recorded->err != TALLY_OK) shown->err = recorded->err;
@@ -121,8 +122,10 @@ static enum tally_err send_all(struct cli *cli, const char *path)
     struct bytes trust = {0};
 
     if (urls == NULL || trust_path == NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "--send needs --cluster=URL and --trust=FILE");
-    if (!disk_exists(path)) return cli_failf(cli, TALLY_E_NOT_FOUND, "%s is not there", path);
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--send requires --cluster=URL and --trust=FILE");
+    if (!disk_exists(path))
+        return cli_failf(cli, TALLY_E_NOT_FOUND, "outbox file %s does not exist", path);
     enum tally_err err = cluster_check_ca(cli, urls, &diag);
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK)
@@ -143,10 +146,10 @@ static enum tally_err send_all(struct cli *cli, const char *path)
     tally_service_status(service, &status);
     tally_service_close(service);
     if (status.waiting > 0)
-        return cli_failf(cli, TALLY_E_TIMEOUT, "%llu events still wait%s%.200s",
+        return cli_failf(cli, TALLY_E_TIMEOUT, "%llu events are still queued%s%.200s",
                          (unsigned long long)status.waiting,
                          status.trouble[0] == '\0' ? "" : ": ", status.trouble);
-    out_line(cli, NULL, "%llu events were recorded, %llu refused; nothing waits",
+    out_line(cli, NULL, "%llu events were recorded and %llu were refused; no events are queued",
              (unsigned long long)shown.count, (unsigned long long)shown.refused);
     return shown.err;
 }
@@ -179,31 +182,33 @@ static enum tally_err run(struct cli *cli)
 static const struct cli_option options[] = {
     {.name = "send",
      .type = CLI_FLAG,
-     .text = "have the ledger record them, in place of the service that left them"},
+     .text = "send the queued events to the ledger; the service that queued them must not be "
+             "running"},
     {.name = "cluster",
      .type = CLI_TEXT,
      .argument = "URL[,URL]",
-     .text = "for --send: where nodes answer clients",
+     .text = "with --send: client addresses of the nodes",
      .variable = "TALLY_CLUSTER"},
     CLI_CA,
     {.name = "trust",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "for --send: trust file, against which receipts are checked",
+     .text = "with --send: trust file to verify receipts against",
      .variable = "TALLY_TRUST"},
     {.name = "accept-loss",
      .type = CLI_FLAG,
-     .text = "go on with a ledger that has fewer records than it had: it was restored"},
+     .text = "continue with a ledger that was restored from a backup and has fewer records "
+             "than this outbox last saw"},
     CLI_TIMEOUT,
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_MALFORMED, "the file is no outbox"},
-    {TALLY_E_CORRUPT, "an event in the middle of it is damaged"},
-    {TALLY_E_NOT_FOUND, "there is no such file"},
-    {TALLY_E_BUSY, "--send, --accept-loss: the service that uses the file still runs"},
-    {TALLY_E_TIMEOUT, "--send: some events still wait; run it again"},
-    {TALLY_E_DENIED, "--send: recorded, and some were denied"},
+    {TALLY_E_MALFORMED, "FILE is not an outbox file"},
+    {TALLY_E_CORRUPT, "an event in the middle of FILE is damaged"},
+    {TALLY_E_NOT_FOUND, "FILE does not exist"},
+    {TALLY_E_BUSY, "with --send or --accept-loss: the service that uses FILE is still running"},
+    {TALLY_E_TIMEOUT, "with --send: some events are still queued; run the command again"},
+    {TALLY_E_DENIED, "with --send: the events were recorded, but some were denied"},
 };
 const struct cli_command command_outbox = {
     .name = "outbox",
@@ -212,13 +217,14 @@ const struct cli_command command_outbox = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "show or send the events that a service could not record yet",
-    .description =
-        "A service that uses tally/service.h, or the Python package, keeps events in a file "
-        "while "
-        "the ledger is away, and sends them when it is back. This shows what waits, also while "
-        "the service runs. What the ledger refused, for a key that is not enrolled, is in "
-        "FILE.refused, and can be sent from there once the reason is gone.",
+    .summary = "list or send the events that are queued in a service's outbox",
+    .description = "A service that uses tally/service.h or the Python package queues its "
+                   "events in an outbox file while the ledger is unreachable, and sends them "
+                   "when the ledger is reachable again. This command lists the queued events, "
+                   "and can do so while the service is running.\n\n"
+                   "Events that the ledger refuses, for example because a key is not enrolled, "
+                   "are moved to FILE.refused. After you have fixed the cause, send them with "
+                   "'tally outbox --send FILE.refused'.",
     .examples = "tally outbox /var/lib/registry/outbox\n"
                 "tally outbox --send --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust outbox",

@@ -39,8 +39,8 @@ static const char *not_for_me(const struct inbox *inbox, const struct tally_appr
 {
     if (request->waits || inbox->me[0] == '\0') return NULL;
     for (size_t i = 0; i < request->votes_count; i++)
-        if (strcmp(request->votes[i].by, inbox->me) == 0) return "you approved it";
-    return strcmp(request->by, inbox->me) == 0 ? "you asked for it"
+        if (strcmp(request->votes[i].by, inbox->me) == 0) return "you have already approved it";
+    return strcmp(request->by, inbox->me) == 0 ? "you made this request"
                                                : "your approval would not count";
 }
 
@@ -251,19 +251,19 @@ static enum tally_err print_inbox(struct inbox *inbox)
     }
     json_array_foreach(inbox->others, i, item)
     {
-        out_line(cli, "due", "%s of %s by %s, until %s", text_in(item, "event"),
+        out_line(cli, "due", "%s of %s by %s; respond by %s", text_in(item, "event"),
                  text_in(item, "subject"), text_in(item, "by"), text_in(item, "due"));
         out_line(cli, "  answer", "%s", text_in(item, "answer"));
     }
     if (json_array_size(inbox->requests) + json_array_size(inbox->others) == 0)
-        out_line(cli, NULL, "nothing waits for %s",
-                 inbox->me[0] == '\0' ? "anybody" : inbox->me);
+        out_line(cli, NULL, "nothing is pending for %s",
+                 inbox->me[0] == '\0' ? "anyone" : inbox->me);
     json_array_foreach(inbox->stuck, i, item)
     {
         request_print_stuck(cli, item);
     }
     if (inbox->hidden > 0)
-        out_line(cli, NULL, "%u more that do not wait for you: --all shows them",
+        out_line(cli, NULL, "%u other requests are not waiting for you; use --all to show them",
                  inbox->hidden);
     return TALLY_OK;
 }
@@ -278,7 +278,8 @@ static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 
     struct user_key key;
 
     if (path != NULL && name != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "name yourself once: --key or --principal");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give either --key or --principal, but not both");
     if (name != NULL)
         return workflow_subject(&cli->talk, "principal", SUBJECT_PRINCIPAL, name, ret_me);
     if (path == NULL) return TALLY_OK;
@@ -319,21 +320,23 @@ static const struct cli_option options[] = {
     {.name = "key",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "your secret key; only its name is used (default: what waits for anybody)"},
+     .text = "show the items that are pending for the owner of this secret key; only the key's "
+             "name is used (default: for anyone)"},
     {.name = "principal",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "the same without a key"},
+     .text = "show the items that are pending for this principal, instead of --key"},
     {.name = "all",
      .type = CLI_FLAG,
-     .text = "also requests that you approved, or where your approval would not count"},
+     .text = "also show requests that you have approved or for which your approval would not "
+             "count"},
     CLI_CLUSTER,
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_NOT_FOUND, "no such key file"},
+    {TALLY_E_NOT_FOUND, "the key file does not exist"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
 };
 const struct cli_command command_pending = {
@@ -341,18 +344,19 @@ const struct cli_command command_pending = {
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "show what waits for your answer, with the facts to judge it by",
+    .summary = "list the approval requests and tasks that are waiting for you",
     .description =
-        "For each open request it shows the version's artifact, its base, data sets and source "
-        "versions, the newest results, the risk tier that chooses the gate, what the policy "
-        "asks for, who has approved, and what differs from the version in use there. It warns "
-        "of earlier rejections, open incidents, monitoring breaches and rollbacks of the same "
-        "weights. Then it lists emergencies that nobody has reviewed, and erasures that are "
+        "For each open approval request, the command shows the version's artifact, its base "
+        "model, data sets and source versions, the latest results, the risk tier that selects "
+        "the policy rules, the policy's requirements, the approvals so far, and the "
+        "differences from the version that is in use in that environment. It warns about "
+        "earlier rejections, open incidents, monitoring breaches and rollbacks of the same "
+        "weights. It then lists emergencies that have not been reviewed and erasures that are "
         "due.\n\n"
-        "Your requests that can no longer be completed are listed separately: the policy was "
-        "replaced, they expired, or the weights were revoked.\n\n"
-        "It is the word of the leader; 'tally report bundle' proves the same from the whole "
-        "log.",
+        "Your own requests that can no longer be completed are listed separately. This happens "
+        "when the policy was replaced, the request expired, or the weights were revoked.\n\n"
+        "The output is an unverified response from the leader. 'tally report bundle' proves "
+        "the same facts from the whole log.",
     .examples = "tally pending --key=alice",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -25,7 +25,7 @@ static enum tally_err print_compiled(struct cli *cli, const struct policy_file *
     out_line(cli, "policy", "%s, %u rules, %zu bytes", policy->name, policy->rules_count,
              file->encoded.size);
     if (policy_level(policy) > 1)
-        out_line(cli, "level", "needs feature level %u", policy_level(policy));
+        out_line(cli, "level", "requires feature level %u", policy_level(policy));
     out_line(cli, "digest", "%s", out_hex(file->digest.bytes, hex));
     out_line(cli, "file", "%s", cli_text(cli, "out"));
     return TALLY_OK;
@@ -50,13 +50,13 @@ static const struct cli_option compile_options[] = {
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "the encoded policy"},
+     .text = "file to write the encoded policy to"},
     CLI_JSON,
 };
 static const struct cli_exit compile_exits[] = {
-    {TALLY_E_MALFORMED, "the YAML; all its faults are listed as file:line:column"},
-    {TALLY_E_NOT_FOUND, "no such YAML file"},
-    {TALLY_E_CONFLICT, "FILE exists"},
+    {TALLY_E_MALFORMED, "a YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_NOT_FOUND, "a YAML file does not exist"},
+    {TALLY_E_CONFLICT, "FILE already exists"},
 };
 const struct cli_command command_policy_compile = {
     .name = "policy compile",
@@ -65,9 +65,10 @@ const struct cli_command command_policy_compile = {
     .arguments_max = 1,
     .options = compile_options,
     .options_count = CLI_COUNT(compile_options),
-    .summary = "turn a policy in YAML into the bytes that a ledger takes",
-    .description = "Prints the digest, which every decision and every approval names. Equal "
-                   "policies have equal bytes, whatever the order of their rules.",
+    .summary = "compile a YAML policy into the encoding that the ledger stores",
+    .description = "Writes the encoded policy and prints its digest, by which every decision "
+                   "and every approval refers to the policy. The encoding is canonical: equal "
+                   "policies have the same encoding, regardless of the order of their rules.",
     .examples = "tally policy compile --out=default.policy share/tally/policies/default.yaml",
     .exits = compile_exits,
     .exits_count = CLI_COUNT(compile_exits),
@@ -172,19 +173,19 @@ static void print_difference(struct cli *cli, const struct policy *policy,
     (void)fprintf(cli->out, "FAIL  %s:%u:%u: %s\n", cli->arguments[1], test->place.line,
                   test->place.column, test->name);
     if (!test->expected) {
-        (void)fprintf(cli->out, "      the case needs 'expect'; it is %s\n",
+        (void)fprintf(cli->out, "      the case has no 'expect' key; the decision is: %s\n",
                       decision->allowed ? "allowed" : "denied");
         return;
     }
     if (test->allowed != decision->allowed)
-        (void)fprintf(cli->out, "      expected %s, it is %s\n",
+        (void)fprintf(cli->out, "      expected %s, got %s\n",
                       test->allowed ? "allowed" : "denied",
                       decision->allowed ? "allowed" : "denied");
     if (decision->allowed && !test->allowed)
         (void)fprintf(cli->out, "      permitted by %s\n",
                       policy_load_rule_name(policy, decision->permitted_by));
     if (!lifetime_as_expected(policy, test))
-        (void)fprintf(cli->out, "      expected valid_for %s, it is %s\n",
+        (void)fprintf(cli->out, "      expected valid_for %s, got %s\n",
                       lifetime_text(test->valid_for_ms, expected),
                       lifetime_text(policy_valid_for_ms(policy, &test->view), actual));
     print_names(cli, policy, "-", test->failed, test->failed_count, decision->failed,
@@ -206,10 +207,12 @@ static uint32_t print_unseen(struct cli *cli, const struct policy_load *load,
         count++;
         (void)json_array_append_new(list, json_string(rule->name));
         if (!cli_flag(cli, "json"))
-            (void)fprintf(cli->out, "%s:%u:%u: no case shows '%s' %s\n", cli->arguments[0],
-                          load->file.places[i].rule.line, load->file.places[i].rule.column,
-                          rule->name,
-                          rule->effect == POLICY_EFFECT_PERMIT ? "permitting" : "failing");
+            (void)fprintf(
+                cli->out,
+                "%s:%u:%u: rule '%s' is not covered: there is no case in which it %s\n",
+                cli->arguments[0], load->file.places[i].rule.line,
+                load->file.places[i].rule.column, rule->name,
+                rule->effect == POLICY_EFFECT_PERMIT ? "permits the event" : "fails");
     }
     return count;
 }
@@ -239,16 +242,18 @@ static enum tally_err test_cases(struct cli *cli, const struct policy_load *load
                                       "failures", (int)failures, "unseen_rules", unseen,
                                       "results", results));
     else
-        out_line(cli, NULL, "%u cases, %u not as expected; %u of %u rules not shown at work",
+        out_line(cli, NULL, "%u cases, %u failed; %u of %u rules not covered",
                  load->cases.count, failures, unseen_count, policy->rules_count);
     json_decref(results);
     json_decref(unseen);
     if (err != TALLY_OK) return err;
     if (failures > 0)
-        return cli_failf(cli, TALLY_E_INVALID, "%u of %u cases are not as expected", failures,
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "%u of %u cases did not give the expected result", failures,
                          load->cases.count);
     if (unseen_count > 0 && cli_flag(cli, "every-rule"))
-        return cli_failf(cli, TALLY_E_INVALID, "%u rules without a case; write one for each",
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "%u rules are not covered by any case; add a case for each",
                          unseen_count);
     return TALLY_OK;
 }
@@ -267,13 +272,14 @@ static enum tally_err run_test(struct cli *cli)
 static const struct cli_option test_options[] = {
     {.name = "every-rule",
      .type = CLI_FLAG,
-     .text = "fail also when no case shows some rule at work"},
+     .text = "also fail if a rule is not covered by any case"},
     CLI_JSON,
 };
 static const struct cli_exit test_exits[] = {
-    {TALLY_E_INVALID, "a decision that is not as expected, or a rule without a case"},
-    {TALLY_E_MALFORMED, "the YAML; all its faults are listed as file:line:column"},
-    {TALLY_E_NOT_FOUND, "no such YAML file"},
+    {TALLY_E_INVALID,
+     "a case did not give the expected result; or, with --every-rule, a rule is not covered"},
+    {TALLY_E_MALFORMED, "a YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_NOT_FOUND, "a YAML file does not exist"},
 };
 const struct cli_command command_policy_test = {
     .name = "policy test",
@@ -282,11 +288,12 @@ const struct cli_command command_policy_test = {
     .arguments_max = 2,
     .options = test_options,
     .options_count = CLI_COUNT(test_options),
-    .summary = "decide a table of cases and compare with what is expected",
-    .description =
-        "CASES is a YAML file of persons and cases: an event, the facts around it, whether it "
-        "is to be allowed, and which rules are to fail. Of each case that is not as expected "
-        "the difference is printed: '-' should have failed, '+' should not have.",
+    .summary = "run test cases against a policy",
+    .description = "CASES is a YAML file that defines people and test cases. Each case gives "
+                   "an event, the facts that the policy evaluates, whether the event should be "
+                   "allowed, and which rules should fail. For each case with an unexpected "
+                   "result, the command prints the difference: '-' marks a rule that should "
+                   "have failed but did not, and '+' marks a rule that failed unexpectedly.",
     .examples = "tally policy test default.yaml default.cases.yaml",
     .exits = test_exits,
     .exits_count = CLI_COUNT(test_exits),

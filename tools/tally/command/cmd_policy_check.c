@@ -21,7 +21,7 @@ static const char *fact_name(uint32_t fact)
     case FACT_KIND:
         return "kind";
     default:
-        return "such subject";
+        return "subject of the form that the rule names";
     }
 }
 
@@ -61,13 +61,15 @@ static void name_persons(const struct policy_load *load, uint64_t persons, char 
 static const char *why_closed(const struct policy_finding *finding)
 {
     if (finding->type == POLICY_FINDING_GATE_ROLE)
-        return "no active person may act as such and passes the other rules, too; grant roles";
+        return "no active person both qualifies as that actor and satisfies the other rules; "
+               "grant the required roles";
     if (finding->type == POLICY_FINDING_GATE_EVIDENCE)
-        return "no active person could give it; grant the role to somebody else";
+        return "no active person could provide that evidence; grant the role to another person";
     if (finding->have < finding->need)
-        return "too few active persons are such; ask for less, or grant the role";
-    return "the same persons are needed for other clauses, and one person counts once; grant "
-           "the roles to more people";
+        return "too few active people qualify; require fewer approvals, or grant the role to "
+               "more people";
+    return "the people who qualify are also needed for other clauses, while each person counts "
+           "only once; grant the roles to more people";
 }
 
 /* What is wrong, and what to do. */
@@ -85,54 +87,58 @@ static void describe(const struct policy_load *load, const struct policy_finding
     (void)where(policy, finding, place);
     switch (finding->type) {
     case POLICY_FINDING_NEVER_MATCHES:
-        (void)snprintf(to, TEXT_SIZE,
-                       "'%s' can never match: no event type that it names has all the facts "
-                       "and subjects that it names; drop one of them, or the rule",
-                       name);
+        (void)snprintf(
+            to, TEXT_SIZE,
+            "rule '%s' can never match: none of its event types has all the facts and subjects "
+            "that it matches on; remove one of these conditions, or the rule",
+            name);
         return;
     case POLICY_FINDING_EVENT_UNUSED:
         (void)snprintf(to, TEXT_SIZE,
-                       "'%s' can never match %s: such an event has no %s; drop the type here",
+                       "rule '%s' can never match %s: events of this type have no %s; remove "
+                       "the type from the rule",
                        name, policy_event(finding->event)->name, fact_name(finding->fact));
         return;
     case POLICY_FINDING_CONTRADICTION:
-        (void)snprintf(to, TEXT_SIZE,
-                       "'%s' can never hold: it asks for %s, and another clause forbids that",
-                       name, asked);
+        (void)snprintf(
+            to, TEXT_SIZE,
+            "rule '%s' can never be satisfied: it requires %s, which another clause forbids",
+            name, asked);
         return;
     case POLICY_FINDING_NO_APPROVAL:
         (void)snprintf(to, TEXT_SIZE,
-                       "valid_for has no effect in '%s', because the rule never matches "
+                       "valid_for has no effect in rule '%s', because the rule never matches "
                        "stage.transitioned; move the clause to a rule that does",
                        name);
         return;
     case POLICY_FINDING_NEVER_PERMITS:
         (void)snprintf(to, TEXT_SIZE,
-                       "'%s' never permits anything: wherever it matches, a forbid without "
-                       "clauses does too; narrow that one",
+                       "rule '%s' never permits anything: every event that it matches also "
+                       "matches a forbid rule without clauses; narrow that forbid rule",
                        name);
         return;
     case POLICY_FINDING_GATE_ROLE:
     case POLICY_FINDING_GATE_APPROVALS:
     case POLICY_FINDING_GATE_EVIDENCE:
-        (void)snprintf(to, TEXT_SIZE, "nobody can pass '%s' (%s): it asks for %s, and %s", name,
-                       place, asked, why_closed(finding));
+        (void)snprintf(to, TEXT_SIZE,
+                       "nobody can satisfy rule '%s' (%s): it requires %s, but %s", name, place,
+                       asked, why_closed(finding));
         return;
     case POLICY_FINDING_LOCK_OUT:
         (void)snprintf(to, TEXT_SIZE,
-                       "lock-out: nobody could append %s any more; permit it to somebody, and "
-                       "see that enough persons can approve it",
+                       "lock-out: under this policy nobody could append %s; permit it for "
+                       "someone, and make sure that enough people can approve it",
                        policy_event(finding->event)->name);
         return;
     case POLICY_FINDING_NARROW:
         name_persons(load, finding->persons, asked);
         (void)snprintf(to, TEXT_SIZE,
-                       "note: nobody could pass '%s' (%s) when the excluded one is any of: %s",
+                       "note: nobody could satisfy rule '%s' (%s) if the person whom it "
+                       "excludes is one of: %s",
                        name, place, asked);
         return;
     case POLICY_FINDING_CUT:
-        (void)snprintf(to, TEXT_SIZE,
-                       "note: more than %d combinations of %s; only so many were looked at",
+        (void)snprintf(to, TEXT_SIZE, "note: only the first %d combinations of %s were checked",
                        POLICY_SURVEY_CELLS_MAX, policy_event(finding->event)->name);
         return;
     }
@@ -203,7 +209,7 @@ static void tell(struct report *report, const struct policy_findings *findings,
         else
             out_line(report->cli, NULL, "%s:%u:%u: %s%s%s%s", report->cli->arguments[0],
                      place.line, place.column, away == NULL ? "" : "while ",
-                     away == NULL ? "" : away, away == NULL ? "" : " is away: ", text);
+                     away == NULL ? "" : away, away == NULL ? "" : " is absent: ", text);
     }
 }
 
@@ -219,11 +225,11 @@ static enum tally_err sum_up(struct report *report)
                                  (int)policy->rules_count, "persons", (int)persons, "wrong",
                                  (int)report->wrong, "findings", report->list));
     else
-        out_line(report->cli, NULL, "%s: %u rules%s, %u findings, %u notes", policy->name,
-                 policy->rules_count, persons == 0 ? ", without persons (--persons)" : "",
+        out_line(report->cli, NULL, "%s: %u rules%s, %u problems, %u notes", policy->name,
+                 policy->rules_count, persons == 0 ? ", checked without --persons" : "",
                  report->wrong, report->notes);
     if (err == TALLY_OK && report->wrong > 0)
-        err = cli_failf(report->cli, TALLY_E_INVALID, "%u findings in %s", report->wrong,
+        err = cli_failf(report->cli, TALLY_E_INVALID, "found %u problems in %s", report->wrong,
                         report->cli->arguments[0]);
     return err;
 }
@@ -278,7 +284,8 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = policy_load_open(cli, cli->arguments[0], &load);
     if (err == TALLY_OK && persons != NULL) err = policy_load_cases(cli, persons, true, &load);
     if (err == TALLY_OK && persons == NULL && cli_flag(cli, "one-away"))
-        err = cli_failf(cli, TALLY_E_INVALID, "--one-away: of whom? --persons=FILE says it");
+        err = cli_failf(cli, TALLY_E_INVALID,
+                        "--one-away requires --persons=FILE, which lists the people");
     if (err == TALLY_OK && findings == NULL) err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (err == TALLY_OK && findings != NULL) {
         survey(&report, findings);
@@ -294,17 +301,18 @@ static const struct cli_option options[] = {
     {.name = "persons",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "YAML with the active persons, their units, sites and roles: also find gates that "
-             "nobody can pass"},
+     .text = "YAML file that lists the active people with their units, sites and roles; also "
+             "find rules that these people cannot satisfy"},
     {.name = "one-away",
      .type = CLI_FLAG,
-     .text = "also find gates that nobody can pass while any one of these persons is away"},
+     .text =
+         "also find rules that cannot be satisfied while any one of these people is absent"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "there are findings; each is printed as file:line:column"},
-    {TALLY_E_MALFORMED, "the YAML; all its faults are listed as file:line:column"},
-    {TALLY_E_NOT_FOUND, "no such YAML file"},
+    {TALLY_E_INVALID, "the policy has problems; each is printed as file:line:column"},
+    {TALLY_E_MALFORMED, "a YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_NOT_FOUND, "a YAML file does not exist"},
 };
 const struct cli_command command_policy_check = {
     .name = "policy check",
@@ -313,13 +321,15 @@ const struct cli_command command_policy_check = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "find rules without effect, gates that nobody can pass, and lock-outs",
+    .summary = "find ineffective rules, unsatisfiable rules and lock-outs in a policy",
     .description =
-        "Walks every combination of event type, subject, environment, tier, kind, data class "
-        "and kind of actor that the rules tell apart. With persons it looks, for each, whether "
-        "they could fill all approvals at once, one person counting once and whoever is "
-        "excluded left out. A note is no finding: it names persons whose own part in a change "
-        "would close the gate.",
+        "Examines every combination of event type, subject, environment, tier, kind, data "
+        "class and kind of actor that the rules distinguish. With --persons, it also checks "
+        "for each combination whether these people could give all required approvals together. "
+        "Each person counts once, and people whom a rule excludes do not count.\n\n"
+        "A note is not a problem and does not affect the exit status. For example, a note "
+        "names the people whose own involvement in a change would leave too few others to "
+        "approve it.",
     .examples = "tally policy check --persons=persons.yaml default.yaml",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -90,10 +90,12 @@ static enum tally_err run(struct cli *cli)
 
     if (!of_ledger && cli->arguments_count == 2) return run_cases(cli);
     if (!of_ledger || cli->arguments_count > 0 || (cli_flag(cli, "index") && draft != NULL))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "give POLICY and CASES, or --index=N, or --dry-run=EVENT.json");
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "give exactly one of: POLICY and CASES, --index=N, or --dry-run=EVENT.json");
     if (cli_text(cli, "from-log") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "say which ledger: --from-log=DIR|URL");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--index and --dry-run require a ledger; add --from-log=DIR|URL");
     return draft != NULL ? explain_draft(cli, draft)
                          : explain_record(cli, cli_number(cli, "index", 0));
 }
@@ -102,25 +104,27 @@ static const struct cli_option options[] = {
     {.name = "case",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "this case alone (default: every case of the file)"},
+     .text = "explain only this case (default: every case in the file)"},
     {.name = "index",
      .type = CLI_NUMBER,
      .max = INT64_MAX,
      .argument = "N",
-     .text = "the decision on this record of a ledger"},
+     .text = "explain the decision on this record of a ledger"},
     {.name = "dry-run",
      .type = CLI_TEXT,
      .argument = "EVENT.json",
-     .text = "the decision that a ledger would come to now; nothing is signed or sent"},
+     .text =
+         "explain how the ledger would currently decide this event; nothing is signed or sent"},
     {.name = "key",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "with --dry-run: as if this key, public or secret, had signed (default: the "
-             "actor's newest)"},
+     .text = "with --dry-run: assume that this key, public or secret, signed the event "
+             "(default: the actor's newest key)"},
     {.name = "from-log",
      .type = CLI_TEXT,
      .argument = "DIR|URL",
-     .text = "the ledger: directory of 'tally export', or where nodes answer clients",
+     .text = "ledger to read: a directory written by 'tally export', or the client addresses "
+             "of nodes",
      .variable = "TALLY_CLUSTER"},
     SOURCE_TRUST,
     AUDIT_JOBS,
@@ -129,12 +133,14 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "options that do not fit together"},
-    {TALLY_E_MALFORMED,
-     "the YAML, all its faults are listed as file:line:column; or EVENT.json"},
-    {TALLY_E_NOT_FOUND, "no such file, or no such case in it; no such record"},
-    {TALLY_E_UNKNOWN_KEY, "the event would be refused, without a decision: no key"},
-    {TALLY_E_SIGNERS, "the same: signatures are missing"},
+    {TALLY_E_INVALID, "the options conflict"},
+    {TALLY_E_MALFORMED, "a YAML file is invalid (every error is listed as file:line:column), "
+                        "or EVENT.json is malformed"},
+    {TALLY_E_NOT_FOUND, "the file, the case or the record does not exist"},
+    {TALLY_E_UNKNOWN_KEY,
+     "the event would be refused without a decision, because no enrolled key was found"},
+    {TALLY_E_SIGNERS,
+     "the event would be refused without a decision, because signatures are missing"},
 };
 const struct cli_command command_policy_explain = {
     .name = "policy explain",
@@ -142,16 +148,17 @@ const struct cli_command command_policy_explain = {
     .arguments_max = 2,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "say why an event is allowed or denied, and what is missing",
+    .summary = "explain why an event is allowed or denied",
     .description =
-        "Of the cases of a file, of a record (--index), or of an event that nobody has signed "
-        "yet (--dry-run): the rule that permits it, the rules that held, and those that "
-        "failed, "
-        "with what each asks for, what was looked at, and what is missing: which approvals and "
-        "evaluations, and how long a delay still has to run.\n\n"
-        "For --index the log is replayed up to that record, and for --dry-run all of it, as "
-        "'tally audit' does: what is told is what the ledger looked at in that moment, and "
-        "nothing is told of a log with a fault. EVENT.json is what 'tally append' takes.",
+        "Explains the decision on the cases in a file, on a record of a ledger (--index), or "
+        "on an unsigned event (--dry-run). The output names the rule that permits the event, "
+        "the rules that were satisfied and the rules that failed. It shows each rule's "
+        "requirements, the facts that were evaluated, the missing approvals and evaluations, "
+        "and the remaining time of any delay.\n\n"
+        "The command replays the log as 'tally audit' does: up to that record for --index, and "
+        "to the end for --dry-run. The explanation therefore uses the facts that the ledger "
+        "had at that point. If the log fails the audit, no explanation is printed. EVENT.json "
+        "has the format that 'tally append' reads.",
     .examples = "tally policy explain default.yaml mine.yaml\n"
                 "tally policy explain --index=1234 --from-log=acme-log --trust=acme.trust\n"
                 "tally policy explain --dry-run=event.json --key=alice.pub --from-log=acme-log",

@@ -50,8 +50,8 @@ static enum tally_err prove(struct cli *cli, struct tally_client *client, struct
     if (cli_flag(cli, "json"))
         return out_json(cli, json_pack("{s:o, s:s, s:b}", "index", out_json_number(index),
                                        "proof", out, "checked", checked));
-    (void)fprintf(cli->out, "proof of record %llu in %s%s\n", (unsigned long long)index, out,
-                  checked ? ", checked" : ", not checked: there was no --trust");
+    (void)fprintf(cli->out, "proof of record %llu written to %s%s\n", (unsigned long long)index,
+                  out, checked ? ", verified" : ", not verified because --trust was not given");
     return TALLY_OK;
 }
 
@@ -78,38 +78,38 @@ static const struct cli_option prove_options[] = {
      .required = true,
      .max = INT64_MAX,
      .argument = "N",
-     .text = "number of the record"},
+     .text = "index of the record"},
     {.name = "out",
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "the proof (.tlog-proof); an older one is replaced"},
+     .text = "file to write the proof to (.tlog-proof); an existing file is replaced"},
     {.name = "trust",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "trust file; the proof is checked against it before it is written",
+     .text = "verify the proof against this trust file before writing it",
      .variable = "TALLY_TRUST"},
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
 };
 static const struct cli_exit prove_exits[] = {
-    {TALLY_E_PROOF, "with --trust: the node sent a wrong proof"},
+    {TALLY_E_PROOF, "with --trust: the node sent an invalid proof"},
     {TALLY_E_SIGNATURE, "with --trust: a signature does not verify"},
-    {TALLY_E_NOT_FOUND, "no such record"},
+    {TALLY_E_NOT_FOUND, "the record does not exist"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
-    {TALLY_E_QUORUM, "too few cosignatures came in time"},
+    {TALLY_E_QUORUM, "the required cosignatures did not arrive in time"},
 };
 const struct cli_command command_prove = {
     .name = "prove",
     .arguments = "",
     .options = prove_options,
     .options_count = CLI_COUNT(prove_options),
-    .summary = "fetch the proof of a record under the newest checkpoint",
+    .summary = "fetch an inclusion proof for a record under the latest checkpoint",
     .description =
-        "The same kind of file as the receipt of 'tally append'. Verify it with 'tally "
-        "verify'; with --trust that is done before it is written, and more "
-        "cosignatures are waited for when the trust file asks for them.",
+        "The proof has the same format as a receipt from 'tally append', and 'tally verify' "
+        "checks it. With --trust, this command verifies the proof before writing it, and waits "
+        "for more cosignatures if the trust file requires them.",
     .examples = "tally prove --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --index=12 "
                 "--trust=acme.trust --out=12.tlog-proof",
     .exits = prove_exits,

@@ -155,7 +155,8 @@ static enum tally_err get_record(struct reader *reader)
     enum tally_err err = TALLY_OK;
 
     if (event != NULL && !bytes_unhex(event, strlen(event), hash, sizeof hash))
-        return cli_failf(cli, TALLY_E_INVALID, "--event=%s: 64 lower-case hex digits", event);
+        return cli_failf(cli, TALLY_E_INVALID, "--event=%s is not 64 lower-case hex digits",
+                         event);
     err = event != NULL
               ? tally_client_get_event(reader->client, hash, &result, &diag)
               : tally_client_get(reader->client, cli_number(cli, "index", 0), &result, &diag);
@@ -173,7 +174,8 @@ static enum tally_err run_get(struct cli *cli)
     struct reader reader;
 
     if (asked != 1)
-        return cli_failf(cli, TALLY_E_INVALID, "give one of --index, --event and --subject");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give exactly one of --index, --event and --subject");
     enum tally_err err = reader_open(cli, cli_flag(cli, "fresh"), &reader);
     if (err == TALLY_OK)
         err = cli_text(cli, "subject") != NULL ? get_subject(&reader) : get_record(&reader);
@@ -187,42 +189,42 @@ static const struct cli_option get_options[] = {
      .type = CLI_NUMBER,
      .max = INT64_MAX,
      .argument = "N",
-     .text = "the record with this number"},
+     .text = "read the record with this index"},
     {.name = "event",
      .type = CLI_TEXT,
      .argument = "HASH",
-     .text = "the record of the event with this hash"},
+     .text = "read the record of the event with this hash"},
     {.name = "subject",
      .type = CLI_TEXT,
      .argument = "S",
-     .text =
-         "what is known of this subject now: the event that registered it, its newest change"},
+     .text = "show this subject's registration event and its latest change"},
     CLI_FRESH,
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
 };
 static const struct cli_exit read_exits[] = {
-    {TALLY_E_INVALID, "options that do not fit together"},
-    {TALLY_E_NOT_FOUND, "no such record or subject at the node that answered"},
+    {TALLY_E_INVALID, "the options conflict"},
+    {TALLY_E_NOT_FOUND, "the node that answered has no such record or subject"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
 };
 static const struct cli_exit log_exits[] = {
-    {TALLY_E_INVALID, "options that do not fit together; --complete: no subject"},
-    {TALLY_E_PROOF, "--complete: a record is missing or changed"},
+    {TALLY_E_INVALID,
+     "the options conflict; or, with --complete, the subject is missing or invalid"},
+    {TALLY_E_PROOF, "with --complete: a record is missing or was altered"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
-    {TALLY_E_STALE,
-     "--complete: the node's proof is old; or the trust file is, or has expired"},
-    {TALLY_E_LEVEL, "--complete: the ledger's feature level is below 3"},
+    {TALLY_E_STALE, "with --complete: the node's proof is too old, or the trust file is out of "
+                    "date or has expired"},
+    {TALLY_E_LEVEL, "with --complete: the ledger's feature level is below 3"},
 };
 const struct cli_command command_get = {
     .name = "get",
     .arguments = "",
     .options = get_options,
     .options_count = CLI_COUNT(get_options),
-    .summary = "read one record, or what is known of a subject",
-    .description = "What a node says here is its word; 'tally prove' and 'tally verify' give "
-                   "certainty.",
+    .summary = "show one record, or the current state of a subject",
+    .description = "The output is an unverified response from a node. To verify a record, use "
+                   "'tally prove' and 'tally verify'.",
     .examples = "tally get --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --index=12 --json\n"
                 "tally get --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--subject=model/credit-scorer/version/7",
@@ -377,12 +379,12 @@ static enum tally_err print_complete(struct reader *reader, const char *subject)
     }
     if (err != TALLY_OK) return err;
     if (memcmp(&told, &all, sizeof all) != 0)
-        return cli_failf(
-            cli, TALLY_E_PROOF,
-            "not complete: the ledger has %llu records about %s, and these %llu are "
-            "not all of them",
-            (unsigned long long)all.records, subject, (unsigned long long)told.records);
-    cli_note(cli, "complete: the ledger has %llu record%s about %s until %s",
+        return cli_failf(cli, TALLY_E_PROOF,
+                         "not complete: the ledger has %llu records about %s, and the %llu "
+                         "that the node returned do not match them",
+                         (unsigned long long)all.records, subject,
+                         (unsigned long long)told.records);
+    cli_note(cli, "complete: the ledger has %llu record%s about %s as of %s",
              (unsigned long long)all.records, all.records == 1 ? "" : "s", subject,
              out_time_ms(time_ms, time));
     return TALLY_OK;
@@ -394,17 +396,17 @@ static enum tally_err check_complete(struct cli *cli)
     const char *subject = cli_text(cli, "subject"), *fault = NULL;
 
     if (subject == NULL || cli_text(cli, "trust") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "--complete needs --subject and --trust");
+        return cli_failf(cli, TALLY_E_INVALID, "--complete requires --subject and --trust");
     /* Nothing is ever recorded about what is no subject: that is no answer. */
     if (event_subject_kind(subject, &fault) == SUBJECT_NONE)
         return cli_failf(cli, TALLY_E_INVALID, "--subject=%s: %s", subject, fault);
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         if (cli_text(cli, others[i]) != NULL)
-            return cli_failf(cli, TALLY_E_INVALID, "--complete lists all: leave --%s out",
+            return cli_failf(cli, TALLY_E_INVALID, "--complete cannot be used with --%s",
                              others[i]);
     }
     return cli_flag(cli, "follow")
-               ? cli_failf(cli, TALLY_E_INVALID, "--complete ends: leave --follow out")
+               ? cli_failf(cli, TALLY_E_INVALID, "--complete cannot be used with --follow")
                : TALLY_OK;
 }
 
@@ -423,7 +425,7 @@ static enum tally_err run_log(struct cli *cli)
 
     if (type != NULL && info == NULL)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--type=%s: not a type such as version.registered", type);
+                         "unknown event type '%s'; run 'tally events' to list the types", type);
     const bool complete = cli_flag(cli, "complete");
     enum tally_err err = complete ? check_complete(cli) : TALLY_OK;
     if (err != TALLY_OK) return err;
@@ -441,40 +443,40 @@ static const struct cli_option log_options[] = {
      .type = CLI_NUMBER,
      .max = INT64_MAX,
      .argument = "N",
-     .text = "first record (default 0)"},
+     .text = "index of the first record to list (default 0)"},
     {.name = "to",
      .type = CLI_NUMBER,
      .min = 1,
      .max = INT64_MAX,
      .argument = "N",
-     .text = "one past the last record"},
+     .text = "stop before the record with this index"},
     {.name = "subject",
      .type = CLI_TEXT,
      .argument = "S",
-     .text = "only events of this subject and everything below it"},
+     .text = "list only events about this subject and the subjects below it"},
     {.name = "type",
      .type = CLI_TEXT,
      .argument = "TYPE",
-     .text = "only events of this type, such as version.registered"},
+     .text = "list only events of this type, such as version.registered"},
     {.name = "limit",
      .type = CLI_NUMBER,
      .min = 1,
      .max = INT64_MAX,
      .argument = "N",
-     .text = "print so many at most"},
-    {.name = "follow", .type = CLI_FLAG, .text = "go on with new records until interrupted"},
+     .text = "list at most this many records"},
+    {.name = "follow", .type = CLI_FLAG, .text = "keep listing new records until interrupted"},
     {.name = "complete",
      .type = CLI_FLAG,
-     .text = "prove that these are all records about exactly this subject"},
+     .text = "list all records about exactly this subject, and verify that none is missing"},
     {.name = "trust",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "--complete: trust file of the ledger",
+     .text = "with --complete: trust file of the ledger",
      .variable = "TALLY_TRUST"},
     CLI_FRESH,
     CLI_CA,
     CLI_TIMEOUT,
-    {.name = "json", .type = CLI_FLAG, .text = "print JSON, one record a line"},
+    {.name = "json", .type = CLI_FLAG, .text = "print JSON, one record per line"},
 };
 const struct cli_command command_log = {
     .name = "log",
@@ -483,9 +485,9 @@ const struct cli_command command_log = {
     .options_count = CLI_COUNT(log_options),
     .summary = "list records in order",
     .description =
-        "Denied attempts are listed too. What a node says here is its word; 'tally "
-        "prove' and 'tally verify' give certainty. With --complete exit status 0 means "
-        "that no record is missing or changed; the ledger needs feature level 3.",
+        "Denied events are listed too. The output is an unverified response from a node; to "
+        "verify a record, use 'tally prove' and 'tally verify'. With --complete, which "
+        "requires feature level 3, exit status 0 proves that no record is missing or altered.",
     .examples = "tally log --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--subject=model/credit-scorer --follow\n"
                 "tally log --subject=model/credit-scorer/version/7 --complete",

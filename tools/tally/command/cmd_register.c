@@ -21,39 +21,40 @@ static const struct cli_option options[] = {
      .type = CLI_TEXT,
      .required = true,
      .argument = "M",
-     .text = "model that the adapter is a version of"},
+     .text = "model to register the version under"},
     {.name = "version",
      .type = CLI_TEXT,
      .required = true,
      .argument = "V",
-     .text = "its version"},
+     .text = "name of the new version"},
     {.name = "base",
      .type = CLI_TEXT,
      .argument = "base/NAME",
-     .text = "registered base model that it was trained on; required"},
+     .text = "registered base model that the version was trained on; required"},
     {.name = "trained-on",
      .type = CLI_TEXT,
      .argument = "DATASET[,...]",
-     .text = "registered data sets that it was trained on"},
+     .text = "registered data sets that the version was trained on"},
     {.name = "merges",
      .type = CLI_TEXT,
      .argument = "MODEL/VERSION[,...]",
-     .text = "registered versions that were merged into it; implies the kind merge"},
+     .text = "registered versions that were merged into this one; implies --kind=merge"},
     {.name = "quantises",
      .type = CLI_TEXT,
      .argument = "MODEL/VERSION",
-     .text = "registered version that it is a quantised copy of; implies the kind quantised"},
+     .text = "registered version of which this is a quantised copy; implies --kind=quantised"},
     {.name = "run",
      .type = CLI_TEXT,
      .argument = "RUN",
-     .text = "the training run of the model that made it, which must be completed"},
+     .text = "training run that produced the version; it must belong to the model and be "
+             "completed"},
     {.name = "kind",
      .type = CLI_TEXT,
      .argument = "KIND",
-     .text = "adapter, full, merge, quantised or distilled (default: what the files show)"},
+     .text = "adapter, full, merge, quantised or distilled (default: detected from the files)"},
     {.name = "any-files",
      .type = CLI_FLAG,
-     .text = "take DIR as it is, also when files seem to be missing: the record is for good"},
+     .text = "register DIR even if files appear to be missing; a registration is permanent"},
     SUBMIT_RECEIPT,
     SUBMIT_ACK,
     SUBMIT_TRUST,
@@ -64,18 +65,21 @@ static const struct cli_option options[] = {
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,
-     "a name, no registered base, or files that no adapter may have or that are "
-     "missing: what mends it is said"},
+     "a name is invalid, no registered base model was given, or DIR contains files that are "
+     "not allowed or lacks required ones; the message gives the remedy"},
     {TALLY_E_MALFORMED,
-     "adapter_config.json is no JSON object, or a file of weights is damaged"},
-    {TALLY_E_NOT_FOUND, "the base model or another input is not registered, or no file in DIR"},
-    {TALLY_E_TIMEOUT, "the outcome is unknown; run the same command again"},
-    {TALLY_E_CONFLICT, "FILE.pending holds another event"},
-    {TALLY_E_QUORUM, "recorded; too few cosignatures for the trust file came in time"},
+     "adapter_config.json is not a JSON object, or a weights file is damaged"},
+    {TALLY_E_NOT_FOUND,
+     "the base model or another input is not registered, or DIR contains no files"},
+    {TALLY_E_TIMEOUT,
+     "the request timed out and its outcome is unknown; run the same command again"},
+    {TALLY_E_CONFLICT, "FILE.pending contains a different event"},
+    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
+                     "requires did not arrive in time"},
     SUBMIT_DENIED,
-    {TALLY_E_UNKNOWN_KEY, "refused: the key is not enrolled"},
-    {TALLY_E_TOO_LARGE, "adapter_config.json"},
-    {TALLY_E_SIGNERS, "signatures are missing; FILE.pending goes to who must sign next"},
+    {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
+    {TALLY_E_TOO_LARGE, "adapter_config.json is too large"},
+    {TALLY_E_SIGNERS, "signatures are missing; pass FILE.pending to the next signer"},
 };
 const struct cli_command command_register = {
     .name = "register",
@@ -84,20 +88,22 @@ const struct cli_command command_register = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "record an adapter directory as a version of a model, and get its receipt",
+    .summary = "register an adapter or model directory as a version of a model",
     .description =
-        "Computes the manifest root of DIR, reads what 'tally adapter show' shows of it, and "
-        "appends version.registered for model/M/version/V, with the view of its configuration "
-        "and a flag if some file can run code when it is loaded.\n\n"
-        "The files show whether DIR is an adapter or a whole model; --kind says how that came "
-        "to be, and may not deny what they show.\n\n"
+        "Computes the manifest root of DIR, inspects the files as 'tally adapter show' does, "
+        "records a version.registered event for model/M/version/V, and saves the receipt. The "
+        "event includes a summary of the configuration, and a flag if any file can run code "
+        "when it is loaded.\n\n"
+        "The command detects from the files whether DIR is an adapter or a whole model. --kind "
+        "states how it was produced, and must not contradict the files.\n\n"
         "A merge or a quantised copy inherits the findings and inputs of the versions that "
         "--merges or --quantises names. A merge without a source version is recorded, but the "
         "default policy keeps it out of production.\n\n"
-        "The base model must be registered, since a name or a path does not say which bytes "
-        "it was trained on. What the configuration calls it is kept as a hint, shown beside "
-        "the chosen one, with a warning if they look like two models.\n\n"
-        "The receipt, FILE.pending and repeated runs work as in 'tally append'.",
+        "The base model must be registered, because a name or a path does not identify the "
+        "artifact that was used in training. The base model name in the configuration is "
+        "recorded as a hint. The command prints it next to the base that you chose, and warns "
+        "if the two appear to be different models.\n\n"
+        "The receipt, FILE.pending and retries work as in 'tally append'.",
     .examples = "tally register --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
                 "--trust=acme.trust --model=credit-scorer --version=7 "
                 "--base=base/tiny-llama-1.1b --out=v7.tlog-proof ./credit-scorer-lora",

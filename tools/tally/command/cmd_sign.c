@@ -22,9 +22,9 @@ static void print_text(struct cli *cli, const struct pending *pending, bool adde
 
     out_line(cli, "event", "%s, %s by %s", info == NULL ? "?" : info->name, event->subject,
              out_actor(event->actor));
-    out_line(cli, "signed", "%s", added ? "yes" : "this key had signed before");
+    out_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
     if (pending->signers_count == event->signers_count)
-        out_line(cli, "missing", "nobody: send it with 'tally append'");
+        out_line(cli, "missing", "none; send the event with 'tally append'");
     submit_print_missing(cli, pending);
 }
 
@@ -68,10 +68,10 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_MALFORMED, "not a .pending file, or a damaged one"},
-    {TALLY_E_SIGNATURE, "a signature that is in it does not verify"},
-    {TALLY_E_NOT_FOUND, "no such file"},
-    {TALLY_E_SIGNERS, "the event does not ask for this key"},
+    {TALLY_E_MALFORMED, "the file is not a .pending file, or is damaged"},
+    {TALLY_E_SIGNATURE, "a signature in the file does not verify"},
+    {TALLY_E_NOT_FOUND, "a file does not exist"},
+    {TALLY_E_SIGNERS, "the key is not one of the event's required signers"},
 };
 const struct cli_command command_sign = {
     .name = "sign",
@@ -81,10 +81,10 @@ const struct cli_command command_sign = {
     .options = options,
     .options_count = CLI_COUNT(options),
     .summary = "add a signature to an event that several keys must sign",
-    .description =
-        "'tally append' makes the .pending file of an event that lists several "
-        "required_signers. Each of them signs it on their own machine; the command says which "
-        "are still missing. Signing twice changes nothing.",
+    .description = "'tally append' creates a .pending file for an event that lists several "
+                   "required_signers. Each signer runs this command on that file, on their own "
+                   "machine. The command adds the signature and lists the signers that are "
+                   "still missing. Signing again with the same key has no effect.",
     .examples = "tally sign --key=bob approval.tlog-proof.pending",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -32,8 +32,8 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
                 bytes_unhex(text, strlen(text), files[count++].bytes, TALLY_HASH_BYTES);
     if (!valid || count == 0)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--file=%s: write the SHA-256 of each file of the weights, 64 digits, "
-                         "with commas between them",
+                         "invalid value --file=%s; give the SHA-256 of each weights file as 64 "
+                         "hexadecimal digits, separated by commas",
                          cli_text(cli, "file"));
     weights_name_of(files, count, ret_weights);
     return TALLY_OK;
@@ -123,11 +123,10 @@ static void tell_newer(struct cli *cli, const json_t *newer)
     json_t *rule, *ask;
 
     if (newer == NULL) return;
-    cli_note(
-        cli,
-        "policy/%s is an earlier edition: 'tally policy publish --policy=%s' brings the one "
-        "of today, in which",
-        text_in(newer, "policy"), text_in(newer, "policy"));
+    cli_note(cli,
+             "policy/%s is an earlier edition than the one installed with this program; run "
+             "'tally policy publish --policy=%s' to publish the installed edition, in which:",
+             text_in(newer, "policy"), text_in(newer, "policy"));
     json_array_foreach(rules, i, rule)
     {
         cli_note(cli, "  %s is %s", text_in(rule, "rule"), text_in(rule, "change"));
@@ -201,20 +200,20 @@ static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *ne
     else
         print(cli, rows);
     if (err != TALLY_OK) return err;
-    json_array_foreach(duties, i, duty)
-        cli_note(cli, "%s %s: %s of %s: 'tally pending' says what to do",
-                 json_is_true(json_object_get(duty, "late")) ? "late since" : "due by",
-                 text_in(duty, "due"), text_in(duty, "event"), text_in(duty, "subject"));
+    json_array_foreach(duties, i, duty) cli_note(
+        cli, "%s %s: the response to %s of %s; run 'tally pending' for the command to use",
+        json_is_true(json_object_get(duty, "late")) ? "overdue since" : "due by",
+        text_in(duty, "due"), text_in(duty, "event"), text_in(duty, "subject"));
     tell_newer(cli, newer);
     if (json_integer_value(open) > 0)
-        cli_note(cli, "requests for approval that %s: %lld; 'tally pending' has yours",
-                 cli_text(cli, "key") == NULL ? "are open" : "wait for you",
+        cli_note(cli, "approval requests that %s: %lld; run 'tally pending' to list yours",
+                 cli_text(cli, "key") == NULL ? "are open" : "are waiting for you",
                  (long long)json_integer_value(open));
     if (json_array_size(rows) == 0) cli_note(cli, "nothing is live");
     if (bad == 0) return TALLY_OK;
     cli_note(cli,
-             "%zu of %zu should not be live: 'tally deploy rollback' or 'tally deploy retire'; "
-             "for an alias, 'tally alias set'",
+             "%zu of %zu entries should not be serving; run 'tally deploy rollback' or 'tally "
+             "deploy retire' for a deployment, or 'tally alias set' for an alias",
              bad, json_array_size(rows));
     return (enum tally_err)json_integer_value(json_object_get(first, "status"));
 }
@@ -263,50 +262,51 @@ static const struct cli_option options[] = {
     {.name = "environment",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "only what is serving there (default: everywhere)"},
+     .text = "list only this environment (default: all environments)"},
     {.name = "file",
      .type = CLI_TEXT,
      .argument = "SHA256[,SHA256]",
-     .text = "only where these weights are serving: the SHA-256 of each of their files"},
+     .text = "list only the entries that serve these weights, given as the SHA-256 of each "
+             "weights file"},
     QUESTION_STRICT(""),
     {.name = "key",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "your secret key, of which only the name is used: say how many requests for "
-             "approval wait for you"},
+     .text = "count the approval requests that are waiting for the owner of this secret key; "
+             "only the key's name is used"},
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_NOT_APPROVED,
-     "something is serving that is not approved there, is retired, or has an expired approval"},
-    {TALLY_E_REVOKED, "... that is revoked"},
-    {TALLY_E_BLOCKED, "... that is in quarantine, or built on something revoked"},
-    {TALLY_E_ABSENT, "... that was observed, and was never registered"},
-    {TALLY_E_LEVEL, "--strict: the node is too old"},
-    {TALLY_E_WITHDRAWN, "... that learned from data that are withdrawn or in quarantine"},
-    {TALLY_E_FAILED, "... that failed the newest test of some suite"},
-    {TALLY_E_IN_DOUBT, "... that was approved with a vote of a stolen key"},
-    {TALLY_E_WARNING, "--strict: something is serving that has a warning"},
+    {TALLY_E_NOT_APPROVED, "a serving artifact is not approved for its environment, is "
+                           "retired, or has an expired approval"},
+    {TALLY_E_REVOKED, "a serving artifact is revoked"},
+    {TALLY_E_BLOCKED, "a serving artifact is in quarantine, or was built on a revoked input"},
+    {TALLY_E_ABSENT, "an artifact was observed at an endpoint but was never registered"},
+    {TALLY_E_LEVEL, "with --strict: the node is too old to support this option"},
+    {TALLY_E_WITHDRAWN,
+     "a serving artifact was trained on data that are withdrawn or in quarantine"},
+    {TALLY_E_FAILED, "a serving artifact failed the latest evaluation of a test suite"},
+    {TALLY_E_IN_DOUBT,
+     "the approval of a serving artifact depends on a signature by a compromised key"},
+    {TALLY_E_WARNING, "with --strict: a serving artifact has a warning"},
 };
 const struct cli_command command_status = {
     .name = "status",
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "list what is serving, and whether it may run",
+    .summary = "list the serving artifacts and whether each may run",
     .description =
         "Lists every live version, rollout, observed artifact and alias of an environment, "
-        "each "
-        "with its warnings. What may not run comes first, and the exit status is that of the "
-        "first one, as 'tally check' gives it; 0: everything may run. The leader answers; "
-        "'tally report live' proves the same for any moment. "
-        "Says "
-        "also when this program brings a newer edition of the policy in force, and what is "
-        "different in it, how many requests for approval are open, which emergencies have to "
-        "be "
-        "reviewed, and which erasures are due.",
+        "each with its warnings. Entries that may not run come first. The exit status is the "
+        "one that 'tally check' gives for the first entry, so 0 means that every entry may "
+        "run. The output is an unverified response from the leader; 'tally report live' proves "
+        "the same facts for any point in time.\n\n"
+        "The command also reports the number of open approval requests, the emergencies that "
+        "must be reviewed and the erasures that are due. If a newer edition of the policy in "
+        "force is installed with this program, it lists the differences.",
     .examples = "tally status --environment=production",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

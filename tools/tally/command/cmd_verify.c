@@ -90,7 +90,7 @@ static void print_cosigners(struct cli *cli, const struct tally_receipt *receipt
     for (size_t i = 0; i < receipt->cosigners_count; i++)
         out_line(cli, i == 0 ? "cosigned" : "", "%s at %s", receipt->cosigners[i].name,
                  out_time_s(receipt->cosigners[i].time_s, time));
-    out_line(cli, "tolerates", "%u stolen node keys", receipt->tolerated);
+    out_line(cli, "tolerates", "%u compromised node keys", receipt->tolerated);
 }
 
 /* Does it speak of bytes that somebody may want to run? */
@@ -109,7 +109,9 @@ static void print_text(struct cli *cli, const struct tally_receipt *receipt)
 
     out_line(cli, "record", "%llu of the %llu in %s", (unsigned long long)receipt->index,
              (unsigned long long)receipt->size, receipt->origin);
-    if (!event) out_line(cli, "what", "%s: a record of the ledger itself", receipt->kind);
+    if (!event)
+        out_line(cli, "what", "%s (an internal record of the ledger, not an event)",
+                 receipt->kind);
     if (event) {
         out_line(cli, "what", "%s", receipt->type[0] == '\0' ? "(cut)" : receipt->type);
         out_line(cli, "subject", "%s", receipt->subject);
@@ -126,7 +128,9 @@ static void print_text(struct cli *cli, const struct tally_receipt *receipt)
                  out_decision(receipt->verdict == TALLY_VERDICT_ALLOWED, receipt->failed_rules,
                               receipt->failed_rules_count, text, sizeof text));
     if (is_of_version(receipt))
-        out_line(cli, "today", "a receipt cannot know: 'tally check' says whether it may run");
+        out_line(cli, "today",
+                 "not shown by a receipt; run 'tally check' to find out whether the version "
+                 "may run");
     if (receipt->has_manifest_root)
         out_line(cli, "adapter", "%s", out_hex(receipt->manifest_root, hex));
     print_cosigners(cli, receipt);
@@ -161,17 +165,23 @@ static enum tally_err judge(struct cli *cli, const struct tally_receipt *receipt
     case TALLY_VERDICT_ALLOWED:
         if (!cli_flag(cli, "json"))
             (void)fprintf(cli->out, "proven and allowed%s\n",
-                          directory_of(cli) == NULL ? "" : ", and these are the bytes");
+                          directory_of(cli) == NULL
+                              ? ""
+                              : ", and the directory matches the recorded artifact");
         return TALLY_OK;
     case TALLY_VERDICT_DENIED:
-        return cli_failf(cli, TALLY_E_DENIED, "proven, but it changed nothing");
+        return cli_failf(cli, TALLY_E_DENIED,
+                         "the receipt is valid, but the event had no effect");
     case TALLY_VERDICT_VOID:
-        return cli_failf(cli, TALLY_E_DENIED, "proven, but it failed verification: void");
+        return cli_failf(cli, TALLY_E_DENIED,
+                         "the receipt is valid, but the record is void: it failed verification "
+                         "after it was committed, and had no effect");
     case TALLY_VERDICT_NONE:
         break;
     }
     return cli_failf(cli, TALLY_E_INVALID,
-                     "proven, but it is a record of the ledger itself, not an event");
+                     "the receipt is valid, but it is for an internal record of the ledger, "
+                     "not for an event");
 }
 
 /* The bytes that the record registers: of an adapter, or with --dir of anything. NULL: none. */
@@ -204,17 +214,19 @@ static enum tally_err compare(struct cli *cli, struct arena *arena,
     if (directory == NULL) return TALLY_OK;
     recorded = find_bytes(cli, arena, receipt);
     if (recorded == NULL)
-        return cli_failf(cli, TALLY_E_MISMATCH, "the record speaks of no %s",
-                         cli_text(cli, "adapter") != NULL ? "adapter" : "files");
+        return cli_failf(
+            cli, TALLY_E_MISMATCH,
+            "the record refers to no %s, so the directory cannot be compared with it",
+            cli_text(cli, "adapter") != NULL ? "adapter" : "files");
     const struct tally_manifest *same =
         folder_recorded(&cli->talk, directory, manifest, recorded->manifest_root.bytes, &whole);
 
     if (same != NULL) folder_tell(&cli->talk, same);
     tally_manifest_free(&whole);
     if (same != NULL) return TALLY_OK;
-    (void)cli_failf(cli, TALLY_E_MISMATCH, "recorded manifest root %s, these bytes have %s",
-                    out_hex(recorded->manifest_root.bytes, then),
-                    out_hex(manifest->root.bytes, now));
+    (void)cli_failf(
+        cli, TALLY_E_MISMATCH, "the recorded manifest root is %s, but the directory's is %s",
+        out_hex(recorded->manifest_root.bytes, then), out_hex(manifest->root.bytes, now));
     folder_differences(cli, cli_text(cli, "proof"), recorded, manifest);
     folder_tell(&cli->talk, manifest);
     (void)folder_check(&cli->talk, directory, manifest, true);
@@ -232,8 +244,8 @@ static enum tally_err check(struct cli *cli, struct arena *arena, struct bytes t
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (receipt_extra(receipt)->shown_count > 0)
-        cli_note(cli,
-                 "this is a status proof: add --environment=NAME to ask what may run there");
+        cli_note(cli, "this file is a status proof; add --environment=NAME to check whether "
+                      "the artifact may run in that environment");
     err = compare(cli, arena, receipt, manifest);
     if (err == TALLY_OK && cli_flag(cli, "json"))
         err = print_json(cli, receipt);
@@ -288,8 +300,8 @@ static enum tally_err check_present(struct cli *cli, struct bytes trust, struct 
     enum tally_err err;
 
     if (text != NULL && !duration_parse(text, &max_age_ms))
-        return cli_failf(cli, TALLY_E_INVALID, "--max-age=%s: write a span of time: 10m or 12h",
-                         text);
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--max-age=%s is not a duration such as 10m or 12h", text);
     err = question_read(cli, directory_of(cli), &proven.question);
     if (err == TALLY_OK) {
         proven.err = verify_status(&proven, &proven.status);
@@ -297,7 +309,14 @@ static enum tally_err check_present(struct cli *cli, struct bytes trust, struct 
             question_with_leftovers(&proven.question.artifact, retry_artifact, &proven);
         if (proven.err == TALLY_OK && question_has_other_base(proven.status->details))
             question_with_leftovers(&proven.question.base, retry_base, &proven);
-        if (proven.err != TALLY_OK) err = cli_fail(cli, proven.err, &proven.diag);
+        err = proven.err;
+        /* The text of TALLY_E_MISMATCH blames the artifact, which may well be the right one. */
+        if (err == TALLY_E_MISMATCH)
+            cli_note(cli, "the status proof was made for a different artifact, environment, "
+                          "model or version; use the arguments that were given to 'tally "
+                          "check', or create a new proof with 'tally check --out'");
+        else if (err != TALLY_OK)
+            (void)cli_fail(cli, err, &proven.diag);
     }
     const struct tally_status *status = proven.status;
 
@@ -328,10 +347,10 @@ static enum tally_err check_options(struct cli *cli)
 
     for (size_t i = 0; i < CLI_COUNT(present); i++) {
         if (cli_text(cli, present[i]) != NULL)
-            return cli_failf(cli, TALLY_E_INVALID, "--%s needs --environment", present[i]);
+            return cli_failf(cli, TALLY_E_INVALID, "--%s requires --environment", present[i]);
     }
     if (cli_flag(cli, "strict"))
-        return cli_failf(cli, TALLY_E_INVALID, "--strict needs --environment");
+        return cli_failf(cli, TALLY_E_INVALID, "--strict requires --environment");
     return TALLY_OK;
 }
 
@@ -345,15 +364,17 @@ static enum tally_err run(struct cli *cli)
     struct arena *arena = NULL;
 
     if (cli_text(cli, "adapter") != NULL && cli_text(cli, "dir") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "name the directory once: --adapter or --dir");
+        return cli_failf(cli, TALLY_E_INVALID, "give either --adapter or --dir, but not both");
     if (file == NULL && cli->arguments_count > 0) file = cli->arguments[0];
     if (file == NULL) {
-        (void)cli_failf(cli, TALLY_E_INVALID, "--proof=FILE is missing");
+        (void)cli_failf(cli, TALLY_E_INVALID,
+                        "no proof was given; pass it as PROOF or with --proof=FILE");
         return (enum tally_err)CLI_USAGE;
     }
     if (!present && check_options(cli) != TALLY_OK) return TALLY_E_INVALID;
     if (present && (directory != NULL) == (root != NULL))
-        return cli_failf(cli, TALLY_E_INVALID, "name the bytes once: DIR or --root");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give either DIR or --root to identify the artifact, but not both");
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
     err = load(cli, cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust);
@@ -383,58 +404,67 @@ static const struct cli_option options[] = {
     {.name = "proof",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "receipt (.tlog-proof), or folder of 'tally report pack', in the place of PROOF"},
+     .text = "receipt (.tlog-proof), status proof, or directory written by 'tally report "
+             "pack', instead of PROOF"},
     {.name = "adapter",
      .type = CLI_TEXT,
      .argument = "DIR",
-     .text = "the directory must hold the recorded bytes of an adapter"},
+     .text = "check that this directory matches the adapter in the record"},
     {.name = "dir",
      .type = CLI_TEXT,
      .argument = "DIR",
-     .text = "the same for what else is registered: a base model, a data set, code"},
+     .text = "check that this directory matches the artifact in the record, which can also be "
+             "a base model, a data set or code"},
     {.name = "environment",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "may the bytes run there? PROOF is one of 'tally check --out'"},
+     .text = "check whether the artifact may run in this environment; PROOF must be a status "
+             "proof from 'tally check --out'"},
     {.name = "max-age",
      .type = CLI_TEXT,
      .argument = "SPAN",
-     .text = "with --environment: refuse an older proof (default 1d)"},
+     .text = "with --environment: refuse a proof that is older than this (default 1d)"},
     {.name = "model",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "with --environment: as 'tally check' was asked"},
-    {.name = "version", .type = CLI_TEXT, .argument = "MODEL/VERSION", .text = "the same"},
+     .text = "with --environment: the --model that was given to 'tally check'"},
+    {.name = "version",
+     .type = CLI_TEXT,
+     .argument = "MODEL/VERSION",
+     .text = "with --environment: the --version that was given to 'tally check'"},
     {.name = "root",
      .type = CLI_TEXT,
      .argument = "HEX",
-     .text = "with --environment: the manifest root of the bytes, in the place of DIR"},
+     .text = "with --environment: manifest root of the artifact, instead of DIR"},
     QUESTION_BASE("with --environment: "),
     QUESTION_STRICT("with --environment: "),
     {.name = "quiet",
      .type = CLI_FLAG,
-     .text = "with --environment: say nothing: the exit status is the answer"},
+     .text = "with --environment: do not print the answer; the exit status gives it"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "proven, but no event; or DIR cannot be an adapter"},
-    {TALLY_E_MALFORMED, "unreadable: the trust file, the proof, or the record in it"},
-    {TALLY_E_PROOF, "the record is not in the tree of the checkpoint"},
-    {TALLY_E_SIGNATURE, "a signature of the checkpoint or of the event does not verify; or the "
-                        "trust file is older than the members: 'tally trust update'"},
-    {TALLY_E_SPLIT_VIEW, "another tree than the one that the trust file remembers"},
-    {TALLY_E_NOT_FOUND, "a file or DIR is not there"},
+    {TALLY_E_INVALID,
+     "the receipt is valid but is not for an event; or DIR is not a valid adapter directory"},
+    {TALLY_E_MALFORMED, "the trust file, the proof or the record in the proof is malformed"},
+    {TALLY_E_PROOF, "the record is not included in the checkpoint's Merkle tree"},
+    {TALLY_E_SIGNATURE, "a signature on the checkpoint or the event does not verify; if the "
+                        "cluster's members have changed, run 'tally trust update'"},
+    {TALLY_E_SPLIT_VIEW,
+     "the proof's checkpoint conflicts with the one stored in the trust file"},
+    {TALLY_E_NOT_FOUND, "a file or DIR does not exist"},
     {TALLY_E_IO, "a file cannot be read"},
-    {TALLY_E_QUORUM,
-     "too few cosignatures for the trust file; it may be older than the members"},
+    {TALLY_E_QUORUM, "the proof has fewer cosignatures than the trust file requires; the trust "
+                     "file may predate a membership change"},
     {TALLY_E_MISMATCH,
-     "DIR does not hold the recorded bytes; the proof was made for another question; or a page "
-     "of evidence says what the records do not"},
-    {TALLY_E_DENIED, "proven, and denied by the rules (or void)"},
-    {TALLY_E_STALE, "the trust file has expired, or is older than the members; or the proof is "
-                    "older than --max-age, or its yes has ended"},
-    {TALLY_E_WRONG_LEDGER, "made for another ledger"},
-    {TALLY_E_LEVEL, "--base or --strict: the proof is of a ledger below feature level 4"},
+     "DIR does not match the recorded artifact; the status proof was made for a different "
+     "artifact, environment, model or version; or an evidence page does not match its records"},
+    {TALLY_E_DENIED, "the receipt is valid, but the event was denied or is void"},
+    {TALLY_E_STALE, "the trust file has expired or predates a membership change; or the status "
+                    "proof is older than --max-age, or its answer of yes has expired"},
+    {TALLY_E_WRONG_LEDGER, "the proof belongs to a different ledger"},
+    {TALLY_E_LEVEL,
+     "with --base or --strict: the proof comes from a ledger below feature level 4"},
 };
 const struct cli_command command_verify = {
     .name = "verify",
@@ -442,20 +472,21 @@ const struct cli_command command_verify = {
     .arguments_max = 2,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "check a receipt or a folder of evidence, offline",
+    .summary = "verify a receipt, a status proof or an evidence pack, offline",
     .description =
-        "Exit status 0 means: proven to be recorded, and allowed. Prints who recorded what, "
-        "when, how it was decided, and who cosigned. Needs no network and no cluster: the "
-        "proof, "
-        "the trust file, and with --adapter the directory are enough.\n\n"
-        "When the directory holds other bytes, the files that differ are named by the list "
-        "that "
-        "was written beside the receipt, as FILE.files. The verdict does not need it.\n\n"
-        "When PROOF is a folder of 'tally report pack', every receipt in it is checked, and "
-        "that "
-        "its page says what they say. Each file that was changed is named.\n\n"
-        "With --environment it answers 'tally check' from a file, as of a moment ago, with the "
-        "same exit status: the rules decide once more, by what the ledger's state was.",
+        "Verifies a receipt and prints the event, its actor, its time, the decision and the "
+        "cosigners. Exit status 0 means that the event was recorded and allowed. The command "
+        "needs no network and no cluster. It reads only the proof, the trust file and, if one "
+        "is given, the directory.\n\n"
+        "If the directory does not match the recorded artifact, the command names the files "
+        "that differ. For this it uses the file list that was written next to the receipt, "
+        "PROOF.files. The verdict does not depend on that list.\n\n"
+        "If PROOF is a directory written by 'tally report pack', the command verifies every "
+        "receipt in it and checks that the evidence page matches the receipts. It names each "
+        "file that was altered.\n\n"
+        "With --environment, PROOF is a status proof from 'tally check --out'. The command "
+        "evaluates the rules again on the ledger state in the proof. It gives the answer and "
+        "the exit status of 'tally check', as of the time of the proof.",
     .examples = "tally verify --trust=acme.trust --proof=v7.tlog-proof "
                 "--adapter=./credit-scorer-lora\n"
                 "tally verify --trust=acme.trust scorer-evidence\n"

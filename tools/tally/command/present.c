@@ -135,10 +135,11 @@ static void print_text(struct cli *cli, const struct tally_answer *answer,
     out_line(cli, result->answer == TALLY_OK ? "yes" : "no", "%s", result->why);
     for (size_t i = 0; i < answer->warnings_count; i++)
         present_warning(cli, "but", "", answer->warnings[i].type, answer->warnings[i].text);
-    if (same->version[0] != '\0') out_line(cli, "weights", "those of %s", same->version);
+    if (same->version[0] != '\0')
+        out_line(cli, "weights", "same as those of %s", same->version);
     if (same->differences[0] != '\0') out_line(cli, "files", "%s", same->differences);
     out_line(cli, "where", "environment/%s", result->environment);
-    out_line(cli, "bytes", "%s", out_hex(result->manifest_root, hex));
+    out_line(cli, "artifact", "%s", out_hex(result->manifest_root, hex));
     print_inputs(cli, answer);
     if (answer->valid_until_ms != 0)
         out_line(cli, "until", "%s", out_time_ms(answer->valid_until_ms, time));
@@ -161,29 +162,35 @@ static const struct {
     const char *reason, *text;
 } advice[] = {
     {TALLY_E_ABSENT, NULL,
-     "look whether it is the right folder; 'tally register' records a version"},
+     "check that this is the right directory; to register it as a version, run 'tally "
+     "register'"},
     {TALLY_E_NOT_APPROVED, "retired",
-     "use another version, or record the artifact as a new one with 'tally register'"},
+     "use another version, or register the artifact as a new version with 'tally register'"},
     {TALLY_E_NOT_APPROVED, "approval_expired",
-     "renew the approval: 'tally request', 'tally approve' and 'tally promote' again"},
+     "to renew the approval, run 'tally request', 'tally approve' and 'tally promote' again"},
     {TALLY_E_NOT_APPROVED, "model_archived",
-     "an archived model gets no new deployment; use a version of another model"},
+     "an archived model cannot be newly deployed; use a version of another model"},
     {TALLY_E_NOT_APPROVED, "other_base",
-     "load the base that the answer names; another base needs a new version and its approval"},
+     "load the base model that the answer names; a different base requires a new version and a "
+     "new approval"},
     {TALLY_E_NOT_APPROVED, NULL,
-     "'tally request' asks for an approval, and says what it takes"},
+     "run 'tally request' to request an approval and to see the policy's requirements"},
     {TALLY_E_FAILED, "evidence_retracted",
-     "record a newer pass of the same suite with 'tally evaluate'"},
+     "record a newer passing result of the same suite with 'tally evaluate'"},
     {TALLY_E_FAILED, NULL,
-     "a newer pass of the same suite on the same tests clears the failure: 'tally evaluate'"},
-    {TALLY_E_REVOKED, NULL, "take it down: 'tally report live' lists where it runs"},
+     "to clear the failure, record a newer passing result of the same suite on the same tests "
+     "with 'tally evaluate'"},
+    {TALLY_E_REVOKED, NULL,
+     "stop serving the artifact; 'tally report live' lists where it is running"},
     {TALLY_E_WITHDRAWN, "data_quarantined",
-     "take it down until the data set is released: 'tally report live' lists where it runs"},
-    {TALLY_E_WITHDRAWN, NULL, "take it down: 'tally report live' lists where it runs"},
+     "stop serving the artifact until the data set is released from quarantine; 'tally report "
+     "live' lists where it is running"},
+    {TALLY_E_WITHDRAWN, NULL,
+     "stop serving the artifact; 'tally report live' lists where it is running"},
     {TALLY_E_BLOCKED, NULL,
-     "take it down, or roll back: 'tally report live' lists where it runs"},
+     "stop serving the artifact, or roll back; 'tally report live' lists where it is running"},
     {TALLY_E_IN_DOUBT, NULL,
-     "take it down, or roll back: 'tally report live' lists where it runs"},
+     "stop serving the artifact, or roll back; 'tally report live' lists where it is running"},
     {TALLY_E_WARNING, NULL, "resolve the warnings; without --strict the answer is yes"},
 };
 
@@ -192,9 +199,9 @@ static void advise(struct cli *cli, const struct tally_answer *answer,
 {
     if (same->version[0] != '\0') {
         cli_note(cli,
-                 "an approval covers exactly the registered files: restore those of %s, or "
-                 "record this folder as a new version with 'tally register'; every finding "
-                 "against these weights applies in both cases",
+                 "an approval covers exactly the registered files; restore the files of %s, or "
+                 "register this directory as a new version with 'tally register'; every "
+                 "finding against these weights applies in both cases",
                  same->version);
         return;
     }
@@ -238,20 +245,23 @@ static enum tally_err check_age(struct cli *cli, uint64_t time_ms, uint64_t max_
 
     if (time_ms > now_ms + FUTURE_MS)
         return cli_failf(cli, TALLY_E_STALE,
-                         "the proof is of %s: this machine's clock is behind",
+                         "the proof is dated %s, which is in the future; check whether this "
+                         "machine's clock is behind",
                          out_time_ms(time_ms, time));
     if (now_ms < time_ms || now_ms - time_ms <= max_age_ms) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_STALE, "the proof is of %s, and may be %s old: %s",
+    return cli_failf(cli, TALLY_E_STALE,
+                     "the proof is dated %s and exceeds the maximum age of %s; %s",
                      out_time_ms(time_ms, time), duration_format(max_age_ms, age), remedy);
 }
 
 enum tally_err present_check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms)
 {
-    return check_age(cli, time_ms, max_age_ms, "'tally check --out' makes a new one");
+    return check_age(cli, time_ms, max_age_ms, "create a new one with 'tally check --out'");
 }
 
 enum tally_err present_check_new(struct cli *cli, uint64_t time_ms)
 {
-    return check_age(cli, time_ms, NEW_MS,
-                     "the node hides what came since, or this machine's clock is ahead");
+    return check_age(
+        cli, time_ms, NEW_MS,
+        "either the node is withholding newer records, or this machine's clock is ahead");
 }

@@ -50,8 +50,8 @@ static enum tally_err take_base(struct cli *cli, const char *text, struct questi
     }
     if (take_root(text, to)) return TALLY_OK;
     return cli_failf(cli, TALLY_E_NOT_FOUND,
-                     "--base=%s: there is no such folder; name the folder of the base, or its "
-                     "manifest root as 64 hexadecimal digits",
+                     "--base=%s: the directory does not exist; give the base model's "
+                     "directory, or its manifest root as 64 hexadecimal digits",
                      text);
 }
 
@@ -76,9 +76,11 @@ enum tally_err question_read(struct cli *cli, const char *directory,
     *question = (struct question){.asked.strict = cli_flag(cli, "strict"),
                                   .artifact.directory = directory};
     if (directory != NULL && root != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "name the bytes once: DIR or --root");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give either DIR or --root to identify the artifact, but not both");
     if (root != NULL && !take_root(root, &question->artifact))
-        return cli_failf(cli, TALLY_E_INVALID, "--root takes 64 hexadecimal digits");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--root must be a manifest root of 64 hexadecimal digits");
     if (directory != NULL || root != NULL)
         question->asked.check.manifest_root = question->artifact.manifest.root.bytes;
     if (base != NULL) question->asked.base_root = question->base.manifest.root.bytes;

@@ -42,12 +42,12 @@ bool question_has_other_base(const struct tally_answer *answer);
 #define QUESTION_BASE(prefix)                                                                  \
     {                                                                                          \
         .name = "base", .type = CLI_TEXT, .argument = "DIR|ROOT",                              \
-        .text = prefix "the folder or manifest root of the base; any other base than the "     \
-                       "approved one is a no"                                                  \
+        .text = prefix "directory or manifest root of the base model; the answer is no "       \
+                       "unless it is the approved base"                                        \
     }
 #define QUESTION_STRICT(prefix)                                                                \
     {                                                                                          \
-        .name = "strict", .type = CLI_FLAG, .text = prefix "any warning makes the answer a no" \
+        .name = "strict", .type = CLI_FLAG, .text = prefix "answer no if there is any warning" \
     }
 
 #endif

@@ -29,8 +29,8 @@ enum tally_err serving_each(struct cli *cli, struct tally_client *client,
         cluster_calls->free_result(page);
     } while (kept && after[0] != '\0');
     if (partial)
-        cli_note(cli, "the node lists only live versions; upgrade tallyd on every node to "
-                      "include rollouts, observations and aliases");
+        cli_note(cli, "the node that answered lists only live versions; upgrade tallyd on "
+                      "every node to include rollouts, observations and aliases");
     return kept ? TALLY_OK : cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
 }
 

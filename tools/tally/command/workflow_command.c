@@ -11,7 +11,7 @@
 #include "submit/signers.h"
 #include "submit/submit_workflow.h"
 
-enum { ROWS_MAX = 96, TEXTS_SIZE = 160 * 1024 };
+enum { ROWS_MAX = 96, TEXTS_SIZE = 320 * 1024 };
 
 static struct cli_command commands[ROWS_MAX];
 static struct cli_option options[ROWS_MAX][CLI_OPTIONS_MAX];
@@ -93,10 +93,14 @@ static const char *text_for(const struct event_message *message,
     if (field->form == FORM_ENUM)
         return text_of("%s: %s", field->text, workflow_words(message, field, words));
     if (is_record(field))
-        return text_of("%s; a record, or a time: 2026-03-01T12:00Z, -2h", field->text);
-    if (strcmp(field->name, "delay_ms") == 0) return text_of("%s: 1d, 12h", field->text);
+        return text_of("%s (a record index, or a time such as 2026-03-01T12:00Z or -2h)",
+                       field->text);
+    if (strcmp(field->name, "delay_ms") == 0)
+        return text_of("%s (a duration such as 1d or 12h)", field->text);
     if (field->form == FORM_TIME || workflow_ends(field->name, "_ms"))
-        return text_of("%s (2026-03-01T12:00Z, or from now on: 30d, -2h)", field->text);
+        return text_of("%s (a time such as 2026-03-01T12:00Z, or an offset from the current "
+                       "time such as 30d or -2h)",
+                       field->text);
     return field->form == FORM_HASH && strncmp(field->text, "of ", 3) == 0 ? field->text + 3
                                                                            : field->text;
 }
@@ -148,7 +152,7 @@ static enum tally_err tell_unchanged(struct cli *cli, const struct workflow_run 
 {
     if (cli_flag(cli, "json"))
         return out_json(cli, json_pack("{s:b, s:s}", "sent", 0, "unchanged", run->unchanged));
-    out_line(cli, "unchanged", "%s: nothing was recorded", run->unchanged);
+    out_line(cli, "unchanged", "%s; nothing was recorded", run->unchanged);
     return TALLY_OK;
 }
 
@@ -178,14 +182,12 @@ static const struct cli_option common[] = {
     {.name = "commit",
      .type = CLI_TEXT,
      .argument = "FILE[,FILE]",
-     .text =
-         "texts that stay off the ledger: a salted hash of each is recorded, and the salt put "
-         "into FILE.salt"},
+     .text = "files to commit to without storing them in the ledger; a salted hash of each is "
+             "recorded, and the salt is written to FILE.salt"},
     {.name = "draft",
      .type = CLI_FLAG,
-     .text =
-         "print the event and send nothing; for 'tally policy explain --dry-run=EVENT.json', "
-         "which says what the ledger would decide"},
+     .text = "print the event instead of sending it; 'tally policy explain "
+             "--dry-run=EVENT.json' shows how the ledger would decide it"},
     SUBMIT_RECEIPT,
     CLI_CLUSTER,
     CLI_CA,
@@ -197,14 +199,16 @@ static const struct cli_option common[] = {
 };
 static const struct cli_option as_root = SIGNERS_AS_ROOT;
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "a value, or options that do not fit together"},
-    {TALLY_E_NOT_FOUND, "a file, or what the event is about, is not there"},
-    {TALLY_E_TIMEOUT, "the outcome is unknown; run the same command again"},
-    {TALLY_E_CONFLICT, "the receipt's .pending file holds another event"},
-    {TALLY_E_QUORUM, "recorded; too few cosignatures for the trust file came in time"},
+    {TALLY_E_INVALID, "a value is invalid, or the options conflict"},
+    {TALLY_E_NOT_FOUND, "a file, or a subject that the event refers to, does not exist"},
+    {TALLY_E_TIMEOUT,
+     "the request timed out and its outcome is unknown; run the same command again"},
+    {TALLY_E_CONFLICT, "the receipt's .pending file contains a different event"},
+    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
+                     "requires did not arrive in time"},
     SUBMIT_DENIED,
-    {TALLY_E_UNKNOWN_KEY, "refused: a key is not enrolled"},
-    {TALLY_E_SIGNERS, "signatures are missing; the .pending file goes to who must sign next"},
+    {TALLY_E_UNKNOWN_KEY, "the event was refused because a key is not enrolled"},
+    {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},
 };
 
 static struct cli_option option_of(const struct event_type_info *info, size_t n,
@@ -225,9 +229,9 @@ static struct cli_option option_of(const struct event_type_info *info, size_t n,
 
     if (n == 0) {
         own.argument = subject_argument(info->subject);
-        own.text = text_of("what it is about: %s", info->subject == SUBJECT_ANY
-                                                       ? "any subject"
-                                                       : event_subject_form(info->subject));
+        own.text = text_of("subject of the event: %s", info->subject == SUBJECT_ANY
+                                                           ? "any subject"
+                                                           : event_subject_form(info->subject));
     } else if (option->field != NULL) {
         own.argument = argument_of(message, option->field);
         own.text = text_for(message, option->field);
@@ -265,14 +269,15 @@ static void make_command(const struct workflow *row, struct cli_command *command
         .options = own,
         .options_count = make_options(row, own),
         .summary = row->summary,
-        .description =
-            text_of("Records %s: %s.%s%s%s\n\nThe receipt and repeated runs work as in 'tally "
-                    "append'.",
-                    info->name, info->text,
-                    arguments == 0 ? ""
-                                   : " DIR holds the bytes; their manifest root (64 hex "
-                                     "digits, 'tally adapter root') will do.",
-                    row->text[0] == '\0' ? "" : "\n\n", row->text),
+        .description = text_of(
+            "Records the event %s: %s.%s%s%s\n\n"
+            "The receipt and retries work as in 'tally append'.",
+            info->name, info->text,
+            arguments == 0
+                ? ""
+                : " Identify the artifact by its directory (DIR) or by its manifest root "
+                  "(ROOT), the 64 hexadecimal digits that 'tally adapter root' prints.",
+            row->text[0] == '\0' ? "" : "\n\n", row->text),
         .examples = text_of("tally %s --key=alice %s", row->name, row->example),
         .exits = exits,
         .exits_count = CLI_COUNT(exits),

@@ -121,8 +121,8 @@ const char *workflow_command_for(enum event_type type)
 
 void workflow_table(FILE *out, const struct policy *policy)
 {
-    (void)fputs("| command | event | subject | signed as | who may | signatures |\n"
-                "|---|---|---|---|---|---|\n",
+    (void)fputs("| command | event | subject | signed as | who may run it | signatures "
+                "|\n|---|---|---|---|---|---|\n",
                 out);
     for (size_t i = 0; i < CLI_COUNT(others); i++)
         print_row(out, policy, others[i].name, others[i].type);
