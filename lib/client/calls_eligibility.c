@@ -11,8 +11,8 @@
 
 static enum tally_err node_too_old(struct tally_diag *diag)
 {
-    tally_diag_set(diag, "the node's tallyd does not know this question yet; upgrade tallyd on "
-                         "every node");
+    tally_diag_set(diag, "the node's version of tallyd does not support this request; upgrade "
+                         "tallyd on every node");
     return TALLY_E_LEVEL;
 }
 
@@ -141,7 +141,8 @@ enum tally_err tally_client_serving(struct tally_client *client,
     if (err != TALLY_OK) return err == TALLY_E_MALFORMED ? node_too_old(diag) : err;
     if (!has_answers(query, &result->response.serving)) {
         discard(result);
-        tally_diag_set(diag, "the node listed an artifact without its answer");
+        tally_diag_set(diag,
+                       "the node's response lists an artifact without its eligibility answer");
         return TALLY_E_MALFORMED;
     }
     *ret_result = &result->response.serving;

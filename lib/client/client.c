@@ -91,8 +91,9 @@ static enum tally_err process_check(struct tally_diag *diag)
     (void)pthread_once(&once, watch_forks);
     atomic_store(&used, true);
     if (!atomic_load(&forked)) return TALLY_OK;
-    tally_diag_set(diag, "this process was forked from one that uses tally already: let the "
-                         "parent open nothing, or begin the child with exec");
+    tally_diag_set(
+        diag, "cannot use the Tally client in a process that was forked after its parent "
+              "opened one; open clients only after the fork, or start the child with exec");
     return TALLY_E_INVALID;
 }
 
@@ -100,11 +101,11 @@ static enum tally_err options_check(const struct tally_client_options *options,
                                     struct tally_diag *diag)
 {
     if (options == NULL || options->urls == NULL) {
-        tally_diag_set(diag, "no URL of a node is given");
+        tally_diag_set(diag, "no node URL was given");
         return TALLY_E_INVALID;
     }
     if (options->timeout_ms > RPC_TIMEOUT_MS_MAX) {
-        tally_diag_set(diag, "timeout over %d ms", RPC_TIMEOUT_MS_MAX);
+        tally_diag_set(diag, "the timeout must be at most %d ms", RPC_TIMEOUT_MS_MAX);
         return TALLY_E_INVALID;
     }
     return TALLY_OK;
@@ -217,14 +218,14 @@ static bool exchange(struct call *call, struct buffer **ret_answer)
         set_last(call, reach_trouble(reach));
         return false;
     case REACH_LOST:
-        set_last(call, "the connection ended before an answer");
+        set_last(call, "the connection closed before the node responded");
         return false;
     case REACH_SILENT:
         break;
     }
     call->patience_ms =
         (uint32_t)min_u64(2 * call->patience_ms, client_attempt_ms(call->client));
-    set_last(call, "no answer");
+    set_last(call, "the node did not respond");
     return false;
 }
 
@@ -253,7 +254,7 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
     switch (response->code) {
     case TALLY_OK:
         if (response->kind != call->request->kind) {
-            set_last(call, "answers another request");
+            set_last(call, "the response does not match the request");
             reach_next(reach);
             return false;
         }
@@ -322,7 +323,7 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
     err = result_new(buffer_bytes(answer), &result, NULL);
     buffer_release(answer);
     if (err != TALLY_OK) {
-        set_last(call, "the answer does not decode");
+        set_last(call, "the response cannot be decoded");
         reach_next(reach);
         return false;
     }
@@ -362,10 +363,12 @@ static bool pause_between(struct call *call)
 
 static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
 {
-    const char *what = call->busy && !call->unknown ? "busy until the deadline"
+    const char *what = call->busy && !call->unknown
+                           ? "the ledger was busy until the deadline; try again later"
                        : call->request->kind == RPC_APPEND && call->unknown
-                           ? "outcome unknown: send the same bytes again"
-                           : "no answer before the deadline";
+                           ? "the events may have been recorded; it is safe to send the same "
+                             "signed batch again"
+                           : "no node completed the request before the deadline";
 
     tally_diag_set(diag, "%s (%s)", what, call->last);
     return call->busy && !call->unknown ? TALLY_E_BUSY : TALLY_E_TIMEOUT;

@@ -66,7 +66,8 @@ static enum tally_err make_events(const char *const *json, size_t count,
     struct bytes *events = NULL;
 
     if (count == 0 || count > LIMIT_BLOCK_EVENTS) {
-        tally_diag_set(diag, "%zu events: a batch has 1 to %d", count, LIMIT_BLOCK_EVENTS);
+        tally_diag_set(diag, "a batch must have 1 to %d events, not %zu", LIMIT_BLOCK_EVENTS,
+                       count);
         return count == 0 ? TALLY_E_INVALID : TALLY_E_TOO_LARGE;
     }
     events = arena_zalloc(arena, count, sizeof *events);

@@ -126,7 +126,8 @@ enum tally_err proto_decode(const void *descriptor, struct bytes bytes, size_t s
     ProtobufCAllocator allocator = {capped_alloc, capped_free, &capped};
 
     if (bytes.size > size_max) {
-        tally_diag_set(diag, "%zu bytes, at most %zu are taken", bytes.size, size_max);
+        tally_diag_set(diag, "the message has %zu bytes, but the limit is %zu", bytes.size,
+                       size_max);
         return TALLY_E_TOO_LARGE;
     }
     capped.left = LIMIT_ARENA_FLAT + LIMIT_ARENA_FACTOR * bytes.size;
@@ -134,13 +135,13 @@ enum tally_err proto_decode(const void *descriptor, struct bytes bytes, size_t s
         descriptor, &allocator, bytes.size, bytes.data != NULL ? bytes.data : (uint8_t[1]){0});
     if (message == NULL && capped.exhausted) return TALLY_E_NO_MEMORY;
     if (message == NULL || !tree_valid(message, reading == PROTO_STRICT)) {
-        tally_diag_set(diag, "not a valid protobuf message of the expected kind");
+        tally_diag_set(diag, "the data is not a valid protobuf message of the expected type");
         return TALLY_E_MALFORMED;
     }
     /* Whatever the parser dropped (a second value, the rest of a string behind a NUL, the loser
      * of a oneof) is missing from this size; so are defaults written out and long varints. */
     if (reading == PROTO_STRICT && protobuf_c_message_get_packed_size(message) != bytes.size) {
-        tally_diag_set(diag, "not the canonical encoding");
+        tally_diag_set(diag, "the protobuf message is not canonically encoded");
         return TALLY_E_MALFORMED;
     }
     *ret_message = message;
@@ -153,7 +154,8 @@ enum tally_err proto_encode(const void *message, size_t size_max, struct buffer 
     const size_t size = protobuf_c_message_get_packed_size(message);
 
     if (size > size_max) {
-        tally_diag_set(diag, "%zu bytes, at most %zu can be sent", size, size_max);
+        tally_diag_set(diag, "cannot send a message of %zu bytes: the limit is %zu", size,
+                       size_max);
         return TALLY_E_TOO_LARGE;
     }
     struct buffer *buffer = buffer_new(size);

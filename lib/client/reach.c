@@ -90,8 +90,9 @@ static enum tally_err add_url(struct reach *reach, const char *url, size_t size,
     struct node *node = &reach->nodes[reach->count];
 
     if (reach->count == REACH_NODES_MAX || size > LIMIT_URL_SIZE) {
-        tally_diag_set(diag, "more than %d URLs, or one of more than %d characters",
-                       REACH_NODES_MAX, LIMIT_URL_SIZE);
+        tally_diag_set(
+            diag, "the list of nodes may have at most %d URLs of at most %d characters each",
+            REACH_NODES_MAX, LIMIT_URL_SIZE);
         return TALLY_E_INVALID;
     }
     memcpy(node->url, url, size);
@@ -99,7 +100,10 @@ static enum tally_err add_url(struct reach *reach, const char *url, size_t size,
     const enum tally_err err = wire_url_check(node->url, diag);
     if (err != TALLY_OK) return err;
     if (wire_url_tls(node->url) != wire_url_tls(reach->nodes[0].url)) {
-        tally_diag_set(diag, "%.80s: all URLs have the same scheme", node->url);
+        tally_diag_set(diag,
+                       "cannot use URL '%.80s': all node URLs must have the same scheme, "
+                       "either tcp or tls+tcp",
+                       node->url);
         return TALLY_E_INVALID;
     }
     node->reach = reach;
@@ -175,7 +179,7 @@ const char *reach_trouble(struct reach *reach)
 {
     struct dialer *dialer = reach->nodes[reach->wanted].dialer;
 
-    if (dialer == NULL) return "not dialed yet";
+    if (dialer == NULL) return "no connection has been attempted yet";
     dialer_trouble(dialer, reach->trouble);
     return reach->trouble;
 }

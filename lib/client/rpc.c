@@ -185,7 +185,7 @@ static void fill(const struct rpc_request *request, struct bodies *bodies, Tally
 {
     switch (request->kind) {
     case RPC_NONE:
-        UNREACHABLE("request_check passed it");
+        UNREACHABLE("rpc_request_check() rejects this kind");
     case RPC_APPEND:
         fill_append(&request->append, &bodies->append);
         to->body_case = TALLY__REQUEST__BODY_APPEND;
@@ -287,11 +287,11 @@ static enum tally_err take_get(const Tally__GetRequest *from, struct rpc_get *to
     case TALLY__GET_REQUEST__KEY_EVENT_HASH:
         to->by_hash = true;
         if (!take_hash(from->event_hash, to->event_hash))
-            return refuse(diag, "an event hash has 32 bytes");
+            return refuse(diag, "an event hash must be 32 bytes long");
         return TALLY_OK;
     case TALLY__GET_REQUEST__KEY__NOT_SET:
     default:
-        return refuse(diag, "neither index nor event hash");
+        return refuse(diag, "the request needs a record index or an event hash");
     }
 }
 
@@ -309,9 +309,9 @@ static enum tally_err take_transfer(const Tally__TransferRequest *from, struct r
                                     struct tally_diag *diag)
 {
     if (!take_hash(from->public_key, to->public_key))
-        return refuse(diag, "a public key has 32 bytes");
+        return refuse(diag, "a public key must be 32 bytes long");
     if (from->signature.len != sizeof to->signature)
-        return refuse(diag, "a signature has 64 bytes");
+        return refuse(diag, "a signature must be 64 bytes long");
     memcpy(to->signature, from->signature.data, sizeof to->signature);
     to->member = from->member;
     to->time_ms = from->time_ms;
@@ -341,10 +341,10 @@ static enum tally_err take_check(const Tally__CheckRequest *from, struct arena *
                                   .weights_count = from->n_weights};
     if (!borrow_hash(from->manifest_root, &to->check.manifest_root) ||
         !borrow_hash(from->base_root, &to->base_root))
-        return refuse(diag, "a manifest root has 32 bytes");
+        return refuse(diag, "a manifest root must be 32 bytes long");
     for (size_t i = 0; i < from->n_weights; i++)
         if (!take_hash(from->weights[i], weights[i].bytes))
-            return refuse(diag, "a weight digest has 32 bytes");
+            return refuse(diag, "a weight digest must be 32 bytes long");
     return TALLY_OK;
 }
 
@@ -358,14 +358,14 @@ static enum tally_err take_serving(const Tally__ServingRequest *from,
                                        .next_level = from->next_level != 0,
                                        .without_answers = from->without_answers != 0};
     if (borrow_hash(from->weights, &to->weights)) return TALLY_OK;
-    return refuse(diag, "a weight digest has 32 bytes");
+    return refuse(diag, "a weight digest must be 32 bytes long");
 }
 
 static enum tally_err take_live(const Tally__LiveRequest *from, struct tally_live_query *to,
                                 struct tally_diag *diag)
 {
     if (from->weights.len != 0 && from->weights.len != 32)
-        return refuse(diag, "the name of weights has 32 bytes");
+        return refuse(diag, "a weight digest must be 32 bytes long");
     *to = (struct tally_live_query){from->environment, from->after, from->endpoint,
                                     from->weights.len == 0 ? NULL : from->weights.data};
     return TALLY_OK;
@@ -391,7 +391,8 @@ static enum tally_err take(const Tally__Request *from, struct arena *arena,
         return TALLY_OK;
     case TALLY__REQUEST__BODY_PROVE:
         to->kind = RPC_PROVE;
-        if (from->prove->more >= RPC_PROVE_COUNT_MAX) return refuse(diag, "over 256 receipts");
+        if (from->prove->more >= RPC_PROVE_COUNT_MAX)
+            return refuse(diag, "a request may ask for at most 256 receipts");
         to->prove =
             (struct tally_prove_query){.index = from->prove->index,
                                        .count = from->prove->more + 1,
@@ -404,8 +405,9 @@ static enum tally_err take(const Tally__Request *from, struct arena *arena,
         return TALLY_OK;
     case TALLY__REQUEST__BODY_KEY:
         to->kind = RPC_KEY;
-        return take_hash(from->key->key_id, to->key_id) ? TALLY_OK
-                                                        : refuse(diag, "a key id has 32 bytes");
+        return take_hash(from->key->key_id, to->key_id)
+                   ? TALLY_OK
+                   : refuse(diag, "a key id must be 32 bytes long");
     case TALLY__REQUEST__BODY_SUBJECT:
         to->kind = RPC_SUBJECT;
         to->subject = from->subject->subject;
@@ -439,7 +441,7 @@ static enum tally_err take(const Tally__Request *from, struct arena *arena,
         return TALLY_OK;
     case TALLY__REQUEST__BODY__NOT_SET:
     default:
-        return refuse(diag, "the request asks nothing");
+        return refuse(diag, "the request has no body");
     }
 }
 

@@ -144,7 +144,7 @@ static enum tally_err take_root(ProtobufCBinaryData from, uint8_t to[32],
                                 struct tally_diag *diag)
 {
     if (from.len != 32) {
-        tally_diag_set(diag, "a manifest root has 32 bytes");
+        tally_diag_set(diag, "a manifest root must be 32 bytes long");
         return TALLY_E_MALFORMED;
     }
     memcpy(to, from.data, 32);
@@ -155,7 +155,7 @@ static enum tally_err take_check(const Tally__CheckResponse *from,
                                  struct tally_check_result *to, struct tally_diag *diag)
 {
     if (from->answer > CODE_MAX) {
-        tally_diag_set(diag, "an answer above 255");
+        tally_diag_set(diag, "the response has an answer code above 255");
         return TALLY_E_MALFORMED;
     }
     *to = (struct tally_check_result){.answer = (enum tally_err)from->answer,

@@ -28,13 +28,15 @@ static enum tally_err check_question(const struct tally_question *question,
                                  check->version};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        if (!is_short(texts[i])) return refuse(diag, "a name over 256 bytes");
+        if (!is_short(texts[i]))
+            return refuse(diag, "a name in the request is longer than 256 bytes");
     if (is_there(check->environment) == is_there(check->endpoint))
-        return refuse(diag, "one of environment and endpoint must be named");
+        return refuse(
+            diag, "the request must name either an environment or an endpoint, but not both");
     if (check->manifest_root == NULL && !is_there(check->version))
-        return refuse(diag, "neither bytes nor a version are named");
+        return refuse(diag, "the request must name a manifest root or a version");
     if (question->weights_count > TALLY_QUESTION_WEIGHTS_MAX)
-        return refuse(diag, "a question can have at most 256 weight digests");
+        return refuse(diag, "a request may have at most 256 weight digests");
     return TALLY_OK;
 }
 
@@ -43,40 +45,42 @@ static enum tally_err check_listing(const char *environment, const char *endpoin
                                     const char *after, struct tally_diag *diag)
 {
     if (is_short(environment) && is_short(endpoint) && is_short(after)) return TALLY_OK;
-    return refuse(diag, "a name over 256 bytes");
+    return refuse(diag, "a name in the request is longer than 256 bytes");
 }
 
 enum tally_err rpc_request_check(const struct rpc_request *request, struct tally_diag *diag)
 {
     switch (request->kind) {
     case RPC_NONE:
-        return refuse(diag, "the request asks nothing");
+        return refuse(diag, "the request has no body");
     case RPC_APPEND:
         if (request->append.batch.size == 0) return refuse(diag, "the batch is empty");
         if (request->append.batch.size > LIMIT_REQUEST_SIZE) {
-            tally_diag_set(diag, "batch of %zu bytes, over %d", request->append.batch.size,
-                           LIMIT_REQUEST_SIZE);
+            tally_diag_set(diag, "the batch has %zu bytes, but the limit is %d",
+                           request->append.batch.size, LIMIT_REQUEST_SIZE);
             return TALLY_E_TOO_LARGE;
         }
         if (request->append.ack != TALLY_ACK_COMMITTED &&
             request->append.ack != TALLY_ACK_PROOF)
-            return refuse(diag, "ack is neither committed nor proof");
+            return refuse(diag, "ack must be either committed or proof");
         if (request->append.timeout_ms == 0 || request->append.timeout_ms > RPC_TIMEOUT_MS_MAX)
-            return refuse(diag, "timeout_ms is not 1 to 3600000");
+            return refuse(diag, "timeout_ms must be between 1 and 3600000");
         return TALLY_OK;
     case RPC_LOG:
         if (request->log.limit == 0 || request->log.limit > RPC_LOG_LIMIT_MAX)
-            return refuse(diag, "limit is not 1 to 1000");
-        if (request->log.wait_ms > RPC_WAIT_MS_MAX) return refuse(diag, "wait_ms over 60000");
+            return refuse(diag, "limit must be between 1 and 1000");
+        if (request->log.wait_ms > RPC_WAIT_MS_MAX)
+            return refuse(diag, "wait_ms must be at most 60000");
         if (request->log.subject != NULL && strlen(request->log.subject) > LIMIT_SUBJECT_SIZE)
-            return refuse(diag, "subject over 256 bytes");
+            return refuse(diag, "the subject is longer than 256 bytes");
         return TALLY_OK;
     case RPC_PROVE:
         if (request->prove.cosignatures_min > LIMIT_MEMBERS)
-            return refuse(diag, "more cosignatures than members can be");
+            return refuse(diag, "cosignatures_min exceeds the maximum number of members");
         if (request->prove.count > RPC_PROVE_COUNT_MAX)
-            return refuse(diag, "over 256 receipts");
-        if (request->prove.wait_ms > RPC_WAIT_MS_MAX) return refuse(diag, "wait_ms over 60000");
+            return refuse(diag, "a request may ask for at most 256 receipts");
+        if (request->prove.wait_ms > RPC_WAIT_MS_MAX)
+            return refuse(diag, "wait_ms must be at most 60000");
         return TALLY_OK;
     case RPC_GET:
     case RPC_STATUS:
@@ -88,7 +92,7 @@ enum tally_err rpc_request_check(const struct rpc_request *request, struct tally
         if (request->subject == NULL || request->subject[0] == '\0')
             return refuse(diag, "the subject is empty");
         if (strlen(request->subject) > LIMIT_SUBJECT_SIZE)
-            return refuse(diag, "subject over 256 bytes");
+            return refuse(diag, "the subject is longer than 256 bytes");
         return TALLY_OK;
     case RPC_CHECK:
         return check_question(&request->question, diag);
@@ -102,14 +106,14 @@ enum tally_err rpc_request_check(const struct rpc_request *request, struct tally
         if (!is_short(request->approvals.version) ||
             !is_short(request->approvals.environment) || !is_short(request->approvals.person) ||
             !is_short(request->approvals.after))
-            return refuse(diag, "a name over 256 bytes");
+            return refuse(diag, "a name in the request is longer than 256 bytes");
         return TALLY_OK;
     case RPC_ASK:
         if (request->event.size == 0) return refuse(diag, "the event is empty");
         if (request->event.size <= LIMIT_EVENT_SIZE) return TALLY_OK;
-        tally_diag_set(diag, "event of %zu bytes, over %d", request->event.size,
-                       LIMIT_EVENT_SIZE);
+        tally_diag_set(diag, "the event has %zu bytes, but the limit is %d",
+                       request->event.size, LIMIT_EVENT_SIZE);
         return TALLY_E_TOO_LARGE;
     }
-    return refuse(diag, "no such request");
+    return refuse(diag, "the request type is unknown");
 }

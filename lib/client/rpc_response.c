@@ -398,7 +398,7 @@ static bool fill(const struct rpc_response *from, struct parts *parts, Tally__Re
         return fill_data(parts, from->configs.proofs, from->configs.proofs_count,
                          &parts->configs.n_proofs, &parts->configs.proofs);
     }
-    UNREACHABLE("kind of a response");
+    UNREACHABLE("unknown response kind");
 }
 
 enum tally_err rpc_response_encode(const struct rpc_response *response,

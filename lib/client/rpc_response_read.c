@@ -47,14 +47,16 @@ static enum tally_err take_outcome(struct arena *arena, const Tally__Outcome *fr
 
     if (from->verdict != TALLY__VERDICT__VERDICT_ALLOW &&
         from->verdict != TALLY__VERDICT__VERDICT_DENY)
-        return refuse(diag, "an outcome without a verdict");
-    if (from->n_failed_rules > LIMIT_FAILED_RULES) return refuse(diag, "too many failed rules");
+        return refuse(diag, "an outcome in the response has no verdict");
+    if (from->n_failed_rules > LIMIT_FAILED_RULES)
+        return refuse(diag, "the response lists too many failed rules");
     if (from->n_failed_rules > 0) {
         rules = arena_zalloc(arena, from->n_failed_rules, sizeof *rules);
         if (rules == NULL) return TALLY_E_NO_MEMORY;
     }
     for (size_t i = 0; i < from->n_failed_rules; i++) {
-        if (from->failed_rules[i] > UINT16_MAX) return refuse(diag, "a rule above 65535");
+        if (from->failed_rules[i] > UINT16_MAX)
+            return refuse(diag, "the response has a rule number above 65535");
         rules[i] = (uint16_t)from->failed_rules[i];
     }
     *to = (struct tally_outcome){.index = from->index,
@@ -71,9 +73,9 @@ static enum tally_err take_append(struct arena *arena, const Tally__AppendRespon
                                   struct tally_append_result *to, struct tally_diag *diag)
 {
     if (from->n_outcomes == 0 || from->n_outcomes > LIMIT_BLOCK_EVENTS)
-        return refuse(diag, "no outcome, or more than a batch has events");
+        return refuse(diag, "the response has no outcomes, or more than a batch can have");
     if (from->n_proofs != 0 && from->n_proofs != from->n_outcomes)
-        return refuse(diag, "not one proof for each event");
+        return refuse(diag, "the response does not have one proof for each event");
     struct tally_outcome *outcomes = arena_zalloc(arena, from->n_outcomes, sizeof *outcomes);
     if (outcomes == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < from->n_outcomes; i++) {
@@ -92,7 +94,7 @@ static enum tally_err take_status(struct arena *arena, const Tally__StatusRespon
 
     if (members == NULL) return TALLY_E_NO_MEMORY;
     if (!take_hash(from->ledger_id, to->ledger_id))
-        return refuse(diag, "a ledger id has 32 bytes");
+        return refuse(diag, "a ledger id must be 32 bytes long");
     for (size_t i = 0; i < from->n_members; i++)
         members[i] =
             (struct tally_member_status){.id = from->members[i]->id,
@@ -136,7 +138,8 @@ static enum tally_err take_status(struct arena *arena, const Tally__StatusRespon
 static enum tally_err take_log(struct arena *arena, const Tally__LogResponse *from,
                                struct tally_log_result *to, struct tally_diag *diag)
 {
-    if (from->n_records > RPC_LOG_LIMIT_MAX) return refuse(diag, "more records than asked for");
+    if (from->n_records > RPC_LOG_LIMIT_MAX)
+        return refuse(diag, "the response has more than 1000 records");
     to->next = from->next;
     to->size = from->size;
     return take_data(arena, from->records, from->n_records, &to->records, &to->records_count);
@@ -146,7 +149,7 @@ static enum tally_err take_key(const Tally__KeyResponse *from, struct tally_key_
                                struct tally_diag *diag)
 {
     if (!take_hash(from->public_key, to->public_key))
-        return refuse(diag, "a public key has 32 bytes");
+        return refuse(diag, "a public key must be 32 bytes long");
     to->principal = from->principal;
     to->revoked = from->revoked != 0;
     return TALLY_OK;
@@ -158,7 +161,7 @@ static enum tally_err take_subject(const Tally__SubjectResponse *from,
     to->has_manifest_root = from->manifest_root.len > 0;
     if (!take_hash(from->head, to->head) || !take_hash(from->registered, to->registered) ||
         (to->has_manifest_root && !take_hash(from->manifest_root, to->manifest_root)))
-        return refuse(diag, "a hash has 32 bytes");
+        return refuse(diag, "a hash must be 32 bytes long");
     to->index = from->index;
     to->events = from->events;
     to->proof = take_bytes(from->proof);
@@ -181,10 +184,11 @@ static enum tally_err take_live(struct arena *arena, const Tally__LiveResponse *
     for (size_t i = 0; i < from->n_endpoints; i++) {
         const Tally__LiveEndpoint *endpoint = from->endpoints[i];
 
-        if (endpoint->answer > CODE_MAX) return refuse(diag, "an answer above 255");
+        if (endpoint->answer > CODE_MAX)
+            return refuse(diag, "the response has an answer code above 255");
         if (!take_hash_or_none(endpoint->manifest_root, endpoints[i].manifest_root) ||
             !take_hash_or_none(endpoint->next_root, endpoints[i].next_root))
-            return refuse(diag, "a manifest root has 32 bytes");
+            return refuse(diag, "a manifest root must be 32 bytes long");
         endpoints[i].endpoint = endpoint->endpoint;
         endpoints[i].environment = endpoint->environment;
         endpoints[i].version = endpoint->version;
@@ -234,7 +238,7 @@ static enum tally_err take_approval(struct arena *arena, const Tally__Approval *
                    take_hash_or_none(from->request, to->request) &&
                    take_hash_or_none(from->policy_digest, to->policy_digest)
                ? TALLY_OK
-               : refuse(diag, "a hash has 32 bytes");
+               : refuse(diag, "a hash must be 32 bytes long");
 }
 
 static enum tally_err take_approvals(struct arena *arena, const Tally__ApprovalsResponse *from,
@@ -252,9 +256,10 @@ static enum tally_err take_approvals(struct arena *arena, const Tally__Approvals
         err = take_approval(arena, from->approvals[i], &approvals[i], diag);
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < from->n_results; i++)
-        if (from->results[i].len != 32) return refuse(diag, "an event hash has 32 bytes");
+        if (from->results[i].len != 32)
+            return refuse(diag, "an event hash must be 32 bytes long");
     if (!take_hash_or_none(from->policy_digest, to->policy_digest))
-        return refuse(diag, "a hash has 32 bytes");
+        return refuse(diag, "a hash must be 32 bytes long");
     to->approvals = approvals;
     to->approvals_count = from->n_approvals;
     to->next = from->next;
@@ -272,7 +277,7 @@ static enum tally_err take_prove(struct arena *arena, const Tally__ProveResponse
     if (growth == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < from->n_growth; i++)
         if (!take_hash(from->growth[i], growth[i].bytes))
-            return refuse(diag, "a hash has 32 bytes");
+            return refuse(diag, "a hash must be 32 bytes long");
     to->proof = take_bytes(from->proof);
     to->growth = growth;
     to->growth_count = from->n_growth;
@@ -324,7 +329,7 @@ static enum tally_err take_body(struct arena *arena, const Tally__Response *from
     case TALLY__RESPONSE__BODY_ASK:
         to->kind = RPC_ASK;
         to->ask.slip = from->ask->slip != 0;
-        if (from->ask->outcome == NULL) return refuse(diag, "an answer without an outcome");
+        if (from->ask->outcome == NULL) return refuse(diag, "the response has no outcome");
         return take_outcome(arena, from->ask->outcome, &to->ask.outcome, diag);
     case TALLY__RESPONSE__BODY_CONFIGS:
         to->kind = RPC_CONFIGS;
@@ -332,7 +337,7 @@ static enum tally_err take_body(struct arena *arena, const Tally__Response *from
                          &to->configs.proofs, &to->configs.proofs_count);
     case TALLY__RESPONSE__BODY__NOT_SET:
     default:
-        return refuse(diag, "an answer without a body");
+        return refuse(diag, "the response has no body");
     }
 }
 
@@ -346,7 +351,8 @@ enum tally_err rpc_response_decode(struct bytes bytes, struct arena *arena,
 
     if (err != TALLY_OK) return err;
     const Tally__Response *message = decoded;
-    if (message->code > CODE_MAX) return refuse(diag, "a code above 255");
+    if (message->code > CODE_MAX)
+        return refuse(diag, "the response has an error code above 255");
     response.code = (enum tally_err)message->code;
     response.message = message->message;
     response.leader_url = message->leader_url;

@@ -10,7 +10,8 @@ enum tally_err sign_batch_check(const struct tally_signer *signers, size_t count
                                 struct tally_diag *diag)
 {
     if (count == 0 || count > LIMIT_EVENT_SIGNERS) {
-        tally_diag_set(diag, "%zu signers: 1 to %d can sign", count, LIMIT_EVENT_SIGNERS);
+        tally_diag_set(diag, "an event must have 1 to %d signers, not %zu", LIMIT_EVENT_SIGNERS,
+                       count);
         return TALLY_E_INVALID;
     }
     for (size_t i = 0; i < count; i++) {
@@ -18,11 +19,13 @@ enum tally_err sign_batch_check(const struct tally_signer *signers, size_t count
 
         if (signer->name == NULL || !keyfile_name_valid(signer->name) ||
             signer->public_key == NULL || signer->sign == NULL) {
-            tally_diag_set(diag, "signer %zu has no valid name, no key or no function", i);
+            tally_diag_set(
+                diag, "signer %zu needs a valid name, a public key and a signing function", i);
             return TALLY_E_INVALID;
         }
         if (signer->meaning != NULL && event_meaning_named(signer->meaning) == 0) {
-            tally_diag_set(diag, "signer %zu: there is no meaning '%s'", i, signer->meaning);
+            tally_diag_set(diag, "signer %zu has the unknown signature meaning '%s'", i,
+                           signer->meaning);
             return TALLY_E_INVALID;
         }
     }
@@ -60,7 +63,8 @@ static enum tally_err place_signers(const struct event *first,
         ret_signers[found++] = signer;
     }
     if (found == first->signers_count && found == count) return TALLY_OK;
-    tally_diag_set(diag, "the required_signers of event 0 are not those who were given");
+    tally_diag_set(diag, "the signing keys do not match the required_signers of the first "
+                         "event; sign with exactly the keys that it lists");
     return TALLY_E_SIGNERS;
 }
 

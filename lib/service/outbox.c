@@ -140,8 +140,8 @@ static enum tally_err read_frames(int fd, const char *path, const struct head *h
         }
         if (!good && at < head->sure && is_still(fd, head)) {
             tally_diag_set(diag,
-                           "%.150s: damaged at byte %llu; move it away to begin a new one, and "
-                           "keep it",
+                           "outbox '%.120s' is damaged at byte %llu; rename the file to start "
+                           "a new outbox, and keep the damaged one",
                            path, (unsigned long long)at);
             err = TALLY_E_CORRUPT;
         }
@@ -169,7 +169,7 @@ static enum tally_err read_head(int fd, const char *path, struct head *ret_head,
     *ret_size = (uint64_t)status.st_size;
     if (!S_ISREG(status.st_mode) || !file_read_at(fd, bytes, sizeof bytes, 0) ||
         !head_decode(bytes, ret_head))
-        return refuse(path, "this is no outbox of tally", TALLY_E_MALFORMED, diag);
+        return refuse(path, "the file is not a Tally outbox", TALLY_E_MALFORMED, diag);
     if (ret_head->first >= *ret_size) ret_head->first = ret_head->sure = HEAD_SIZE;
     return TALLY_OK;
 }
@@ -227,7 +227,9 @@ static enum tally_err open_locked(const char *path, int *ret_fd, struct tally_di
         if (fd < 0) return refuse(path, strerror(errno), TALLY_E_IO, diag);
         if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
             own_file_close(fd);
-            return refuse(path, "another process uses this outbox", TALLY_E_BUSY, diag);
+            return refuse(
+                path, "another process is using this outbox; give each process its own file",
+                TALLY_E_BUSY, diag);
         }
         if (fstat(fd, &own) == 0 && stat(path, &named) == 0 && own.st_ino == named.st_ino &&
             own.st_dev == named.st_dev) {
@@ -268,7 +270,8 @@ enum tally_err outbox_open(const char *path, const struct tally_hash *ledger_id,
     if (err == TALLY_OK) err = begin(outbox, ledger_id, diag);
     if (err == TALLY_OK) err = read_head(outbox->fd, path, &outbox->head, &size, diag);
     if (err == TALLY_OK && !hash_equal(&outbox->head.ledger_id, ledger_id))
-        err = refuse(path, "this outbox is for another ledger", TALLY_E_WRONG_LEDGER, diag);
+        err = refuse(path, "this outbox belongs to a different ledger", TALLY_E_WRONG_LEDGER,
+                     diag);
     if (err == TALLY_OK)
         err =
             read_frames(outbox->fd, path, &outbox->head, size, NULL, NULL, &outbox->end, diag);
@@ -345,8 +348,9 @@ static enum tally_err make_room(struct outbox *outbox, uint64_t size, struct tal
     if (outbox_waiting(outbox) == 0 || outbox->end + size <= outbox->size_max) return TALLY_OK;
     if (done >= outbox_waiting(outbox) && outbox->end + size - done <= outbox->size_max)
         return write_anew(outbox, diag);
-    tally_diag_set(diag, "%.150s is full: %llu bytes wait for the ledger", outbox->path,
-                   (unsigned long long)outbox_waiting(outbox));
+    tally_diag_set(diag,
+                   "outbox '%.140s' is full: %llu bytes of events are waiting to be recorded",
+                   outbox->path, (unsigned long long)outbox_waiting(outbox));
     return TALLY_E_BUSY;
 }
 

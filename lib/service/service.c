@@ -143,7 +143,8 @@ static enum tally_err start(struct tally_service *service)
 /* End the threads, and tell what is left that nobody knows more. */
 static void stop(struct tally_service *service)
 {
-    static const struct tally_diag why = {"the service was closed before it was known"};
+    static const struct tally_diag why = {
+        "the service was closed before the outcome of the event was known"};
     struct parcels *const lists[] = {&service->sent, &service->packed, &service->posted};
 
     pthread_mutex_lock(&service->lock);

@@ -15,8 +15,8 @@ static enum tally_err check_process(const struct tally_service *service,
                                     struct tally_diag *diag)
 {
     if (service->pid == getpid()) return TALLY_OK;
-    tally_diag_set(diag, "this process was forked from the one that opened the service: open "
-                         "one after the fork");
+    tally_diag_set(diag, "cannot use a service that was opened before this process was forked; "
+                         "open the service after the fork");
     return TALLY_E_INVALID;
 }
 
@@ -35,8 +35,9 @@ static enum tally_err check_room(const struct tally_service *service, uint32_t c
     if (service->outbox != NULL || service->letters_count == 0 ||
         service->letters_count + count <= service->letters_max)
         return TALLY_OK;
-    tally_diag_set(diag, "%u events wait for the ledger%s%.150s", service->letters_count,
-                   service->trouble[0] == '\0' ? "" : ": ", service->trouble);
+    tally_diag_set(diag, "the queue is full: %u events are waiting to be recorded%s%.150s",
+                   service->letters_count, service->trouble[0] == '\0' ? "" : ": ",
+                   service->trouble);
     return TALLY_E_BUSY;
 }
 
@@ -87,7 +88,7 @@ static enum tally_err letter_of_json(const struct tally_service *service, const 
     if (err == TALLY_OK)
         err = sign_batch_fits(&event, service->signers, service->signers_count, diag);
     if (err == TALLY_OK && !hash_equal(&event.ledger_id, &service->ledger_id)) {
-        tally_diag_set(diag, "the event is for another ledger than the trust file");
+        tally_diag_set(diag, "the event's ledger_id does not match the trust file");
         err = TALLY_E_WRONG_LEDGER;
     }
     if (err != TALLY_OK) return err;
@@ -250,8 +251,8 @@ enum tally_err tally_service_record(struct tally_service *service, const char *e
             break;
     recording->left = !recording->waiter.over;
     if (recording->left)
-        tally_diag_set(diag, "no receipt yet%s%.180s", service->trouble[0] == '\0' ? "" : ": ",
-                       service->trouble);
+        tally_diag_set(diag, "the receipt has not arrived yet%s%.180s",
+                       service->trouble[0] == '\0' ? "" : ": ", service->trouble);
     pthread_mutex_unlock(&service->lock);
     if (recording->left) return TALLY_E_TIMEOUT;
     err = recording->waiter.err;

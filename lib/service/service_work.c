@@ -152,7 +152,7 @@ static enum tally_err append(struct tally_service *service, const struct part *p
         letter->index = result->outcomes[i].index;
     tally_client_result_free(result);
     if (fits) return TALLY_OK;
-    tally_diag_set(diag, "a node answered for another number of events");
+    tally_diag_set(diag, "a node returned the wrong number of outcomes for the batch");
     return TALLY_E_TIMEOUT;
 }
 
@@ -285,10 +285,11 @@ static enum tally_err check_growth(struct tally_service *service,
           tally_verify_consistency(seen->size, &seen->root, receipt->size, &root,
                                    result->growth, result->growth_count) == TALLY_OK));
     if (!grew) {
-        tally_diag_set(diag,
-                       "the ledger's %llu records do not begin with the %llu that were there "
-                       "before: keep what you have as evidence",
-                       (unsigned long long)receipt->size, (unsigned long long)seen->size);
+        tally_diag_set(
+            diag,
+            "the ledger's tree of %llu records does not extend the tree of %llu records that "
+            "was verified earlier; keep your receipts and trust file as evidence",
+            (unsigned long long)receipt->size, (unsigned long long)seen->size);
         return TALLY_E_SPLIT_VIEW;
     }
     *seen = (struct outbox_seen){receipt->size, root};
@@ -314,7 +315,7 @@ static enum tally_err take_receipt(struct tally_service *service, struct parcel 
     if (err != TALLY_OK) return err;
     if (receipt->index != letter->index ||
         memcmp(receipt->event_hash, letter->hash.bytes, TALLY_HASH_BYTES) != 0) {
-        tally_diag_set(diag, "a node sent the receipt of another event");
+        tally_diag_set(diag, "a node sent the receipt of a different event");
         err = TALLY_E_MISMATCH;
     }
     if (err == TALLY_OK) err = check_growth(service, receipt, result, diag);
@@ -337,11 +338,10 @@ static enum tally_err check_size(struct tally_service *service, struct tally_dia
     const uint64_t records = status->records;
     tally_client_result_free(status);
     if (records >= service->seen.size) return TALLY_OK;
-    tally_diag_set(
-        diag,
-        "the ledger has %llu records, and had %llu: it lost some; keep what you have "
-        "as evidence",
-        (unsigned long long)records, (unsigned long long)service->seen.size);
+    tally_diag_set(diag,
+                   "the ledger has lost records: it has %llu, but an earlier checkpoint had "
+                   "%llu; keep your receipts and trust file as evidence",
+                   (unsigned long long)records, (unsigned long long)service->seen.size);
     return TALLY_E_SPLIT_VIEW;
 }
 
@@ -373,16 +373,17 @@ static enum tally_err get_receipts(struct tally_service *service, struct parcel 
         service->together = query.count > 1 ? query.count / 2 : 1;
     if (err == TALLY_E_QUORUM) {
         if (service->cosigners > 0)
-            tally_diag_set(diag, "the trust file asks for more cosignatures than come: 'tally "
-                                 "trust update' brings it to today's members");
+            tally_diag_set(
+                diag, "the ledger's checkpoints have fewer cosignatures than the trust file "
+                      "requires; if the membership has changed, run 'tally trust update'");
         service->cosigners = 0; /* others may do */
         const enum tally_err worse = check_size(service, diag);
         return worse == TALLY_OK ? err : worse;
     }
     if (err == TALLY_E_NOT_FOUND && !service->plain && ++service->missing > MISSING_MAX) {
         tally_diag_set(diag,
-                       "the ledger has lost record %llu, which it had acknowledged: keep what "
-                       "you have as evidence",
+                       "the ledger has lost record %llu, which it had acknowledged; keep your "
+                       "receipts and trust file as evidence",
                        (unsigned long long)query.index);
         return TALLY_E_SPLIT_VIEW;
     }

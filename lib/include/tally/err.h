@@ -22,35 +22,35 @@ extern "C" {
 /*   name          value retry  text                                              */
 #define TALLY_ERR_TABLE(X)                                                                     \
     X(OK, 0, false, "ok")                                                                      \
-    X(E_INVALID, 1, false, "argument outside its documented range")                            \
-    X(E_MALFORMED, 2, false, "bytes do not decode")                                            \
-    X(E_PROOF, 3, false, "proof does not lead to the given root")                              \
-    X(E_SIGNATURE, 4, false, "signature does not verify")                                      \
+    X(E_INVALID, 1, false, "invalid argument")                                                 \
+    X(E_MALFORMED, 2, false, "malformed data")                                                 \
+    X(E_PROOF, 3, false, "the proof does not verify")                                          \
+    X(E_SIGNATURE, 4, false, "a signature does not verify")                                    \
     X(E_SPLIT_VIEW, 5, false, "two signed checkpoints contradict each other")                  \
-    X(E_CORRUPT, 6, false, "stored bytes fail their check")                                    \
-    X(E_NOT_FOUND, 7, false, "no such entry, checkpoint or key")                               \
+    X(E_CORRUPT, 6, false, "stored data is corrupt")                                           \
+    X(E_NOT_FOUND, 7, false, "not found")                                                      \
     X(E_NOT_LEADER, 8, true, "this node is not the leader")                                    \
-    X(E_BUSY, 9, true, "a documented limit is reached")                                        \
-    X(E_TIMEOUT, 10, true, "deadline passed, the outcome is unknown")                          \
-    X(E_IO, 11, false, "the operating system refused")                                         \
-    X(E_NO_MEMORY, 12, false, "allocation failed")                                             \
-    X(E_CONFLICT, 13, false, "this event id stands for other bytes")                           \
-    X(E_QUORUM, 14, false, "too few cosignatures for the trust file")                          \
-    X(E_MISMATCH, 15, false, "these are not the recorded bytes")                               \
-    X(E_DENIED, 16, false, "recorded, and denied by the rules")                                \
-    X(E_STALE, 17, false, "too old")                                                           \
-    X(E_UNKNOWN_KEY, 18, false, "no such key is enrolled in this ledger")                      \
-    X(E_WRONG_LEDGER, 19, false, "made for another ledger")                                    \
-    X(E_NOT_APPROVED, 20, false, "recorded, not approved for this environment")                \
-    X(E_REVOKED, 21, false, "revoked")                                                         \
-    X(E_BLOCKED, 22, false, "quarantined or tainted")                                          \
-    X(E_ABSENT, 23, false, "proven never recorded")                                            \
-    X(E_TOO_LARGE, 24, false, "over a documented size limit")                                  \
-    X(E_SIGNERS, 25, false, "signatures missing or not the ones the event requires")           \
-    X(E_LEVEL, 26, false, "the feature level does not fit")                                    \
-    X(E_WITHDRAWN, 27, false, "learned from data that are withdrawn or in quarantine")         \
-    X(E_FAILED, 28, false, "the newest test of some suite failed")                             \
-    X(E_IN_DOUBT, 29, false, "approved with a vote of a stolen key")                           \
+    X(E_BUSY, 9, true, "a resource is busy or at its limit")                                   \
+    X(E_TIMEOUT, 10, true, "timed out, and the outcome is unknown")                            \
+    X(E_IO, 11, false, "an operating system call failed")                                      \
+    X(E_NO_MEMORY, 12, false, "out of memory")                                                 \
+    X(E_CONFLICT, 13, false, "an event id or a file already exists with other content")        \
+    X(E_QUORUM, 14, false, "too few cosignatures")                                             \
+    X(E_MISMATCH, 15, false, "the content differs from what was expected")                     \
+    X(E_DENIED, 16, false, "the event was denied, and the denial was recorded")                \
+    X(E_STALE, 17, false, "expired or out of date")                                            \
+    X(E_UNKNOWN_KEY, 18, false, "the key is not enrolled in this ledger")                      \
+    X(E_WRONG_LEDGER, 19, false, "the data belongs to a different ledger")                     \
+    X(E_NOT_APPROVED, 20, false, "the artifact is not approved for this environment")          \
+    X(E_REVOKED, 21, false, "the artifact is revoked")                                         \
+    X(E_BLOCKED, 22, false, "the artifact is quarantined, or an input is blocked")             \
+    X(E_ABSENT, 23, false, "the artifact is not registered")                                   \
+    X(E_TOO_LARGE, 24, false, "a size limit is exceeded")                                      \
+    X(E_SIGNERS, 25, false, "the signers are not the ones that the event requires")            \
+    X(E_LEVEL, 26, false, "incompatible feature level or program version")                     \
+    X(E_WITHDRAWN, 27, false, "the training data is withdrawn or quarantined")                 \
+    X(E_FAILED, 28, false, "an evaluation failed or was retracted")                            \
+    X(E_IN_DOUBT, 29, false, "the approval was signed with a compromised key")                 \
     X(E_WARNING, 30, false, "approved with a warning, which a strict check refuses")
 
 enum tally_err {
