@@ -1,4 +1,5 @@
-/* adapter_print - what is understood of an adapter directory, as lines on standard output. */
+/* adapter_print - Prints the manifest root, configuration, weights and pickle files of an
+ * adapter directory as text on standard output. */
 #ifndef CLI_ADAPTER_PRINT_H
 #define CLI_ADAPTER_PRINT_H
 

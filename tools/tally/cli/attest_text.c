@@ -14,8 +14,8 @@ static const struct {
     [ATTEST_TIME_UNPROVEN] = {"time unproven", "ATTESTATION_VERDICT_TIME_UNPROVEN"},
     [ATTEST_FAILED] = {"failed", "ATTESTATION_VERDICT_FAILED"},
     [ATTEST_UNSIGNED] = {"unsigned", "ATTESTATION_VERDICT_UNSIGNED"},
-    /* No ledger has a word of its own for it. This one is no evidence under any policy; what
-     * is missing is said by the event's verifier. */
+    /* The event format has no verdict for this case, so it uses one that no policy accepts as
+     * evidence. The event's verifier field distinguishes the two. */
     [ATTEST_NOT_COMPARED] = {"not compared", "ATTESTATION_VERDICT_TIME_UNPROVEN"},
 };
 

@@ -1,4 +1,4 @@
-/* attest_text - what was found out about a document, for people and as JSON. */
+/* attest_text - Formats the result of verifying an attestation, as text and as JSON. */
 #ifndef CLI_ATTEST_TEXT_H
 #define CLI_ATTEST_TEXT_H
 
@@ -17,29 +17,30 @@ enum attest_verdict {
     ATTEST_TIME_UNPROVEN,
     ATTEST_FAILED,
     ATTEST_UNSIGNED,
-    ATTEST_NOT_COMPARED, /* a signature that verifies, of bytes that nobody looked at */
+    ATTEST_NOT_COMPARED, /* the signature is valid, but the files were not compared */
 };
 
-/* All that `tally attest` finds out before it records anything. */
+/* The results that `tally attest` collects before it records the event. */
 struct attest_found {
     struct attest_view view;
     enum attest_verdict verdict;
     const char *trust_option;       /* "--public-key" or "--root"; NULL: unsigned */
-    struct tally_hash trust_digest; /* if there is one */
-    struct dsse_result result;      /* of a signature that verifies */
-    struct tally_diag why;          /* of one that does not */
+    struct tally_hash trust_digest; /* set if trust_option is not NULL */
+    struct dsse_result result;      /* set if the signature verifies */
+    struct tally_diag why;          /* set if it does not */
     bool has_directory;
     struct tally_manifest manifest;
     struct compared compared;
 };
 
-/* "ATTESTATION_VERDICT_VERIFIED". Static. */
+/* Returns the verdict's name in the event, such as "ATTESTATION_VERDICT_VERIFIED". The string
+ * is static. */
 const char *attest_verdict_name(enum attest_verdict verdict);
-/* Lines on standard output: what was verified, and what was not. */
+/* Prints on standard output which checks were made and which were not. */
 void attest_print(struct cli *cli, const struct attest_found *found);
-/* {"attestation": {...}}; NULL without memory. */
+/* Returns {"attestation": {...}}, or NULL if memory runs out. */
 struct json_t *attest_json(const struct attest_found *found);
-/* A line for people about each of the first files that are not those of the statement. */
+/* Prints a note for each of the first 10 files that do not match the statement. */
 void attest_warn(struct cli *cli, const struct attest_found *found);
 
 #endif

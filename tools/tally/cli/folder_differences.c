@@ -12,8 +12,8 @@ struct difference {
     const char *what, *path;
 };
 
-/* Both lists ascend: a path that is only in one of them is passed there. How many there are;
- * the first ones are kept. */
+/* Merges the two lists, which are sorted by path. Returns the number of differences, and stores
+ * the first DIFFERENCES_MAX of them in `found`. */
 static size_t find_differences(const struct tally_manifest_file *recorded, size_t count,
                                const struct tally_manifest *manifest,
                                struct difference found[DIFFERENCES_MAX])

@@ -1,4 +1,5 @@
-/* folder_differences - which files of a folder are not those that were recorded. */
+/* folder_differences - Reports the files in which a directory differs from a recorded
+ * artifact. */
 #ifndef CLI_FOLDER_DIFFERENCES_H
 #define CLI_FOLDER_DIFFERENCES_H
 
@@ -7,9 +8,9 @@
 #include "cli/cli.h"
 #include "event/event.h"
 
-/* Name the files in which `manifest` is not the folder that was recorded.
- *   receipt   its path: the list of files lies beside it (file_list.h)
- *   recorded  what the record says of the bytes */
+/* Prints a note for each of the first 20 files that differ between `manifest` and `recorded`,
+ * the artifact in the record. `receipt` is the path of the receipt; the recorded file list
+ * (file_list.h) is read from that path with ".files" appended. */
 void folder_differences(struct cli *cli, const char *receipt,
                         const struct event_artifact *recorded,
                         const struct tally_manifest *manifest);

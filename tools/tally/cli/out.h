@@ -1,4 +1,4 @@
-/* out - what commands print: lines and JSON. */
+/* out - Output helpers for commands: labelled text lines, JSON and decisions. */
 #ifndef CLI_OUT_H
 #define CLI_OUT_H
 
@@ -11,17 +11,17 @@
 
 struct json_t;
 
-/* Print an object, indented, and give it back to jansson.
- * Errors: TALLY_E_NO_MEMORY (also when `object` is NULL), said through cli_fail. */
+/* Prints a JSON object, indented, and releases the caller's reference to it. Errors, reported
+ * through cli_fail: TALLY_E_NO_MEMORY (also when `object` is NULL). */
 TALLY_NODISCARD enum tally_err out_json(struct cli *cli, struct json_t *object);
 
-/* The decision on an event: "allowed", or "denied (name: text; ...)". Returns `to`. */
+/* Formats the decision on an event as "allowed" or "denied (name: text; ...)". Returns `to`. */
 const char *out_decision(bool allowed, const uint16_t *failed_rules, size_t count, char *to,
                          size_t size);
-/* The same rules as a JSON list of {id, name, text}. */
+/* Returns the failed rules as a JSON list of {id, name, text}. */
 struct json_t *out_json_rules(const uint16_t *failed_rules, size_t count);
 
-/* Print a line: a label (NULL: none), then a printf text with control characters replaced. */
+/* Prints `label` (NULL: none) and a printf-style text, with control characters replaced. */
 void out_line(struct cli *cli, const char *label, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

@@ -35,7 +35,7 @@ static bool signed_by(const struct pending *pending, const struct tally_hash *ke
     return false;
 }
 
-/* Take over one signature of a file after checking it. */
+/* Verifies one signature from a file and adds it to `pending`. */
 static enum tally_err take_signer(struct pending *pending, const struct batch_signer *signer,
                                   struct tally_diag *diag)
 {

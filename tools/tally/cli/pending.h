@@ -1,8 +1,10 @@
-/* pending - an event that is signed and not known to be recorded.
+/* pending - Reads, writes and signs .pending files, which hold a signed event that is not yet
+ * known to be recorded.
  *
- * It is written before the first send, so that after a crash or a time-out the same bytes are
- * sent again, and it carries an event with several signers from hand to hand. The file is the
- * line "tally-pending v1" and an encoded Batch of one event. One thread. */
+ * The file is written before the event is first sent, so that a retry after a crash or a
+ * timeout sends the identical event. It also carries an event with several signers from one
+ * signer to the next. It consists of the line "tally-pending v1" and an encoded Batch of one
+ * event. A struct pending must be used by one thread at a time. */
 #ifndef CLI_PENDING_H
 #define CLI_PENDING_H
 
@@ -22,34 +24,37 @@ struct pending {
     struct batch_signer signers[LIMIT_EVENT_SIGNERS]; /* verified */
 };
 
-/* Is it a pending file, judging by how it begins? */
+/* Returns whether `file` starts with the first line of a .pending file. */
 bool pending_is(struct bytes file);
-/* Parse a file and verify the signatures it has; missing ones are no error. The result borrows
- * from `file` and the arena. Errors: TALLY_E_MALFORMED, TALLY_E_TOO_LARGE, TALLY_E_SIGNATURE,
- * TALLY_E_SIGNERS (by a key that the event does not require), TALLY_E_NO_MEMORY. */
+/* Parses a file and verifies its signatures; missing signatures are not an error. The result
+ * borrows from `file` and the arena. Errors: TALLY_E_MALFORMED, TALLY_E_TOO_LARGE,
+ * TALLY_E_SIGNATURE, TALLY_E_SIGNERS (a signature is duplicated or not required),
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pending_parse(struct bytes file, struct arena *arena,
                                              struct pending *ret_pending,
                                              struct tally_diag *diag);
-/* Read one from a file. Errors: of disk_read and pending_parse; the diag names the file. */
+/* Reads and parses a file. Errors: those of disk_read() and pending_parse(); `diag` names the
+ * file. */
 TALLY_NODISCARD enum tally_err pending_read(const char *path, struct arena *arena,
                                             struct pending *ret_pending,
                                             struct tally_diag *diag);
-/* Write it, mode 0600, on disk on return. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Writes the file durably, with mode 0600. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pending_write(const char *path, const struct pending *pending,
                                              struct arena *arena, struct tally_diag *diag);
 
-/* Begin with an event nobody signed. Errors: as event_decode; TALLY_E_INVALID for a genesis. */
+/* Initialises *ret_pending from an encoded event, without signatures. Errors: those of
+ * event_decode(); TALLY_E_INVALID for a genesis event. */
 TALLY_NODISCARD enum tally_err pending_new(struct bytes event, struct arena *arena,
                                            struct pending *ret_pending,
                                            struct tally_diag *diag);
-/* Add a key's signature; one that is there stays. *ret_added: it was not there.
- * Errors: TALLY_E_SIGNERS (the event does not require this key). */
+/* Signs the event with `key`, unless that key has already signed. *ret_added is true if a
+ * signature was added. Errors: TALLY_E_SIGNERS (the event does not require this key). */
 TALLY_NODISCARD enum tally_err pending_sign(struct pending *pending, const struct sign_key *key,
                                             bool *ret_added, struct tally_diag *diag);
-/* The required signers that have not signed; returns how many. */
+/* Lists the required signers that have not signed, and returns their number. */
 uint32_t pending_missing(const struct pending *pending,
                          struct event_signer ret_missing[LIMIT_EVENT_SIGNERS]);
-/* The encoded Batch; data NULL without memory. */
+/* Returns the encoded Batch. Its `data` is NULL if memory runs out. */
 struct bytes pending_batch(const struct pending *pending, struct arena *arena);
 
 #endif

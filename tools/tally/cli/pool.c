@@ -15,8 +15,8 @@ struct task {
 };
 
 struct pool {
-    pthread_mutex_t lock; /* of all below but `threads` */
-    pthread_cond_t work;  /* a task came, or closed */
+    pthread_mutex_t lock; /* guards all fields below except `threads` */
+    pthread_cond_t work;  /* a task was queued, or the pool was closed */
     pthread_cond_t done;  /* a group became empty */
     struct task tasks[QUEUE_SIZE];
     uint32_t first, count;
@@ -39,7 +39,7 @@ static void unlock(struct pool *pool)
     ASSERT(error == 0);
 }
 
-/* Run the oldest task; the lock is held before and after, not meanwhile. */
+/* Runs the oldest task. The caller holds the lock, which is released while the task runs. */
 static void run_one(struct pool *pool)
 {
     const struct task task = pool->tasks[pool->first];

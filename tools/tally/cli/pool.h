@@ -1,7 +1,7 @@
-/* pool - threads that work off small tasks.
+/* pool - A thread pool for small tasks.
  *
- * One thread submits and waits; tasks run on the pool's threads, and on the one that waits. A
- * full queue is no error: the submitter then runs the task itself. */
+ * One thread submits tasks and waits for them. Tasks run on the pool's threads and on the
+ * waiting thread. If the queue is full, the submitter runs the task itself. */
 #ifndef CLI_POOL_H
 #define CLI_POOL_H
 
@@ -10,21 +10,21 @@
 
 struct pool;
 
-/* Tasks that are waited for together; zeros are an empty group. Owned by the submitter; the
- * pool's lock guards it. */
+/* A set of tasks that are awaited together. A zeroed struct is an empty group. The submitter
+ * owns it, and the pool's lock guards it. */
 struct pool_group {
-    uint32_t open; /* submitted and not done */
+    uint32_t open; /* tasks that are submitted and not finished */
 };
 
-/* `threads` 1..POOL_THREADS_MAX. Errors: TALLY_E_NO_MEMORY (also when not one thread starts).
- */
+/* Starts a pool of 1..POOL_THREADS_MAX threads. Errors: TALLY_E_NO_MEMORY (also if no thread
+ * could be started). */
 enum { POOL_THREADS_MAX = 256 };
 TALLY_NODISCARD enum tally_err pool_open(uint32_t threads, struct pool **ret_pool);
-/* No task is left. NULL is accepted. */
+/* Runs the remaining tasks, joins the threads and frees the pool. Accepts NULL. */
 void pool_close(struct pool *pool);
 void pool_submit(struct pool *pool, struct pool_group *group, void (*run)(void *argument),
                  void *argument);
-/* Until all tasks of the group are done; works meanwhile. */
+/* Waits until all tasks of the group have finished, and runs queued tasks meanwhile. */
 void pool_wait(struct pool *pool, struct pool_group *group);
 
 #endif

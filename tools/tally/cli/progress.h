@@ -1,6 +1,7 @@
-/* progress - one line on a terminal for people who wait, written again ten times a second.
+/* progress - A one-line progress indicator, redrawn up to ten times a second.
  *
- * Nothing where standard error is no terminal, nothing in the first moments. One thread. */
+ * It prints nothing if the stream is not a terminal, and nothing in the first 300 ms. A struct
+ * progress must be used by one thread at a time. */
 #ifndef CLI_PROGRESS_H
 #define CLI_PROGRESS_H
 
@@ -11,21 +12,21 @@
 enum progress_of { PROGRESS_BYTES, PROGRESS_RECORDS };
 
 struct progress {
-    FILE *to; /* NULL: nobody looks */
+    FILE *to; /* NULL: the indicator is disabled */
     enum progress_of of;
-    uint64_t first; /* so many were there before */
+    uint64_t first; /* the count at the start, which the rate excludes */
     uint64_t started_ms, shown_ms;
     bool shown;
 };
 
-/* `wanted`: false for commands that were asked for JSON. */
+/* Starts an indicator. `wanted` is false for commands that print JSON. */
 struct progress progress_begin(FILE *to, bool wanted, enum progress_of of, uint64_t first,
                                uint64_t now_ms);
-/* `done` of `total` at this time of the monotonic clock. */
+/* Reports that `done` of `total` units are complete at `now_ms` on the monotonic clock. */
 void progress_at(struct progress *progress, uint64_t done, uint64_t total, uint64_t now_ms);
-/* The same with the time of the call; its form is that of a tally_manifest_progress. */
+/* Calls progress_at() with the current time. It has the type tally_manifest_progress. */
 void progress_show(void *progress, uint64_t done, uint64_t total);
-/* Leave the terminal as it was. */
+/* Erases the progress line. */
 void progress_end(struct progress *progress);
 
 #endif

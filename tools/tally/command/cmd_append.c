@@ -7,7 +7,7 @@
 #include "event/draft.h"
 #include "submit/signers.h"
 
-/* JSON may be larger than the event that it describes: hex doubles every byte. */
+/* The JSON may be larger than the event that it describes, because hex doubles every byte. */
 enum { JSON_SIZE_MAX = 4 * LIMIT_EVENT_SIZE };
 
 static enum tally_err load_draft(struct submit *submit, json_t *draft, struct signers *signers)

@@ -16,13 +16,13 @@
 #include "submit/signers.h"
 #include "workflow/folder.h"
 
-/* Whoever reads the record sees whether the files were compared, too. */
+/* The verifier's name in the record also shows whether the files were compared. */
 static const char verifier[] = "tally-" TALLY_VERSION;
 static const char signature_only[] = "tally-" TALLY_VERSION "-signature-only";
 
-/* ---- what is there ------------------------------------------------------------------- */
+/* ---- reading the document ------------------------------------------------------------ */
 
-/* The kind that the content tells must be the one that was said, if one was. */
+/* If --kind was given, it must agree with the kind that was detected from the content. */
 static enum tally_err choose_kind(struct cli *cli, struct attest_view *view)
 {
     const char *word = cli_text(cli, "kind");
@@ -65,7 +65,7 @@ static enum tally_err read_document(struct cli *cli, struct arena *arena,
     return choose_kind(cli, &found->view);
 }
 
-/* The options fit each other and the command line's subject. */
+/* Checks that the subject and the kind are valid and that the options do not conflict. */
 static enum tally_err check_options(struct cli *cli)
 {
     const char *subject = cli_text(cli, "subject"), *kind = cli_text(cli, "kind");
@@ -86,7 +86,7 @@ static enum tally_err check_options(struct cli *cli)
 
 /* ---- its signature ------------------------------------------------------------------- */
 
-/* A signed document needs something to trust, and an unsigned one has no use for it. */
+/* A signed document requires --public-key or --root; an unsigned one allows neither. */
 static enum tally_err check_trust(struct cli *cli, const struct attest_found *found)
 {
     if (found->view.has_envelope && found->trust_option == NULL)
@@ -122,7 +122,7 @@ static enum tally_err load_trust(struct cli *cli, struct attest_found *found,
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, NULL);
 }
 
-/* A signature that does not verify is recorded only if one asked for that. */
+/* A signature that does not verify is recorded only with --record-failed. */
 static enum tally_err judge(struct cli *cli, enum tally_err err, struct attest_found *found)
 {
     if (err == TALLY_OK) {
@@ -162,7 +162,7 @@ static enum tally_err verify(struct cli *cli, struct arena *arena, struct attest
 
 /* ---- the directory ------------------------------------------------------------------- */
 
-/* What makes the directory another one than that of the statement. */
+/* Reports how the directory differs from the statement. */
 static enum tally_err refuse_other(struct cli *cli, const struct attest_found *found)
 {
     const uint32_t *counts = found->compared.counts;
@@ -200,7 +200,7 @@ static enum tally_err compare(struct cli *cli, struct arena *arena, struct attes
     return TALLY_OK;
 }
 
-/* A signature says nothing of bytes that it was not compared with. */
+/* A valid signature is no evidence for an artifact that it was not compared with. */
 static void lower_verdict(struct cli *cli, struct attest_found *found)
 {
     if (found->result.verified == 0 ||
@@ -216,7 +216,8 @@ static void lower_verdict(struct cli *cli, struct attest_found *found)
                                   : "add --dir=DIR to compare them");
 }
 
-/* Signers put the signature beside the files that it signs, after these were registered. */
+/* Checks whether the directory has the recorded root once the signature file is excluded.
+ * Signing tools add that file to the directory after it was registered. */
 static bool recorded_without_it(const struct attest_found *found, struct arena *arena,
                                 const uint8_t *recorded)
 {
@@ -234,7 +235,8 @@ static bool recorded_without_it(const struct attest_found *found, struct arena *
     return memcmp(root.bytes, recorded, TALLY_HASH_BYTES) == 0;
 }
 
-/* The manifest root of the subject, which the event must name; NULL bytes if it has none. */
+/* Fetches the subject's manifest root, if it has one, and checks --dir against it. The event
+ * must contain that root. */
 static enum tally_err find_root(struct submit *submit, const struct attest_found *found,
                                 struct arena *arena, uint8_t ret_root[TALLY_HASH_BYTES],
                                 bool *ret_has_root)
@@ -273,7 +275,7 @@ static enum tally_err find_root(struct submit *submit, const struct attest_found
 
 /* ---- the event ----------------------------------------------------------------------- */
 
-/* NULL without memory. */
+/* Returns NULL if memory runs out. */
 static json_t *make_draft(struct cli *cli, const struct attest_found *found,
                           const uint8_t *root)
 {

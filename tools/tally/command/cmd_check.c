@@ -1,4 +1,4 @@
-/* check: may this artifact run in this environment now? */
+/* The command 'tally check', which reports whether an artifact may run in an environment. */
 #include <string.h>
 
 #include "base/clock.h"
@@ -26,7 +26,7 @@ static bool is_unknown(const struct tally_answer *answer)
     return answer->check.answer == TALLY_E_ABSENT;
 }
 
-/* Ask again, and take the new answer unless it has the same defect. */
+/* Repeats the query, and keeps the new answer unless it has the same defect. */
 static bool ask_again(struct check *check, bool (*has_defect)(const struct tally_answer *))
 {
     const struct tally_answer *answer = NULL;
@@ -71,7 +71,8 @@ static enum tally_err ask(struct check *check)
 
 /* ---- the answer ---- */
 
-/* Write the proof; with a trust file its answer counts, not the node's. */
+/* Writes the status proof. With a trust file, it first verifies the proof, whose answer then
+ * replaces the node's. */
 static enum tally_err keep_proof(const struct check *check, struct arena *arena,
                                  struct tally_status **ret_status)
 {

@@ -1,4 +1,4 @@
-/* The commands that say which events there are: events, events describe, schema. */
+/* The commands that describe the event types: events, events describe and schema. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -254,7 +254,7 @@ static void print_description(struct cli *cli, const struct event_type_info *inf
     free(example);
 }
 
-/* The text of one of event_describe.h's functions about the type that was asked for. */
+/* Generates the JSON description or the schema of the type named on the command line. */
 static enum tally_err make_text(struct cli *cli, struct arena **ret_arena, bool schema,
                                 struct bytes *ret_text)
 {

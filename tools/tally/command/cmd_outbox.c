@@ -12,7 +12,7 @@
 #include "record/batch.h"
 #include "service/outbox.h"
 
-/* What is in the file. */
+/* Accumulates the events that were listed or sent. */
 struct shown {
     struct cli *cli;
     struct json_t *events; /* with --json, or NULL */
@@ -94,7 +94,7 @@ static void sent(void *context, const struct tally_recorded *recorded)
     struct shown *shown = context;
     char hex[OUT_HEX_SIZE];
 
-    if (recorded->err == TALLY_E_TIMEOUT) return; /* it stays */
+    if (recorded->err == TALLY_E_TIMEOUT) return; /* it remains queued */
     if (recorded->err == TALLY_OK || recorded->err == TALLY_E_DENIED) {
         shown->count++;
         out_line(shown->cli, NULL, "%s is record %llu%s", out_hex(recorded->event_hash, hex),
@@ -154,7 +154,7 @@ static enum tally_err send_all(struct cli *cli, const char *path)
     return shown.err;
 }
 
-/* After a restore that people decided on. */
+/* Discards the outbox's last seen checkpoint, so that it accepts a restored ledger. */
 static enum tally_err accept_loss(struct cli *cli, const char *path)
 {
     struct outbox *outbox = NULL;

@@ -1,4 +1,5 @@
-/* pending: what waits for somebody, or for anybody, with the facts to judge it by. */
+/* The command 'tally pending', which lists the approval requests and tasks that are waiting for
+ * one principal or for anyone, with the facts needed to decide on them. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,9 +20,9 @@ struct inbox {
     struct cli *cli;
     struct tally_client *client;
     struct arena *arena;
-    char me[LIMIT_SUBJECT_SIZE + 1]; /* principal/<id>; "": nobody asks, so nothing is hidden */
-    json_t *requests;                /* that wait, the oldest first */
-    json_t *stuck;                   /* that nothing can complete any more */
+    char me[LIMIT_SUBJECT_SIZE + 1]; /* principal/<id>; "" shows every request */
+    json_t *requests;                /* open requests, oldest first */
+    json_t *stuck;                   /* requests that can no longer be completed */
     json_t *others;
     uint32_t hidden; /* requests that are not for me */
 };
@@ -34,7 +35,7 @@ static enum tally_err say(struct inbox *inbox, enum tally_err err,
 
 /* ---- requests ------------------------------------------------------------------------ */
 
-/* Why it does not wait for this person; NULL: it does. */
+/* Returns why the request is not waiting for this principal, or NULL if it is. */
 static const char *not_for_me(const struct inbox *inbox, const struct tally_approval *request)
 {
     if (request->waits || inbox->me[0] == '\0') return NULL;
@@ -60,7 +61,7 @@ static json_t *approvals_of(const struct tally_approval *request)
     return list;
 }
 
-/* The rest of a text behind this prefix; NULL if it begins otherwise. */
+/* Returns the text after `prefix`, or NULL if it does not start with `prefix`. */
 static const char *behind(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
@@ -82,7 +83,7 @@ static bool add_notice(const struct tally_demand *demand, json_t *row)
     return tier != NULL || text != NULL;
 }
 
-/* What the policy asks for, and what each of that still lacks: "" if nothing. */
+/* Adds the policy's requirements and, for each, the part that is unmet ("" if none). */
 static void add_demands(const struct tally_approval *request, json_t *row)
 {
     json_t *asks = json_array(), *lacks = json_array();
@@ -98,7 +99,7 @@ static void add_demands(const struct tally_approval *request, json_t *row)
     (void)json_object_set_new(row, "approvals_missing", json_integer(request->votes_missing));
 }
 
-/* The version that is in use there, and what is different. */
+/* Adds the version that is in use in the environment, and the differences from it. */
 static enum tally_err add_active(struct inbox *inbox, const struct tally_approval *request,
                                  const json_t *dossier, json_t *row)
 {
@@ -128,7 +129,7 @@ static json_t *answer_of(const struct tally_approval *request)
                         strrchr(request->version, '/') + 1, request->environment);
 }
 
-/* What is said of every request. */
+/* Returns the fields that every request has. */
 static json_t *row_of(const struct tally_approval *request)
 {
     return json_pack("{s:o, s:s, s:s, s:s, s:o, s:o*, s:o, s:o}", "request",
@@ -139,7 +140,7 @@ static json_t *row_of(const struct tally_approval *request)
                      "approvals", approvals_of(request), "options", answer_of(request));
 }
 
-/* Nodes give them in no order. */
+/* Inserts a row in time order, because nodes return requests unordered. */
 static void insert(json_t *list, json_t *row)
 {
     const char *time = json_string_value(json_object_get(row, "time"));
@@ -188,7 +189,7 @@ static enum tally_err add_request(struct inbox *inbox, const struct tally_approv
     return err;
 }
 
-/* Other things that have to be answered. */
+/* Adds an emergency review or an erasure that is due. */
 static void add_duty(struct inbox *inbox, const struct tally_duty *duty)
 {
     const bool reviews = duty->type == EVENT_BREAKGLASS_OPENED;
@@ -270,7 +271,7 @@ static enum tally_err print_inbox(struct inbox *inbox)
 
 /* ---- the command --------------------------------------------------------------------- */
 
-/* Who asks: the owner of the key, or somebody who is named. */
+/* Determines the principal from --key or --principal. */
 static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 1])
 {
     const char *path = cli_text(cli, "key"), *name = cli_text(cli, "principal");

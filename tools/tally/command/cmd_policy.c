@@ -1,4 +1,4 @@
-/* policy compile, policy test: a policy as a file, and what it decides. */
+/* The commands 'tally policy compile' and 'tally policy test', which work on policy files. */
 #include <jansson.h>
 #include <string.h>
 
@@ -77,8 +77,8 @@ const struct cli_command command_policy_compile = {
 
 /* ---- test ---------------------------------------------------------------------------- */
 
-/* What the cases have shown of each rule: a PERMIT that permitted, another that failed or that
- * set the expected lifetime. */
+/* Rule coverage. A PERMIT rule is covered by a case that it permits. Any other rule is covered
+ * by a case in which it fails or sets the expected lifetime. */
 struct seen {
     bool rules[POLICY_RULES_MAX];
 };
@@ -194,7 +194,7 @@ static void print_difference(struct cli *cli, const struct policy *policy,
                 test->failed_count);
 }
 
-/* Rules that no case has shown at work. Returns how many there are. */
+/* Reports the rules that no case covers, and returns their number. */
 static uint32_t print_unseen(struct cli *cli, const struct policy_load *load,
                              const struct seen *seen, json_t *list)
 {

@@ -1,4 +1,5 @@
-/* policy check: rules without effect, gates that nobody can pass, lock-outs. */
+/* The command 'tally policy check', which finds ineffective rules, rules that nobody can
+ * satisfy, and lock-outs. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,7 +58,7 @@ static void name_persons(const struct policy_load *load, uint64_t persons, char 
                                    load->cases.persons[i].id);
 }
 
-/* Why nobody passes a gate, and what to do. */
+/* Returns why nobody can satisfy a rule, and the remedy. */
 static const char *why_closed(const struct policy_finding *finding)
 {
     if (finding->type == POLICY_FINDING_GATE_ROLE)
@@ -72,7 +73,7 @@ static const char *why_closed(const struct policy_finding *finding)
            "only once; grant the roles to more people";
 }
 
-/* What is wrong, and what to do. */
+/* Describes a problem and its remedy. */
 static void describe(const struct policy_load *load, const struct policy_finding *finding,
                      char to[TEXT_SIZE])
 {
@@ -144,7 +145,7 @@ static void describe(const struct policy_load *load, const struct policy_finding
     }
 }
 
-/* Findings about a clause are where the clause is. */
+/* Returns the source position of a problem: that of its clause, or else of its rule. */
 static struct config_place place_of(const struct policy_load *load,
                                     const struct policy_finding *finding)
 {
@@ -175,7 +176,7 @@ static void sort_by_place(const struct policy_load *load, struct policy_findings
     }
 }
 
-/* What was found so far. */
+/* The problems and notes reported so far. */
 struct report {
     struct cli *cli;
     const struct policy_load *load;
@@ -183,7 +184,7 @@ struct report {
     uint32_t wrong, notes;
 };
 
-/* Tell the findings; `away`: who was not there, or NULL. */
+/* Prints the problems and notes. `away` is the absent person, or NULL. */
 static void tell(struct report *report, const struct policy_findings *findings,
                  const char *away)
 {
@@ -234,7 +235,7 @@ static enum tally_err sum_up(struct report *report)
     return err;
 }
 
-/* Drop from `findings` what is so with everybody there, too. */
+/* Removes from `findings` the entries that also occur when nobody is absent. */
 static void drop_known(struct policy_findings *findings, const struct policy_findings *known)
 {
     uint32_t count = 0;
@@ -252,8 +253,8 @@ static void drop_known(struct policy_findings *findings, const struct policy_fin
     findings->count = count;
 }
 
-/* With everybody, and with --one-away once more without each of them. `findings`: room for two.
- */
+/* Checks the policy with everyone present and, with --one-away, once without each person.
+ * `findings` is scratch space for two results. */
 static void survey(struct report *report, struct policy_findings findings[2])
 {
     const struct policy_load *load = report->load;

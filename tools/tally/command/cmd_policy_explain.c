@@ -1,4 +1,5 @@
-/* policy explain: why a case, a record or a new event is allowed or denied, in plain words. */
+/* The command 'tally policy explain', which explains why a test case, a record or a new event
+ * is allowed or denied. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

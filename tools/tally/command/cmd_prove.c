@@ -1,4 +1,4 @@
-/* prove: the proof file of a record. */
+/* The command 'tally prove', which fetches the inclusion proof of a record. */
 #include <jansson.h>
 #include <string.h>
 

@@ -23,17 +23,17 @@ enum {
     TEXT_SIZE = 2048,
 };
 
-/* What 'get' and 'log' work with. */
+/* The state that 'get' and 'log' share. */
 struct reader {
     struct cli *cli;
     struct tally_client *client;
     struct arena *arena; /* for one record */
     struct denial_names names;
-    struct pool *pool;        /* NULL: no page was asked for ahead */
-    struct pool_group asking; /* meanwhile the client is the pool's */
+    struct pool *pool;        /* NULL until a page is prefetched */
+    struct pool_group asking; /* the prefetch, which has sole use of the client */
 };
 
-/* Close it whatever happened. */
+/* The caller must close the reader even after an error. */
 static enum tally_err reader_open(struct cli *cli, bool fresh, struct reader *ret_reader)
 {
     *ret_reader = (struct reader){.cli = cli};
@@ -73,7 +73,7 @@ static enum tally_err print_json(struct reader *reader, struct bytes record, boo
     return TALLY_OK;
 }
 
-/* One line: index, time, what it is. */
+/* Prints the record's index, time and content on one line. */
 static enum tally_err print_line(struct reader *reader, struct bytes bytes)
 {
     struct cli *cli = reader->cli;
@@ -335,7 +335,7 @@ static enum tally_err print_told(struct reader *reader, const struct tally_log_r
     return TALLY_OK;
 }
 
-/* What the members cosigned of the subject's records. */
+/* Fetches and verifies the cosigned count and hash of the subject's records. */
 static enum tally_err find_story(struct reader *reader, const char *subject,
                                  struct tally_story *ret_story, uint64_t *ret_time_ms)
 {
@@ -397,7 +397,7 @@ static enum tally_err check_complete(struct cli *cli)
 
     if (subject == NULL || cli_text(cli, "trust") == NULL)
         return cli_failf(cli, TALLY_E_INVALID, "--complete requires --subject and --trust");
-    /* Nothing is ever recorded about what is no subject: that is no answer. */
+    /* An invalid subject has no records, so proving that would be misleading. */
     if (event_subject_kind(subject, &fault) == SUBJECT_NONE)
         return cli_failf(cli, TALLY_E_INVALID, "--subject=%s: %s", subject, fault);
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
@@ -429,7 +429,7 @@ static enum tally_err run_log(struct cli *cli)
     const bool complete = cli_flag(cli, "complete");
     enum tally_err err = complete ? check_complete(cli) : TALLY_OK;
     if (err != TALLY_OK) return err;
-    /* Another node than the one that proves it may not have all records yet. */
+    /* A node other than the one that made the proof may not have all records yet. */
     err = reader_open(cli, complete || cli_flag(cli, "fresh"), &reader);
     if (err == TALLY_OK)
         err = complete ? print_complete(&reader, query.subject) : print_log(&reader, query);

@@ -1,4 +1,4 @@
-/* status: what is serving, and whether it may run. */
+/* The command 'tally status', which lists the serving artifacts and whether each may run. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +18,7 @@
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024, FILES_MAX = 1024 };
 
-/* The weights whose files --file names. */
+/* Computes the digest of the weights from the file hashes in --file. */
 static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights)
 {
     struct tally_hash files[FILES_MAX];
@@ -39,7 +39,7 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
     return TALLY_OK;
 }
 
-/* What may not run, and the rest. */
+/* The entries that may not run (bad) and those that may (good). */
 struct rows {
     json_t *bad, *good;
 };
@@ -99,8 +99,8 @@ static json_t *live_of(const json_t *rows)
     return live;
 }
 
-/* A better policy reaches the ledger when people publish it, so tell them. Whoever asks what is
- * live gets the answer without this, too. */
+/* Looks for a newer installed edition of the policy, which takes effect only when someone
+ * publishes it. Errors are ignored, so that they do not prevent the status listing. */
 static json_t *find_newer(struct cli *cli, struct tally_client *client)
 {
     struct history_policy policy;
@@ -161,8 +161,8 @@ static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 
     return TALLY_OK;
 }
 
-/* How many requests somebody could still complete, or wait for `me` if that is not "", and what
- * else is due; NULL when the node does not say. */
+/* Counts the requests that can still be completed or, if `me` is not "", those that are waiting
+ * for `me`. Adds due tasks to `duties`. Returns NULL if the query fails. */
 static json_t *count_open(struct tally_client *client, const char *me, json_t *duties)
 {
     char after[2 * LIMIT_SUBJECT_SIZE] = "";

@@ -93,7 +93,7 @@ static void print_cosigners(struct cli *cli, const struct tally_receipt *receipt
     out_line(cli, "tolerates", "%u compromised node keys", receipt->tolerated);
 }
 
-/* Does it speak of bytes that somebody may want to run? */
+/* Is the receipt for an allowed event that registers or approves a version? */
 static bool is_of_version(const struct tally_receipt *receipt)
 {
     return receipt->verdict == TALLY_VERDICT_ALLOWED &&
@@ -145,7 +145,7 @@ static const char *directory_of(const struct cli *cli)
     return directory != NULL || cli->arguments_count < 2 ? directory : cli->arguments[1];
 }
 
-/* Does the trust file still count? */
+/* Fails if the trust file has expired. */
 static enum tally_err check_expiry(struct cli *cli, const struct tally_receipt *receipt)
 {
     char time[OUT_TIME_SIZE];
@@ -155,7 +155,7 @@ static enum tally_err check_expiry(struct cli *cli, const struct tally_receipt *
                      out_time_s(receipt->expires_s, time));
 }
 
-/* The exit status of something that is proven. */
+/* Returns the exit status for a valid receipt. */
 static enum tally_err judge(struct cli *cli, const struct tally_receipt *receipt)
 {
     const enum tally_err err = check_expiry(cli, receipt);
@@ -184,7 +184,7 @@ static enum tally_err judge(struct cli *cli, const struct tally_receipt *receipt
                      "not for an event");
 }
 
-/* The bytes that the record registers: of an adapter, or with --dir of anything. NULL: none. */
+/* Returns the record's artifact, or NULL. With --adapter, only an adapter is returned. */
 static const struct event_artifact *find_bytes(struct cli *cli, struct arena *arena,
                                                const struct tally_receipt *receipt)
 {
@@ -201,7 +201,7 @@ static const struct event_artifact *find_bytes(struct cli *cli, struct arena *ar
     return role == NULL ? NULL : event_artifact(event, role);
 }
 
-/* The directory must hold the recorded bytes. */
+/* Checks that the directory matches the recorded artifact. */
 static enum tally_err compare(struct cli *cli, struct arena *arena,
                               const struct tally_receipt *receipt,
                               const struct tally_manifest *manifest)
@@ -256,7 +256,7 @@ static enum tally_err check(struct cli *cli, struct arena *arena, struct bytes t
     return err;
 }
 
-/* ---- the present --------------------------------------------------------------------- */
+/* ---- status proofs ------------------------------------------------------------------- */
 
 struct proven {
     struct bytes trust, proof;
@@ -291,7 +291,7 @@ static bool retry_base(void *context)
     return true;
 }
 
-/* May the artifact run there? By a status proof. */
+/* Answers from a status proof whether the artifact may run in the environment. */
 static enum tally_err check_present(struct cli *cli, struct bytes trust, struct bytes proof)
 {
     const char *text = cli_text(cli, "max-age");
@@ -329,7 +329,7 @@ static enum tally_err check_present(struct cli *cli, struct bytes trust, struct 
     return err;
 }
 
-/* A file that cannot be there or is too large is unreadable input like a damaged one. */
+/* Reads an input file. A file that is too large is reported as malformed. */
 static enum tally_err load(struct cli *cli, const char *path, size_t size_max,
                            struct arena *arena, struct bytes *ret_data)
 {
@@ -340,7 +340,7 @@ static enum tally_err load(struct cli *cli, const char *path, size_t size_max,
     return cli_fail(cli, err == TALLY_E_TOO_LARGE ? TALLY_E_MALFORMED : err, &diag);
 }
 
-/* A receipt would pass them by. */
+/* Rejects the options for status proofs, which receipt verification would ignore. */
 static enum tally_err check_options(struct cli *cli)
 {
     static const char *const present[] = {"max-age", "model", "version", "root", "base"};

@@ -1,4 +1,4 @@
-/* Answers about the present, printed: a node's word, or what a file proves. */
+/* Prints eligibility answers, from an unverified response or from a status proof. */
 #include "command/present.h"
 
 #include <jansson.h>
@@ -9,8 +9,8 @@
 #include "cli/out.h"
 
 enum {
-    FUTURE_MS = 5 * 60 * 1000, /* so far clocks may be apart */
-    NEW_MS = 10 * 60 * 1000    /* that, and the minute after which a node makes a new one */
+    FUTURE_MS = 5 * 60 * 1000, /* the tolerated clock skew */
+    NEW_MS = 10 * 60 * 1000    /* covers skew and a node's minute between checkpoints */
 };
 
 /* ---- JSON ---- */
@@ -155,8 +155,8 @@ static void print_text(struct cli *cli, const struct tally_answer *answer,
         out_line(cli, i == 0 ? "votes" : "", "%s", result->approvers[i]);
 }
 
-/* What to do about a no. The first row that fits counts; one without a reason fits every answer
- * with its code, including those of older nodes. */
+/* The remedy for each negative answer. The first matching row is used. A row without a reason
+ * matches every answer with its code, including answers from older nodes. */
 static const struct {
     enum tally_err code;
     const char *reason, *text;
@@ -236,7 +236,7 @@ enum tally_err present_tell(struct cli *cli, const struct tally_answer *answer,
 
 /* ---- the age of a proof ---- */
 
-/* `remedy`: what to do about an old one. */
+/* `remedy` ends the error message for a proof that is too old. */
 static enum tally_err check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms,
                                 const char *remedy)
 {

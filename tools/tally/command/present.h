@@ -1,4 +1,5 @@
-/* present - what commands say about the present: may these bytes run here, now? */
+/* present - Prints the answer to "may this artifact run in this environment?" and checks the
+ * age of status proofs. 'tally check', 'verify', 'status' and 'log' use it. */
 #ifndef COMMAND_PRESENT_H
 #define COMMAND_PRESENT_H
 
@@ -9,22 +10,24 @@
 
 struct json_t;
 
-/* Print an answer as --json, --quiet or text, and what to do about a no.
- *   status  what proves it; NULL: it is a node's unverified response
- *   same    a version with the weights of an unknown folder; or NULL */
+/* Prints an answer as text or JSON, with the remedy if it is no; --quiet prints nothing.
+ * `status` is the verified proof of the answer, or NULL for an unverified response. `same` is a
+ * registered version with the same weights as an unregistered directory, or NULL. */
 TALLY_NODISCARD enum tally_err present_tell(struct cli *cli, const struct tally_answer *answer,
                                             const struct tally_status *status,
                                             const struct tally_same_weights *same);
-/* Add the status, reason, inputs, warnings and end of an answer to a JSON object, and return
- * the object. Without memory, or if `object` is NULL, it is freed and NULL is returned. */
+/* Adds the status, reason, inputs, warnings and expiry of an answer to a JSON object, and
+ * returns the object. If memory runs out or `object` is NULL, frees it and returns NULL. */
 struct json_t *present_add_answer(struct json_t *object, const struct tally_answer *answer);
-/* Print a line for one warning; `prefix` stands before its text. */
+/* Prints one warning on a line, with `prefix` before its text. */
 void present_warning(struct cli *cli, const char *label, const char *prefix, const char *type,
                      const char *text);
-/* Is what was so at `time_ms` young enough? Errors, said: TALLY_E_STALE. */
+/* Checks that a proof dated `time_ms` is at most `max_age_ms` old, and at most 5 minutes in the
+ * future. Errors, reported through cli_fail: TALLY_E_STALE. */
 TALLY_NODISCARD enum tally_err present_check_age(struct cli *cli, uint64_t time_ms,
                                                  uint64_t max_age_ms);
-/* The same of what a node has just proven: an older proof could hide what came since. */
+/* Like present_check_age() with a limit of 10 minutes, for a proof that a node has just
+ * returned. A node could use an older proof to hide newer records. */
 TALLY_NODISCARD enum tally_err present_check_new(struct cli *cli, uint64_t time_ms);
 
 #endif

@@ -1,5 +1,6 @@
-/* question - the question of 'tally check' and 'tally verify --environment', from the command
- * line, together with the folders that it is about. Errors are reported through cli_fail. */
+/* question - Parses the eligibility query of 'tally check' and 'tally verify --environment'
+ * from the command line, and reads the directories that it names. Errors are reported through
+ * cli_fail. */
 #ifndef COMMAND_QUESTION_H
 #define COMMAND_QUESTION_H
 
@@ -15,7 +16,7 @@ struct question_artifact {
     struct tally_manifest manifest; /* the question points to its root */
 };
 
-/* It points into itself, so it must not be copied. */
+/* A parsed query. It contains pointers into itself, so it must not be copied. */
 struct question {
     struct tally_question asked;
     struct question_artifact artifact, base;
@@ -23,16 +24,18 @@ struct question {
     char model[LIMIT_SUBJECT_SIZE + 1], version[LIMIT_SUBJECT_SIZE + 1];
 };
 
-/* Take the options, and read `directory` (NULL: none) and the folder of --base. Free the
- * question after an error too. Errors: TALLY_E_INVALID, and those of folder_read(). */
+/* Parses the options, and reads `directory` (NULL: none) and the directory of --base. The
+ * caller must free the question even after an error. Errors: TALLY_E_INVALID, TALLY_E_NOT_FOUND
+ * (--base), and those of folder_read(). */
 TALLY_NODISCARD enum tally_err question_read(struct cli *cli, const char *directory,
                                              struct question *ret_question);
 void question_free(struct question *question);
 
-/* Asks the question again. True: this answer replaces the earlier one. */
+/* Repeats the query. Returns true if the new answer replaces the earlier one. */
 typedef bool question_retry(void *context);
-/* The first release counted the files that other programs leave in a folder. If the folder has
- * such files, call `retry` with them included, and keep them included if it returns true. */
+/* Manifest roots that the first release recorded include the files that other programs leave in
+ * a directory. If the directory has such files, this function calls `retry` with them included,
+ * and keeps them included if `retry` returns true. */
 void question_with_leftovers(struct question_artifact *artifact, question_retry *retry,
                              void *context);
 

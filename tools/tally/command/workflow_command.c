@@ -16,7 +16,7 @@ enum { ROWS_MAX = 96, TEXTS_SIZE = 320 * 1024 };
 static struct cli_command commands[ROWS_MAX];
 static struct cli_option options[ROWS_MAX][CLI_OPTIONS_MAX];
 
-/* Texts of the commands that were made; they stay. */
+/* Storage for the generated help texts, which are never freed. */
 static char texts[TEXTS_SIZE];
 static size_t texts_size;
 
@@ -48,7 +48,7 @@ static bool is_record(const struct event_field *field)
     return field->form == FORM_PART && field->part != &event_part_metric;
 }
 
-/* What stands behind the "=" in help. */
+/* Returns the placeholder that follows "=" in the help. */
 static const char *argument_of(const struct event_message *message,
                                const struct event_field *field)
 {
@@ -84,7 +84,8 @@ static const char *argument_of(const struct event_message *message,
     return "TEXT";
 }
 
-/* The option takes the thing itself, where the field holds a hash "of the report". */
+/* Returns the help for a field's option. A hash field is described as "of the report", but its
+ * option accepts the report itself, so the "of " is removed. */
 static const char *text_for(const struct event_message *message,
                             const struct event_field *field)
 {
@@ -107,7 +108,7 @@ static const char *text_for(const struct event_message *message,
 
 /* ---- one command line ---------------------------------------------------------------- */
 
-/* The row's text with the values of options in the place of their names. */
+/* Expands the {option} placeholders in the row's next-step hint. */
 static void fill_next(struct workflow_run *run)
 {
     size_t size = 0;
@@ -239,7 +240,7 @@ static struct cli_option option_of(const struct event_type_info *info, size_t n,
     return own;
 }
 
-/* Those of the row first, then those of every such command. */
+/* Lists the row's own options, followed by the common ones. */
 static size_t make_options(const struct workflow *row, struct cli_option to[CLI_OPTIONS_MAX])
 {
     struct workflow_option option;

@@ -1,4 +1,5 @@
-/* workflow_command - a command for each row of lib/workflow: its options, its help, its run. */
+/* workflow_command - Generates a command, with its options, help and implementation, from each
+ * row of the workflow table in lib/workflow. */
 #ifndef COMMAND_WORKFLOW_COMMAND_H
 #define COMMAND_WORKFLOW_COMMAND_H
 
@@ -6,7 +7,7 @@
 
 #include "cli/cli.h"
 
-/* That of workflow_row(n); NULL behind the last one. */
+/* Returns the command for workflow_row(n), or NULL if `n` is past the last row. */
 const struct cli_command *workflow_command(size_t n);
 
 #endif

@@ -9,7 +9,7 @@
 
 enum { TEXT_SIZE = 512 };
 
-/* Commands of their own that record one event, too. */
+/* Commands that record one event but are not generated from the workflow table. */
 static const struct {
     const char *name;
     enum event_type type;
@@ -41,7 +41,8 @@ static void add_roles(const struct policy *policy, uint64_t roles, uint64_t *don
     *done |= roles;
 }
 
-/* Who may, whatever the tier or environment; "anybody" when the permit asks for no role. */
+/* Returns the permitted roles, for any tier or environment; "anybody" if no role is
+ * required. */
 static const char *who_may(const struct policy *policy, uint32_t event, char to[TEXT_SIZE])
 {
     uint64_t done = 0;

@@ -1,5 +1,5 @@
-/* workflow_table - which command records what, and whose signatures a policy wants: the table
- * of docs/governance.md. */
+/* workflow_table - Generates the documentation table that lists, for each command, the event
+ * that it records and the signatures that a policy requires. */
 #ifndef COMMAND_WORKFLOW_TABLE_H
 #define COMMAND_WORKFLOW_TABLE_H
 
@@ -8,7 +8,8 @@
 #include "event/event_types.h"
 #include "governance/policy/policy.h"
 
-/* "model create", the command that records such an event; NULL: only 'tally append' does. */
+/* Returns the name of the command that records this event type, such as "model create", or NULL
+ * if only 'tally append' can record it. */
 const char *workflow_command_for(enum event_type type);
 /* Print the table as Markdown. */
 void workflow_table(FILE *out, const struct policy *policy);
