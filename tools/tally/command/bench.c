@@ -19,7 +19,7 @@
 enum {
     SAMPLES_MAX = 4 * 1000 * 1000,
     DISK_BLOCK = 4096,
-    PROOF_EVENTS_MAX = 64, /* in a request that asks for proofs */
+    PROOF_EVENTS_MAX = 64, /* limit for a request that waits for proofs */
 };
 
 struct worker {
@@ -42,7 +42,7 @@ static void times_add(struct bench_times *times, uint64_t value)
         uint32_t *items =
             capacity > SAMPLES_MAX ? NULL : realloc(times->items, capacity * sizeof *items);
 
-        if (items == NULL) return; /* enough is known by then */
+        if (items == NULL) return; /* the samples so far are sufficient */
         times->items = items;
         times->capacity = capacity;
     }
@@ -83,8 +83,8 @@ void bench_times_free(struct bench_times *times)
 
 /* ---- load ---------------------------------------------------------------------------- */
 
-/* A batch of new events: copies of the one event, each with an id of its own. Data NULL without
- * memory. */
+/* Builds a batch of copies of the template event, each with a new id. The result's data is NULL
+ * if memory runs out. */
 static struct bytes make_batch(const struct bench_load *load, uint32_t count,
                                struct arena *arena)
 {
@@ -106,7 +106,7 @@ static struct bytes make_batch(const struct bench_load *load, uint32_t count,
     return batch_encode(events, count, &signer, 1, arena);
 }
 
-/* One request; every `proof_every`-th one waits for its proofs. */
+/* Sends one request. Every `proof_every`-th request waits for its proofs. */
 static void request(struct worker *worker, uint64_t number)
 {
     const struct bench_load *load = worker->load;
@@ -129,14 +129,17 @@ static void request(struct worker *worker, uint64_t number)
             worker->err = err;
             worker->diag = diag;
         }
-        if (!tally_err_retry(err)) worker->deadline_us = 0; /* it would be refused again */
+        if (!tally_err_retry(err))
+            worker->deadline_us = 0; /* stop, because a retry would fail too */
         return;
     }
     times_add(proof ? &worker->proof : &worker->commit, clock_monotonic_us() - begin_us);
     worker->events += result->outcomes_count;
     if (!result->outcomes[0].allowed && worker->err == TALLY_OK) {
         worker->err = TALLY_E_DENIED;
-        tally_diag_set(&worker->diag, "the key's principal may not append annotation.added");
+        tally_diag_set(
+            &worker->diag,
+            "the principal that owns --key is not allowed to append annotation.added events");
     }
     tally_client_result_free(result);
 }
@@ -150,7 +153,7 @@ static void *work(void *context)
     return NULL;
 }
 
-/* Take what one client did into the result; say what went wrong the first time. */
+/* Adds one client's counts to the result. Only the first client's error is printed. */
 static void collect(struct worker *worker, struct bench_result *result, bool *said)
 {
     result->events += worker->events;
@@ -180,7 +183,8 @@ enum tally_err bench_run(const struct bench_load *load, struct bench_result *ret
     for (; err == TALLY_OK && started < load->clients; started++) {
         workers[started].deadline_us = begin_us + load->seconds * 1000000;
         if (pthread_create(&workers[started].thread, NULL, work, &workers[started]) != 0)
-            err = cli_failf(load->cli, TALLY_E_NO_MEMORY, "no more threads");
+            err = cli_failf(load->cli, TALLY_E_NO_MEMORY,
+                            "cannot start another client thread; use fewer --clients");
     }
     if (err != TALLY_OK && started > 0) started--; /* the last one did not start */
     for (uint32_t i = 0; i < started; i++) (void)pthread_join(workers[i].thread, NULL);
@@ -212,7 +216,9 @@ static enum tally_err sync_often(int fd, struct bench_disk *disk, struct tally_d
 
     while (at_us - begin_us < 1000000) {
         if (write(fd, block, sizeof block) != (ssize_t)sizeof block || fdatasync(fd) != 0) {
-            tally_diag_set(diag, "cannot write and sync: %s", strerror(errno));
+            tally_diag_set(diag,
+                           "cannot write and sync the test file in the --disk directory: %s",
+                           strerror(errno));
             return TALLY_E_IO;
         }
         const uint64_t done_us = clock_monotonic_us();
@@ -233,12 +239,13 @@ enum tally_err bench_disk(const char *directory, struct bench_disk *ret_disk,
 
     const int size = snprintf(path, sizeof path, "%s/tally-bench.XXXXXX", directory);
     if (size < 0 || (size_t)size >= sizeof path) {
-        tally_diag_set(diag, "the path is too long");
+        tally_diag_set(diag, "the path given with --disk is too long");
         return TALLY_E_IO;
     }
     const int fd = mkostemp(path, O_CLOEXEC);
     if (fd < 0) {
-        tally_diag_set(diag, "cannot write in %s: %s", directory, strerror(errno));
+        tally_diag_set(diag, "cannot create a test file in '%s': %s", directory,
+                       strerror(errno));
         return TALLY_E_IO;
     }
     const enum tally_err err = sync_often(fd, &disk, diag);

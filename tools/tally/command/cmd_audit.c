@@ -1,4 +1,5 @@
-/* audit, snapshot status: check a log from genesis, without believing any node. */
+/* `tally audit` and `tally snapshot status`: verify a log from genesis without trusting any
+ * node. */
 #include <jansson.h>
 
 #include "cli/out.h"
@@ -60,8 +61,9 @@ static void print_signatures(struct cli *cli, const struct source *source)
     char time[OUT_TIME_SIZE];
 
     if (source->trust == NULL) {
-        out_line(cli, "checkpoint",
-                 "nobody's signatures were asked for (no --trust): the log agrees with itself");
+        out_line(
+            cli, "checkpoint",
+            "signatures not checked (no --trust); the log is only shown to be self-consistent");
         return;
     }
     for (uint32_t i = 0; i < source->trust->witnesses_count; i++) {
@@ -69,7 +71,7 @@ static void print_signatures(struct cli *cli, const struct source *source)
             out_line(cli, "cosigned", "by %s at %s", source->trust->witnesses[i].name,
                      out_time_s(source->found.times_s[i], time));
     }
-    out_line(cli, "checkpoint", "signed as the trust file asks for");
+    out_line(cli, "checkpoint", "its signatures satisfy the trust file");
 }
 
 static void print_text(struct cli *cli, const struct source *source,
@@ -85,17 +87,20 @@ static void print_text(struct cli *cli, const struct source *source,
              (unsigned long long)result->size, (unsigned long long)result->events,
              (unsigned long long)result->allowed, (unsigned long long)result->denied,
              (unsigned long long)result->voids);
-    out_line(cli, "newest", "of %s", out_time_ms(newest_ms, time));
+    out_line(cli, "newest", "record dated %s", out_time_ms(newest_ms, time));
     out_line(cli, "root", "%s", out_hex(result->root.bytes, hex));
-    out_line(cli, "verified", "%llu signatures, every decision replayed from genesis",
+    out_line(cli, "verified", "%llu signatures, and every decision by replay from genesis",
              (unsigned long long)result->signatures);
     if (result->cut > 0)
-        out_line(cli, "", "%llu denied events are cut: only part of their decision can be",
+        out_line(cli, "",
+                 "%llu denied events are stored truncated, so their decisions were only partly "
+                 "checked",
                  (unsigned long long)result->cut);
     out_line(cli, "speed", "%.0f events/s with %u threads, %.1f s", rate_of(result),
              (unsigned)options->threads, result->seconds);
     print_signatures(cli, source);
-    (void)fprintf(cli->out, "every record is the one that its history makes\n");
+    (void)fprintf(cli->out,
+                  "audit passed: every record matches the result of replaying the log\n");
 }
 
 /* ---- the command --------------------------------------------------------------------- */
@@ -147,41 +152,44 @@ static const struct cli_option options_table[] = {
     SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT, CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_MALFORMED, "a record is not canonical; a file is not whole"},
-    {TALLY_E_PROOF, "records, tiles and checkpoint do not fit together"},
-    {TALLY_E_SIGNATURE, "a signature of an event, of genesis or of the checkpoint is wrong"},
-    {TALLY_E_SPLIT_VIEW, "another tree than the one that the trust file remembers"},
-    {TALLY_E_NOT_FOUND, "a file is missing; or nothing is published yet"},
-    {TALLY_E_TIMEOUT, "no node answered in time"},
+    {TALLY_E_MALFORMED, "a record is not canonically encoded, or a file is incomplete"},
+    {TALLY_E_PROOF, "the records, tiles and checkpoint are inconsistent with each other"},
+    {TALLY_E_SIGNATURE, "a signature on an event, the genesis or the checkpoint is invalid"},
+    {TALLY_E_SPLIT_VIEW, "the log conflicts with the checkpoint saved in the trust file"},
+    {TALLY_E_NOT_FOUND, "a file is missing, or no checkpoint has been published yet"},
+    {TALLY_E_TIMEOUT, "no node responded before the timeout"},
     {TALLY_E_IO, "a file cannot be read"},
-    {TALLY_E_CONFLICT, "an event id has two records"},
-    {TALLY_E_QUORUM, "too few cosignatures for the trust file"},
-    {TALLY_E_MISMATCH, "a record is not the one that its history makes"},
-    {TALLY_E_STALE, "the trust file has expired, or has seen a longer log"},
-    {TALLY_E_UNKNOWN_KEY, "an event by a key that was not enrolled is not void"},
-    {TALLY_E_WRONG_LEDGER, "of another ledger than the checkpoint or the trust file"},
-    {TALLY_E_TOO_LARGE, "a record is over a limit"},
-    {TALLY_E_SIGNERS, "an event without the signers that it requires is not void"},
+    {TALLY_E_CONFLICT, "two records have the same event id"},
+    {TALLY_E_QUORUM, "the checkpoint has fewer cosignatures than the trust file requires"},
+    {TALLY_E_MISMATCH, "a record differs from the result of replaying the log"},
+    {TALLY_E_STALE,
+     "the trust file has expired, or its saved checkpoint is larger than the log"},
+    {TALLY_E_UNKNOWN_KEY,
+     "an event was signed by a key that was not enrolled, but was not recorded as void"},
+    {TALLY_E_WRONG_LEDGER,
+     "the log, the checkpoint and the trust file do not all belong to the same ledger"},
+    {TALLY_E_TOO_LARGE, "a record exceeds a size limit"},
+    {TALLY_E_SIGNERS, "an event lacks a required signer, but was not recorded as void"},
 };
 const struct cli_command command_audit = {
     .name = "audit",
     .arguments = "",
     .options = options_table,
     .options_count = CLI_COUNT(options_table),
-    .summary = "check a whole log: bytes, tree, signatures, and every decision",
+    .summary = "verify a whole log: its encoding, Merkle tree, signatures and decisions",
     .description =
-        "Reads the log from its first record on and shares no state with a node. Every record "
-        "must be canonical and in its place; leaf hashes lead to the tiles and to the root of "
-        "the checkpoint; every signature is verified with the key that was enrolled then; "
-        "every "
-        "decision is made again by the rules and must be the recorded one, and so must "
-        "StateRoot and Config records. The first record that differs is named, with what it "
-        "should be.\n\n"
-        "With --trust the checkpoint must carry the signatures that the trust file asks for. "
-        "Without it the log is only shown to agree with itself.\n\n"
-        "A leaf does not hold everything: of an event that became void its first 64 bytes, of "
-        "a "
-        "denied one that was cut no payload. What of these can be checked is.",
+        "Reads the log from its first record and verifies it independently of the nodes. Every "
+        "record must be canonically encoded and in the right position. The leaf hashes must "
+        "match the tiles and the root hash of the checkpoint. Every signature is verified with "
+        "the key that was enrolled at the time. Every decision is recomputed from the rules "
+        "and must equal the recorded one, as must the StateRoot and Config records. If a "
+        "record differs, the command reports the first such record and its expected "
+        "content.\n\n"
+        "With --trust, the checkpoint must carry the signatures that the trust file requires. "
+        "Without --trust, the audit shows only that the log is self-consistent.\n\n"
+        "Two kinds of record hold only part of their event. A void record (an event that was "
+        "committed but failed verification) keeps the first 64 bytes, and a large denied event "
+        "is stored without its payload. The audit checks the parts that remain.",
     .examples = "tally audit --from-log=acme-log --trust=acme.trust\n"
                 "tally audit --from-log=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust --json",
@@ -198,9 +206,10 @@ const struct cli_command command_snapshot_status = {
     .arguments_max = 1,
     .options = status_options,
     .options_count = CLI_COUNT(status_options),
-    .summary = "is a snapshot whole, of when is it, and is each record what it should be",
-    .description = "Audits the snapshot as 'tally audit' does: every byte, hash, signature and "
-                   "decision, without a node.",
+    .summary = "verify a snapshot and show the time of its newest record",
+    .description =
+        "Audits the snapshot in DIR as 'tally audit' does: it checks the encoding, hashes, "
+        "signatures and decision of every record. It does not contact a node.",
     .examples = "tally snapshot status acme-snapshot --trust=ledger.trust",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -14,14 +14,14 @@
 enum {
     ARENA_SIZE_MAX = 16 * 1024 * 1024,
     PAD_MAX = 900,      /* of one media type, within LIMIT_TEXT_SIZE */
-    ARTIFACTS_MAX = 60, /* so many fill the largest event */
+    ARTIFACTS_MAX = 60, /* enough to fill the largest event */
     PROOF_EVERY = 16,
     STATUS_TIMEOUT_MS = 5000,
 };
 
 /* ---- the event ----------------------------------------------------------------------- */
 
-/* An annotation with `pad` bytes of media type, in as many artifacts as that takes. */
+/* Builds an annotation padded with `pad` bytes of media type, spread over enough artifacts. */
 static json_t *make_draft(const char *subject, uint64_t pad)
 {
     struct tally_hash digest;
@@ -87,9 +87,9 @@ enum tally_err bench_event(const struct user_key *key, const struct tally_hash *
     return TALLY_OK;
 }
 
-/* ---- what the nodes wrote ------------------------------------------------------------ */
+/* ---- disk writes of the nodes -------------------------------------------------------- */
 
-/* Bytes that all nodes together have written; 0 when one does not answer. */
+/* Returns the total bytes written by all nodes, or 0 if any node does not respond. */
 static uint64_t disk_written(struct cli *cli)
 {
     uint64_t sum = 0;
@@ -112,7 +112,7 @@ static uint64_t disk_written(struct cli *cli)
     }
 }
 
-/* ---- telling ------------------------------------------------------------------------- */
+/* ---- output -------------------------------------------------------------------------- */
 
 struct report {
     const struct bench_load *load;
@@ -171,7 +171,7 @@ static void print_text(struct cli *cli, const struct report *report)
 {
     const struct bench_result *result = report->result;
 
-    out_line(cli, "load", "%u clients, %u events of %zu bytes a request, %.1f s",
+    out_line(cli, "load", "%u clients, %u events of %zu bytes per request, %.1f s",
              report->load->clients, report->load->batch_events, report->load->event.size,
              result->seconds);
     out_line(cli, "committed", "%.0f events/s (%llu events, %llu requests failed)",
@@ -228,7 +228,7 @@ static enum tally_err measure(struct cli *cli, const struct bench_load *load,
     else
         print_text(cli, &report);
     if (err == TALLY_OK && result.events == 0)
-        err = cli_failf(cli, TALLY_E_TIMEOUT, "nothing was committed");
+        err = cli_failf(cli, TALLY_E_TIMEOUT, "no event was committed during the benchmark");
     bench_times_free(&result.commit);
     bench_times_free(&result.proof);
     return err;
@@ -257,7 +257,8 @@ static enum tally_err bench(struct cli *cli, struct user_key *key, struct arena 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if ((load.event.size + 16) * load.batch_events > LIMIT_BLOCK_SIZE)
         return cli_failf(cli, TALLY_E_TOO_LARGE,
-                         "%u events of %zu bytes are more than a block of %d bytes",
+                         "a batch of %u events of %zu bytes exceeds the block size of %d "
+                         "bytes; reduce --batch or --size",
                          load.batch_events, load.event.size, LIMIT_BLOCK_SIZE);
     if (directory != NULL) {
         err = bench_disk(directory, &disk, &diag);
@@ -289,59 +290,60 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    CLI_KEY("secret key of a principal that may append annotation.added"),
+    CLI_KEY("secret key of a principal that is allowed to append annotation.added events"),
     {.name = "clients",
      .type = CLI_NUMBER,
      .min = 1,
      .max = 1000,
      .argument = "N",
-     .text = "clients at once, each with one request at a time (default 1)"},
+     .text = "number of concurrent clients, each with one request in flight (default 1)"},
     {.name = "size",
      .type = CLI_NUMBER,
      .min = 256,
      .max = LIMIT_EVENT_SIZE - 1024,
      .argument = "BYTES",
-     .text = "size of an event (default 1024)"},
+     .text = "size of each event (default 1024)"},
     {.name = "batch",
      .type = CLI_NUMBER,
      .min = 1,
      .max = LIMIT_BLOCK_EVENTS,
      .argument = "B",
-     .text = "events signed and sent together (default 1)"},
+     .text = "number of events that are signed and sent in one request (default 1)"},
     {.name = "seconds",
      .type = CLI_NUMBER,
      .min = 1,
      .max = 86400,
      .argument = "S",
-     .text = "how long (default 10)"},
+     .text = "duration of the benchmark (default 10)"},
     {.name = "subject",
      .type = CLI_TEXT,
      .argument = "S",
-     .text = "what the events are about (default model/bench)"},
+     .text = "subject of the generated events (default model/bench)"},
     {.name = "disk",
      .type = CLI_TEXT,
      .argument = "DIR",
-     .text = "measure fdatasync in DIR first, to compare with"},
+     .text = "first measure fdatasync latency in DIR, as a baseline"},
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "options that do not fit together"},
-    {TALLY_E_TIMEOUT, "nothing was committed"},
-    {TALLY_E_TOO_LARGE, "a batch that is larger than a block"},
+    {TALLY_E_INVALID, "the options are invalid or incompatible"},
+    {TALLY_E_TIMEOUT, "no event was committed"},
+    {TALLY_E_TOO_LARGE, "a batch is larger than a block"},
 };
 const struct cli_command command_bench = {
     .name = "bench",
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "measure a cluster: events per second, latencies, bytes written",
+    .summary = "measure a cluster's throughput, latency and disk writes",
     .description =
-        "Appends real, signed events for the given time and keeps them: use a cluster that is "
-        "made for it. Every 16th request of a client waits for proofs and counts for 'to "
-        "proof', the others for 'to commit'. Bytes written are what the nodes say of their own "
-        "processes, so all of them must be named in --cluster.",
+        "Appends real, signed events for the given time. The events stay in the ledger "
+        "permanently, so use a cluster that was set up for testing.\n\n"
+        "Every 16th request of each client waits for proofs and is reported under 'to proof'. "
+        "The other requests wait only for the commit and are reported under 'to commit'. Each "
+        "node reports the bytes written by its own process, so list every node in --cluster.",
     .examples = "tally bench --cluster=tcp://127.0.0.1:7500 --key=alice --clients=8 --batch=64 "
                 "--seconds=10 --disk=/var/lib/tally",
     .exits = exits,

@@ -1,4 +1,5 @@
-/* cluster status, cluster watch: does the ledger take events, and how is each node? */
+/* `tally cluster status` and `tally cluster watch`: show whether the ledger accepts events, and
+ * the state of each node. */
 #include <jansson.h>
 #include <string.h>
 #include <time.h>
@@ -12,7 +13,7 @@
 
 enum { TIMEOUT_S = 5, WATCH_TIMEOUT_S = 1, ASK_AGAIN_MS = 100 };
 
-/* Nodes that know no leader may be electing one: they are asked again until the time is up. */
+/* If no node reports a leader, an election may be in progress, so poll until the timeout. */
 static enum tally_err ask_for_leader(struct nodes *nodes, uint32_t timeout_ms)
 {
     const struct timespec pause = {.tv_nsec = ASK_AGAIN_MS * 1000000L};
@@ -95,16 +96,16 @@ static enum tally_err print_json(struct cli *cli, const struct nodes *nodes,
                        best == NULL ? "" : nodes_name(best, best->leader_id), "nodes", list));
 }
 
-/* The members as the leader sees them: who votes, and how far each one is. */
+/* Prints the leader's view of the members: the role and replication lag of each. */
 static void print_members(struct cli *cli, const struct tally_status_result *leader)
 {
-    (void)fprintf(cli->out, "\n%-10s %4s %-10s %-8s %14s %12s\n", "member", "id", "site", "is",
-                  "blocks behind", "heard ms ago");
+    (void)fprintf(cli->out, "\n%-10s %4s %-10s %-8s %14s %12s\n", "member", "id", "site",
+                  "role", "blocks behind", "last seen ms");
     for (size_t i = 0; i < leader->members_count; i++) {
         const struct tally_member_status *member = &leader->members[i];
         const uint64_t behind =
             leader->blocks_last > member->match ? leader->blocks_last - member->match : 0;
-        char heard[24] = "not yet"; /* since this leader leads */
+        char heard[24] = "not yet"; /* no contact under this leader */
 
         if (member->match > 0)
             (void)snprintf(heard, sizeof heard, "%llu",
@@ -115,16 +116,17 @@ static void print_members(struct cli *cli, const struct tally_status_result *lea
     }
 }
 
-/* When everything on the node's disk was last read and found whole. */
+/* Prints when the node last completed a scrub of its whole disk. */
 static void print_scrubbed(struct cli *cli, const struct tally_status_result *status)
 {
     char time[OUT_TIME_SIZE];
 
     if (status->scrubbed_ms == 0) {
-        out_line(cli, NULL, "%-10s its disk was not read as a whole since it started", "");
+        out_line(cli, NULL, "%-10s no full disk scrub has completed since the node started",
+                 "");
     } else {
-        out_line(cli, NULL, "%-10s %llu records, all that is stored read and whole at %s", "",
-                 (unsigned long long)status->scrubbed_records,
+        out_line(cli, NULL, "%-10s disk scrub of %llu records found everything intact at %s",
+                 "", (unsigned long long)status->scrubbed_records,
                  out_time_ms(status->scrubbed_ms, time));
     }
 }
@@ -159,7 +161,7 @@ static void print_text(struct cli *cli, const struct nodes *nodes, const struct 
         out_line(cli, "ledger", "%s, feature level %u", any->origin,
                  (unsigned)any->feature_level);
         out_line(cli, "leader", "%s",
-                 best == NULL ? "none known" : nodes_name(best, best->leader_id));
+                 best == NULL ? "unknown" : nodes_name(best, best->leader_id));
     }
     (void)fprintf(cli->out, "\n%-10s %-10s %8s %12s %12s %12s  %s\n", "node", "role", "term",
                   "records", "published", "blocks", "url");
@@ -205,26 +207,27 @@ static const struct cli_option options[] = {
      .min = 1,
      .max = 3600,
      .argument = "SECONDS",
-     .text = "wait so long for each node, and for a leader (default 5)"},
+     .text = "time to wait for each node, and for a leader to be elected (default 5)"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "a URL"},
-    {TALLY_E_BUSY, "no events are taken until there is space on the leader's disk"},
-    {TALLY_E_TIMEOUT, "no node answered"},
-    {TALLY_E_QUORUM, "no events are taken: too few voters work together, or none leads"},
+    {TALLY_E_INVALID, "a URL is invalid"},
+    {TALLY_E_BUSY,
+     "events are not accepted because the leader has a problem, such as a full disk"},
+    {TALLY_E_TIMEOUT, "no node responded"},
+    {TALLY_E_QUORUM, "events are not accepted because there is no quorum or no leader"},
 };
 const struct cli_command command_cluster_status = {
     .name = "cluster status",
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "does the ledger take events, and how is each node",
-    .description = "The first line says whether events are taken now, and if not, why; the "
-                   "next one what to "
-                   "do. The exit status says the same: 0 when they are. Then comes each node; "
-                   "one that does "
-                   "not answer is listed as such. The nodes are asked all at once.",
+    .summary = "show whether the ledger accepts events, and the state of each node",
+    .description = "Queries all nodes in parallel. The first line of the output shows whether "
+                   "the ledger currently accepts events and, if it does not, the reason. If an "
+                   "action is needed, the next line suggests it. A table of the nodes follows, "
+                   "including those that did not respond.\n\n"
+                   "The exit status is 0 if the ledger accepts events.",
     .examples =
         "tally cluster status --cluster=tls+tcp://10.0.0.1:7500,tls+tcp://10.0.1.1:7500 "
         "--ca=nodes.pem",
@@ -241,24 +244,24 @@ static const struct cli_option watch_options[] = {
      .min = 1,
      .max = 3600,
      .argument = "SECONDS",
-     .text = "wait so long for each node (default 1)"},
+     .text = "time to wait for each node (default 1)"},
     {.name = "json",
      .type = CLI_FLAG,
-     .text = "print a line of JSON when something changes, also on a terminal"},
+     .text = "print one line of JSON for each change, even on a terminal"},
 };
 static const struct cli_exit watch_exits[] = {
-    {TALLY_E_INVALID, "a URL"},
+    {TALLY_E_INVALID, "a URL is invalid"},
 };
 const struct cli_command command_cluster_watch = {
     .name = "cluster watch",
     .arguments = "",
     .options = watch_options,
     .options_count = CLI_COUNT(watch_options),
-    .summary = "the same as 'cluster status', live",
+    .summary = "show the cluster status continuously",
     .description =
-        "Looks at the nodes once a second. On a terminal it shows what 'tally cluster "
-        "status' prints, until you press q or Ctrl-C. Elsewhere it prints a line, with "
-        "its time, at first and whenever something changes.",
+        "Polls the nodes once a second. On a terminal, the command displays the output of "
+        "'tally cluster status' and refreshes it until you press q or Ctrl-C. Otherwise it "
+        "prints one timestamped line at the start and another whenever the status changes.",
     .examples = "tally cluster watch\n"
                 "tally cluster watch --json | while read -r line; do notify \"$line\"; done",
     .exits = watch_exits,

@@ -1,4 +1,4 @@
-/* console: pages for people who do not live in a shell. */
+/* `tally console`: serves the read-only web console. */
 #include <string.h>
 
 #include "command/commands.h"
@@ -12,10 +12,10 @@ static const char default_address[] = "127.0.0.1:7700";
 
 struct console {
     struct cli *cli;
-    struct readers *readers; /* NULL: everybody who gets here */
+    struct readers *readers; /* NULL: anyone who can connect has access */
 };
 
-/* A page, or why there is none. */
+/* Serves a static page or refuses access. Returns false if the request is for neither. */
 static bool answer_now(void *context, const struct web_request *request,
                        struct web_answer *ret_answer)
 {
@@ -29,7 +29,7 @@ static bool answer_now(void *context, const struct web_request *request,
     return page != NULL;
 }
 
-/* What a page asks about. */
+/* Handles an API request from a page. */
 static void answer(void *context, const struct web_request *request,
                    struct web_answer *ret_answer)
 {
@@ -50,7 +50,8 @@ static void warn(void *context, const char *text)
 {
     const struct console *console = context;
 
-    cli_note(console->cli, "goes on with the old certificate: %s", text);
+    cli_note(console->cli,
+             "cannot reload the certificate, so the previous one stays in use: %s", text);
 }
 
 static enum tally_err run(struct cli *cli)
@@ -77,14 +78,14 @@ static enum tally_err run(struct cli *cli)
     }
     if (cli_text(cli, "cluster") == NULL)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--cluster=URL is missing, and so is "
-                         "$TALLY_CLUSTER");
+                         "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
     if ((web.certificate == NULL) != (web.key == NULL))
-        return cli_failf(cli, TALLY_E_INVALID, "--certificate and --key go together");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--certificate and --key must be given together");
     if (linkers != NULL && web.certificate == NULL)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--links-by needs --certificate and --key: browsers keep a link over "
-                         "https alone");
+                         "--links-by requires --certificate and --key, because browsers store "
+                         "an access link only over HTTPS");
     err = ask_open(cli);
     if (err != TALLY_OK) return err;
     if (linkers != NULL) err = readers_open(linkers, &console.readers, &diag);
@@ -96,55 +97,60 @@ static const struct cli_option options[] = {
     {.name = "listen",
      .type = CLI_TEXT,
      .argument = "ADDRESS:PORT",
-     .text = "where browsers find it (default 127.0.0.1:7700); other machines than this one "
-             "need a certificate"},
+     .text = "address to listen on (default 127.0.0.1:7700); serving other machines requires "
+             "--certificate"},
     {.name = "certificate",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "serve https: a certificate that browsers believe, with those that lead to its "
-             "root, in PEM; read again when it changes"},
-    {.name = "key", .type = CLI_TEXT, .argument = "FILE", .text = "its private key, in PEM"},
+     .text = "serve HTTPS with this PEM certificate chain, which browsers must trust; the file "
+             "is reloaded when it changes"},
+    {.name = "key",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "private key of the certificate, in PEM format"},
     {.name = "links-by",
      .type = CLI_TEXT,
      .argument = "FILE[,FILE]",
-     .text = "let in only who has a link by one of these people: their public keys, alice.pub "
-             "(default: everybody who reaches it)"},
+     .text = "require an access link signed by one of these public keys, such as alice.pub "
+             "(default: anyone who can connect has access)"},
     {.name = "save-verifier",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "write the page that checks receipts as one file for any browser, and end"},
+     .text = "write the receipt verifier as a self-contained HTML file, and exit"},
     {.name = "cluster",
      .type = CLI_URLS,
      .argument = "URL[,URL]",
-     .text = "where nodes answer clients: tls+tcp://host:port; any of them will do",
+     .text = "client URLs of one or more nodes, such as tls+tcp://host:port",
      .variable = "TALLY_CLUSTER"},
     CLI_CA,
     {.name = "trust",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "trust file of the ledger, which the pages offer to go by",
+     .text = "trust file of the ledger, which the console offers to browsers for verifying "
+             "receipts",
      .variable = "TALLY_TRUST"},
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "an address for other machines without a certificate that can be used; "
-                      "no nodes or certificates are named"},
-    {TALLY_E_NOT_FOUND, "a file of --links-by is not there"},
-    {TALLY_E_IO, "one cannot listen there; a file cannot be read or written"},
+    {TALLY_E_INVALID, "a non-local address has no usable certificate, or the nodes or their "
+                      "certificates are not specified"},
+    {TALLY_E_NOT_FOUND, "a file named in --links-by does not exist"},
+    {TALLY_E_IO, "the address cannot be bound, or a file cannot be read or written"},
 };
 const struct cli_command command_console = {
     .name = "console",
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "show the ledger in a browser",
+    .summary = "serve a read-only web console for the ledger",
     .description =
-        "Prints the address of the pages, and serves them until it is ended with Ctrl-C: what "
-        "waits for somebody, what is live, the story of each model. They can only read. The "
-        "browser checks the receipts of what it shows against the trust file.\n\n"
-        "With a certificate it serves people on other machines. They open it by a name that "
-        "the certificate has. 'tally console link' makes the links of --links-by.\n\n"
-        "The file of --save-verifier needs neither nodes nor a network: it checks receipts "
-        "wherever it is opened.",
+        "Prints the URL of the console and serves it until you press Ctrl-C. The console shows "
+        "pending requests, live deployments and the history of each model. It is read-only. "
+        "The browser verifies the receipts of the displayed records against the trust file.\n\n"
+        "To serve other machines, pass --certificate and --key. Users must then open the "
+        "console by a host name that is in the certificate. To restrict access, pass "
+        "--links-by and create access links with 'tally console link'.\n\n"
+        "The file that --save-verifier writes verifies receipts in any browser, without a node "
+        "or a network connection.",
     .examples = "tally console\n"
                 "tally console --listen=0.0.0.0:7700 --certificate=console.crt "
                 "--key=console.key --links-by=alice.pub\n"

@@ -1,4 +1,4 @@
-/* console link: who may read a console that asks for links. */
+/* `tally console link`: creates a signed access link for a console that requires one. */
 #include <string.h>
 
 #include "command/commands.h"
@@ -6,7 +6,7 @@
 #include "console/web.h"
 #include "crypto/keyfile.h"
 
-/* `authority`: console.example:7700 */
+/* `authority` is a host and port, such as console.example:7700. */
 static enum tally_err make(struct cli *cli, const char *authority, const struct link *link)
 {
     char host[WEB_HOST_SIZE], text[LINK_TEXT_SIZE];
@@ -28,7 +28,7 @@ static enum tally_err run(struct cli *cli)
     static const char scheme[] = "https://";
     static const char letters[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
-        "._-:[]"; /* as browsers send the others: xn--... */
+        "._-:[]"; /* other hosts must be in Punycode: xn--... */
     const char *url = cli->arguments[0], *name = cli_text(cli, "for");
     const char *from = url + (strncmp(url, scheme, strlen(scheme)) == 0 ? strlen(scheme) : 0);
     const size_t size = strspn(from, letters);
@@ -41,9 +41,11 @@ static enum tally_err run(struct cli *cli)
         (from[size] != '\0' && strcmp(from + size, "/") != 0))
         return cli_failf(
             cli, TALLY_E_INVALID,
-            "'%s': write the address of the console, https://console.example:7700/", url);
+            "'%s' is not a valid console URL; use the form https://console.example:7700/", url);
     if (!keyfile_name_valid(name))
-        return cli_failf(cli, TALLY_E_INVALID, "--for=%s: a name has a-z 0-9 . _ -", name);
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--for=%s is not a valid name; use only the characters a-z 0-9 . _ -",
+                         name);
     const enum tally_err err = cli_time(cli, "until", &until_ms);
     if (err != TALLY_OK) return err;
     (void)snprintf(link.name, sizeof link.name, "%s", name);
@@ -52,21 +54,22 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    CLI_KEY("secret key of one of those whom the console names in --links-by"),
+    CLI_KEY("secret key whose public key is listed in the console's --links-by option"),
     {.name = "for",
      .type = CLI_TEXT,
      .required = true,
      .argument = "NAME",
-     .text = "who is to read it"},
+     .text = "name of the person who receives the link"},
     {.name = "until",
      .type = CLI_TEXT,
      .required = true,
      .argument = "TIME",
-     .text = "when it ends: 2027-12-31, or so long from now on: 30d"},
+     .text = "expiry of the link: a date such as 2027-12-31, or a duration such as 30d"},
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "no https address, no name, or a time that has passed"},
-    {TALLY_E_NOT_FOUND, "no such key"},
+    {TALLY_E_INVALID,
+     "the URL is not an HTTPS address, the name is invalid, or the expiry is in the past"},
+    {TALLY_E_NOT_FOUND, "the key file does not exist"},
 };
 const struct cli_command command_console_link = {
     .name = "console link",
@@ -75,12 +78,12 @@ const struct cli_command command_console_link = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "make a link that lets somebody read a console",
-    .description =
-        "Prints an address. Whoever opens it reads that console until the link ends: send it "
-        "as you would send a password. No console and no node is asked for it.\n\n"
-        "One link cannot be taken back. A console that no longer names your key takes none of "
-        "yours.",
+    .summary = "create an access link for a console",
+    .description = "Prints a signed URL. Anyone who opens the URL can read that console until "
+                   "the link expires, so send it as carefully as a password. The command works "
+                   "offline: it contacts neither the console nor a node.\n\n"
+                   "A single link cannot be revoked. Removing your key from the console's "
+                   "--links-by option invalidates all the links that you signed.",
     .examples = "tally console link --key=alice --for=carol --until=30d "
                 "https://console.acme.example:7700/",
     .exits = exits,

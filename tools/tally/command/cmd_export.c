@@ -1,4 +1,5 @@
-/* export, snapshot save: the log of a running ledger, as files that others can check. */
+/* `tally export` and `tally snapshot save`: write the log of a running ledger to files that
+ * others can verify. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,18 +20,18 @@ struct exporter {
     struct source source;
     struct source_page page;
     struct tiles_builder builder;
-    uint8_t *bundle; /* the last one, not complete yet */
+    uint8_t *bundle; /* the last, incomplete bundle */
     size_t bundle_size, bundle_capacity;
-    uint64_t resumed; /* records that the directory had */
-    uint64_t reused;  /* and those that one that was cut short had left there */
+    uint64_t resumed; /* records already in the directory */
+    uint64_t reused;  /* further records left by an interrupted export */
     uint64_t written; /* bytes */
     struct tally_diag diag;
 };
 
 /* ---- writing ------------------------------------------------------------------------- */
 
-/* What the checkpoint there covers is on the disk, and stays as it is. All else is written,
- * even what is there: it may be in memory only, because the disk refused it. */
+/* Files that the existing checkpoint covers are durable and are skipped. Every other file is
+ * written even if it exists, because after a failed write it may be only in the page cache. */
 static enum tally_err put_file(struct exporter *exporter, int level, uint64_t index,
                                uint32_t width, struct bytes data)
 {
@@ -47,7 +48,7 @@ static enum tally_err put_tile(void *context, uint32_t level, uint64_t index,
                                const struct tally_hash *hashes, uint32_t width,
                                struct tally_diag *diag)
 {
-    (void)diag; /* the exporter's own */
+    (void)diag; /* the same as exporter->diag */
     return put_file(context, (int)level, index, width,
                     bytes_of(hashes, (size_t)width * TALLY_HASH_BYTES));
 }
@@ -77,7 +78,7 @@ static enum tally_err add_to_bundle(struct exporter *exporter, struct bytes leaf
     return TALLY_OK;
 }
 
-/* The trust file remembers a tree that was verified before: this one must begin with it. */
+/* The exported tree must extend the checkpoint saved in the trust file. */
 static enum tally_err check_seen(struct exporter *exporter)
 {
     const struct trust *trust = exporter->source.trust;
@@ -89,8 +90,10 @@ static enum tally_err check_seen(struct exporter *exporter)
     }
     tiles_root(&exporter->builder, &root);
     if (hash_equal(&root, &trust->checkpoint_root)) return TALLY_OK;
-    tally_diag_set(&exporter->diag, "two trees of %llu records: this one, and the trust file's",
-                   (unsigned long long)trust->checkpoint_size);
+    tally_diag_set(
+        &exporter->diag,
+        "the log's root hash at size %llu differs from the checkpoint saved in the trust file",
+        (unsigned long long)trust->checkpoint_size);
     return TALLY_E_SPLIT_VIEW;
 }
 
@@ -119,9 +122,9 @@ static enum tally_err add_leaves(struct exporter *exporter, const struct bytes *
     return err;
 }
 
-/* ---- what is there already ----------------------------------------------------------- */
+/* ---- resuming an earlier export ------------------------------------------------------ */
 
-/* The bundle that goes on, and the last tiles: what they say must be the checkpoint there. */
+/* Loads the partial bundle and the last tiles, and checks them against the old checkpoint. */
 static enum tally_err resume(struct exporter *exporter, const struct checkpoint *old)
 {
     const uint64_t index = old->size / TILES_WIDTH;
@@ -141,7 +144,9 @@ static enum tally_err resume(struct exporter *exporter, const struct checkpoint 
         hash_leaf(leaves[i].data, leaves[i].size, &hash);
         err = add_to_bundle(exporter, leaves[i]);
         if (hash_equal(&hash, &exporter->builder.hashes[0][i])) continue;
-        tally_diag_set(diag, "record %llu in the directory has not the hash in its tile",
+        tally_diag_set(diag,
+                       "record %llu in the export directory does not match the hash in its "
+                       "tile; export to an empty directory",
                        (unsigned long long)index * TILES_WIDTH + i);
         err = TALLY_E_CORRUPT;
     }
@@ -149,33 +154,36 @@ static enum tally_err resume(struct exporter *exporter, const struct checkpoint 
     if (err != TALLY_OK) return err;
     tiles_root(&exporter->builder, &root);
     if (hash_equal(&root, &old->root)) return TALLY_OK;
-    tally_diag_set(diag, "the last tiles in the directory do not lead to its checkpoint");
+    tally_diag_set(diag, "the last tiles in the export directory do not match its checkpoint; "
+                         "export to an empty directory");
     return TALLY_E_CORRUPT;
 }
 
-/* Is the directory of this log, and older? */
+/* Checks that the directory holds the same log, and is not ahead of the node. */
 static enum tally_err compare(struct exporter *exporter, const struct checkpoint *old)
 {
     const struct checkpoint *new = &exporter->source.checkpoint.checkpoint;
     struct tally_diag *diag = &exporter->diag;
 
     if (!bytes_equal(old->origin, new->origin)) {
-        tally_diag_set(diag, "%s holds the log %.*s, the node has %.*s: take another directory",
-                       exporter->directory, (int)old->origin.size,
-                       (const char *)old->origin.data, (int)new->origin.size,
-                       (const char *)new->origin.data);
+        tally_diag_set(
+            diag, "'%s' contains the log %.*s, but the node serves %.*s; use another directory",
+            exporter->directory, (int)old->origin.size, (const char *)old->origin.data,
+            (int)new->origin.size, (const char *)new->origin.data);
         return TALLY_E_WRONG_LEDGER;
     }
     if (old->size > new->size) {
         tally_diag_set(diag,
-                       "%s holds %llu records, and the newest checkpoint of the node has %llu: "
-                       "ask another node, or later",
+                       "'%s' contains %llu records, but the node's newest checkpoint covers "
+                       "only %llu; try another node, or try again later",
                        exporter->directory, (unsigned long long)old->size,
                        (unsigned long long)new->size);
         return TALLY_E_STALE;
     }
     if (old->size == new->size && !hash_equal(&old->root, &new->root)) {
-        tally_diag_set(diag, "two trees of %llu records: keep the directory as evidence",
+        tally_diag_set(diag,
+                       "the export directory and the node have different root hashes at size "
+                       "%llu; keep the directory as evidence",
                        (unsigned long long)old->size);
         return TALLY_E_SPLIT_VIEW;
     }
@@ -200,14 +208,15 @@ static enum tally_err prepare(struct exporter *exporter)
     if (err != TALLY_E_NOT_FOUND) return err;
     err = export_dir_foreign(exporter->directory, exporter->source.arena, &foreign, diag);
     if (err != TALLY_OK || foreign.data == NULL) return err;
-    tally_diag_set(diag, "%s holds no export, and %s: take an empty directory",
+    tally_diag_set(diag,
+                   "'%s' is not an export directory and contains '%s'; use an empty directory",
                    exporter->directory, (const char *)foreign.data);
     return TALLY_E_INVALID;
 }
 
-/* The next whole bundle, when an export that was cut short has left it, and a power cut has not
- * spoiled it: it has the hashes of its tile. Nothing is believed: all records must lead to the
- * root of the checkpoint. */
+/* Reuses the next full bundle if an interrupted export left it and it matches the hashes in its
+ * tile (a power failure may have damaged it). Reused records are not trusted: finish() checks
+ * all records against the root hash of the checkpoint. */
 static enum tally_err reuse(struct exporter *exporter, bool *ret_found)
 {
     const uint64_t first = exporter->builder.size;
@@ -233,7 +242,7 @@ static enum tally_err reuse(struct exporter *exporter, bool *ret_found)
     return err;
 }
 
-/* ---- all of it ----------------------------------------------------------------------- */
+/* ---- downloading --------------------------------------------------------------------- */
 
 static enum tally_err fetch_page(struct exporter *exporter)
 {
@@ -250,12 +259,12 @@ static enum tally_err fetch_page(struct exporter *exporter)
     return err;
 }
 
-/* The disk works while the next records are fetched, and has little left to do at the end. */
+/* Syncs in the background while more records are fetched, so that the final sync is short. */
 struct syncer {
     const char *directory;
-    struct pool *pool; /* NULL: it was not needed yet */
+    struct pool *pool; /* NULL until first needed */
     struct pool_group group;
-    uint64_t written; /* when it began last */
+    uint64_t written; /* bytes written when the last sync began */
     enum tally_err err;
     struct tally_diag diag;
 };
@@ -310,7 +319,7 @@ static enum tally_err download(struct exporter *exporter)
     return err;
 }
 
-/* The checkpoint comes last: what it covers is whole, whatever happens before. */
+/* Writes the checkpoint last, so that the files it covers are complete even after a crash. */
 static enum tally_err finish(struct exporter *exporter)
 {
     const struct export_checkpoint *checkpoint = &exporter->source.checkpoint;
@@ -322,18 +331,17 @@ static enum tally_err finish(struct exporter *exporter)
     tiles_root(&exporter->builder, &root);
     if (!hash_equal(&root, &checkpoint->checkpoint.root) && exporter->reused > 0) {
         tally_diag_set(&exporter->diag,
-                       "%s has files behind its checkpoint that are not this log's: take an "
-                       "empty directory, and keep this one",
+                       "'%s' contains files beyond its checkpoint that do not belong to this "
+                       "log; keep it, and export to an empty directory",
                        exporter->directory);
         return TALLY_E_CORRUPT;
     }
     if (!hash_equal(&root, &checkpoint->checkpoint.root)) {
-        tally_diag_set(
-            &exporter->diag,
-            exporter->resumed > 0
-                ? "the log of the node does not go on from the one in the directory: "
-                  "keep the directory as evidence"
-                : "the records that the node gave are not those of its checkpoint");
+        tally_diag_set(&exporter->diag, exporter->resumed > 0
+                                            ? "the node's log does not extend the log in the "
+                                              "export directory; keep the directory as evidence"
+                                            : "the records that the node sent do not match the "
+                                              "root hash of its checkpoint");
         return exporter->resumed > 0 ? TALLY_E_SPLIT_VIEW : TALLY_E_PROOF;
     }
     if (width > 0) err = put_bundle(exporter, size / TILES_WIDTH, width);
@@ -367,8 +375,7 @@ static enum tally_err tell(struct exporter *exporter)
              (unsigned long long)(checkpoint->size - exporter->resumed));
     out_line(cli, "root", "%s", out_hex(checkpoint->root.bytes, hex));
     out_line(cli, "signatures", "%s",
-             checked ? "of the checkpoint: as the trust file asks for"
-                     : "of the checkpoint: nobody's were asked for (no --trust)");
+             checked ? "the checkpoint satisfies the trust file" : "not checked (no --trust)");
     out_line(cli, "next", "tally %s%s%s",
              cli->command == &command_export ? "audit --from-log=" : "snapshot status ",
              exporter->directory, checked ? " --trust=..." : "");
@@ -403,19 +410,19 @@ static const struct cli_option options[] = {
     CLI_CLUSTER, SOURCE_TRUST, CLI_CA, CLI_TIMEOUT, CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "DIR holds something else"},
-    {TALLY_E_MALFORMED, "a file in DIR or the trust file cannot be read, or the node's answer"},
-    {TALLY_E_PROOF, "the node's records are not those of its checkpoint"},
-    {TALLY_E_SIGNATURE, "no key of the trust file signed the checkpoint"},
-    {TALLY_E_SPLIT_VIEW,
-     "the node's log contradicts the one in DIR or in the trust file: keep both"},
-    {TALLY_E_CORRUPT, "the last files in DIR are damaged: export to an empty directory"},
-    {TALLY_E_NOT_FOUND, "a file in DIR is missing; or nothing is published yet"},
-    {TALLY_E_TIMEOUT, "no node answered in time; the same command goes on"},
+    {TALLY_E_INVALID, "DIR contains files that are not part of an export"},
+    {TALLY_E_MALFORMED, "a file in DIR, the trust file or the node's response is malformed"},
+    {TALLY_E_PROOF, "the node's records do not match its checkpoint"},
+    {TALLY_E_SIGNATURE, "the checkpoint is not signed by a key in the trust file"},
+    {TALLY_E_SPLIT_VIEW, "the node's log conflicts with the log in DIR or with the trust file; "
+                         "keep both as evidence"},
+    {TALLY_E_CORRUPT, "the last files in DIR are damaged; export to an empty directory"},
+    {TALLY_E_NOT_FOUND, "a file in DIR is missing, or no checkpoint has been published yet"},
+    {TALLY_E_TIMEOUT, "no node responded before the timeout; run the command again to resume"},
     {TALLY_E_IO, "a file cannot be written"},
-    {TALLY_E_QUORUM, "too few cosignatures for the trust file came in time"},
-    {TALLY_E_STALE, "the node's checkpoint is older than DIR's or the trust file's"},
-    {TALLY_E_WRONG_LEDGER, "DIR holds the log of another ledger"},
+    {TALLY_E_QUORUM, "the cosignatures that the trust file requires did not arrive in time"},
+    {TALLY_E_STALE, "the node's checkpoint is older than the one in DIR or in the trust file"},
+    {TALLY_E_WRONG_LEDGER, "DIR contains the log of another ledger"},
 };
 const struct cli_command command_export = {
     .name = "export",
@@ -424,15 +431,16 @@ const struct cli_command command_export = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "write the log of a running ledger to files that others can check",
+    .summary = "export the log of a running ledger to files that others can verify",
     .description =
-        "Writes the newest published checkpoint, every record below it and the hashes of the "
-        "tree, as C2SP tlog-tiles. What the node gives is hashed: the records must lead to the "
-        "root of the checkpoint, and with --trust the checkpoint must satisfy the trust file. "
-        "'tally audit' checks the rest.\n\n"
-        "A second export into the same directory only adds, and shows that the log of now "
-        "begins with the one of then. The checkpoint is written last. An export that was cut "
-        "short goes on where it ended.",
+        "Writes the newest published checkpoint, every record that it covers and the Merkle "
+        "tree hashes to DIR, in the C2SP tlog-tiles format. The command hashes the records "
+        "that it receives and checks them against the root hash of the checkpoint. With "
+        "--trust, the checkpoint must also satisfy the trust file. Run 'tally audit' to verify "
+        "the events' signatures and decisions.\n\n"
+        "Exporting again to the same directory downloads only the new records, and verifies "
+        "that the current log extends the exported one. The checkpoint is written last. If an "
+        "export is interrupted, the same command resumes it.",
     .examples = "tally export --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust acme-log\n"
                 "tally audit --from-log=acme-log --trust=acme.trust",
@@ -447,16 +455,16 @@ const struct cli_command command_snapshot_save = {
     .arguments_max = 1,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "keep the whole ledger in a directory; later only what is new",
+    .summary = "save the whole ledger to a directory, or update an earlier snapshot",
     .description =
-        "A snapshot is an export ('tally help export'): every record, and the signatures of "
-        "the "
-        "members that there are no others. The same command again, by a timer for instance, "
-        "fetches what is new, shows that nothing before it was changed, and goes on where one "
-        "that was cut short ended.\n\n"
-        "It is no copy of a member, and none is made from it: a member that is lost comes back "
-        "from the others. When all are lost, a new ledger names the snapshot: "
-        "docs/operations.md, 'When something is lost'.",
+        "A snapshot is an export (see 'tally help export'). It contains every record, and a "
+        "checkpoint with which the members confirm that the log up to that point is complete. "
+        "Running the command again, for example from a timer, downloads the new records, "
+        "verifies that the earlier ones are unchanged, and resumes an interrupted run.\n\n"
+        "A snapshot is not a copy of a node's data directory, and a node cannot be restored "
+        "from it. A lost member is rebuilt from the other members. If all members are lost, "
+        "start a new ledger that refers to the snapshot, as the documentation on backup and "
+        "recovery describes.",
     .examples = "tally snapshot save acme-snapshot",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -15,7 +15,7 @@
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
 
-/* ---- what all three print ------------------------------------------------------------ */
+/* ---- shared by the three commands ---------------------------------------------------- */
 
 /* Key ids of the root keys that have not signed. */
 static json_t *json_missing(const struct genesis *genesis)
@@ -38,13 +38,14 @@ static void print_missing(struct cli *cli, const struct genesis *genesis)
     uint32_t missing[LIMIT_GENESIS_SIGNERS];
     const uint32_t count = genesis_missing(genesis, missing);
 
-    if (count == 0) out_line(cli, "missing", "nobody: seal it with 'tally genesis seal'");
+    if (count == 0) out_line(cli, "missing", "no signatures; next, run 'tally genesis seal'");
     for (uint32_t i = 0; i < count; i++) {
         struct tally_hash key_id;
         char hex[OUT_HEX_SIZE];
 
         sign_key_id(genesis->event.genesis.root_keys[missing[i]], &key_id);
-        out_line(cli, "missing", "root key with id %s", out_hex(key_id.bytes, hex));
+        out_line(cli, "missing", "signature of the root key with id %s",
+                 out_hex(key_id.bytes, hex));
     }
 }
 
@@ -60,11 +61,12 @@ static void print_genesis(struct cli *cli, const struct genesis *genesis)
     for (uint32_t i = 0; i < facts->principals_count; i++)
         out_line(cli, "principal", "%s, %u keys, %u roles", facts->principals[i].id,
                  facts->principals[i].keys_count, facts->principals[i].roles_count);
-    out_line(cli, "roots", "%u keys, %u of them decide; %u stolen node keys tolerated",
+    out_line(cli, "roots",
+             "%u keys, threshold %u; verification tolerates %u compromised node keys",
              facts->root_keys_count, facts->root_threshold, facts->stolen_keys);
 }
 
-/* `policy`: the one whose roles the principals have; NULL: none was named. */
+/* `policy` names the policy that defines the principals' roles, or is NULL. */
 static enum tally_err print_unsealed(struct cli *cli, const struct genesis *genesis,
                                      const char *path, const char *policy)
 {
@@ -76,12 +78,14 @@ static enum tally_err print_unsealed(struct cli *cli, const struct genesis *gene
                                   "missing", json_missing(genesis)));
     print_genesis(cli, genesis);
     if (policy != NULL)
-        out_line(cli, "policy", "%s, once the ledger runs: 'tally policy publish'", policy);
+        out_line(cli, "policy",
+                 "%s; publish it with 'tally policy publish' once the ledger is running",
+                 policy);
     print_missing(cli, genesis);
     return TALLY_OK;
 }
 
-/* Read and check the file of the argument; said through cli_fail. */
+/* Reads and checks the genesis file in the first argument. Reports errors through cli_fail. */
 static enum tally_err load_genesis(struct cli *cli, struct arena *arena, struct bytes *ret_file,
                                    struct genesis *ret_genesis)
 {
@@ -145,51 +149,54 @@ static const struct cli_option new_options[] = {
      .type = CLI_TEXT,
      .required = true,
      .argument = "YAML",
-     .text = "name, members, root keys, first principals"},
+     .text = "YAML file with the ledger's name, members, root keys and initial principals"},
     {.name = "stolen-keys",
      .type = CLI_NUMBER,
      .required = true,
      .min = 0,
      .max = LIMIT_VOTERS - 1,
      .argument = "F",
-     .text = "so many stolen node keys must not be able to fool a verifier"},
+     .text = "number of compromised node keys that verification tolerates"},
     {.name = "out",
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "the unsigned genesis"},
+     .text = "file to write the unsigned genesis to"},
     CLI_JSON,
 };
 static const struct cli_exit new_exits[] = {
-    {TALLY_E_INVALID, "more stolen keys than the members can tolerate"},
-    {TALLY_E_MALFORMED, "the YAML; all its faults are listed as file:line:column"},
-    {TALLY_E_NOT_FOUND, "no such YAML file"},
-    {TALLY_E_CONFLICT, "FILE exists"},
+    {TALLY_E_INVALID, "--stolen-keys is too large for the number of members"},
+    {TALLY_E_MALFORMED, "the YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_NOT_FOUND, "the YAML file does not exist"},
+    {TALLY_E_CONFLICT, "the output file already exists"},
 };
 const struct cli_command command_genesis_new = {
     .name = "genesis new",
     .arguments = "",
     .options = new_options,
     .options_count = CLI_COUNT(new_options),
-    .summary = "begin a ledger: who its members, root keys and first principals are",
-    .description =
-        "The YAML file:\n\n"
-        "  name: acme\n"
-        "  members:\n"
-        "    - {name: n1, site: berlin, key: n1.key.pub}\n"
-        "  root: {threshold: 1, keys: [root.pub]}\n"
-        "  principals:\n"
-        "    - {id: alice, kind: human, keys: [alice.pub], roles: [author]}\n\n"
-        "Instead of 'members', 'nodes' may list the lines that 'tallyd setup' printed. Member "
-        "keys are made by 'tallyd keygen', the others by 'tally keygen'; paths are relative to "
-        "the YAML file. Kinds are human, service, robot; roles are admin, author, "
-        "evaluator, approver, deployer, auditor; 'tally events' says who may append what. With "
-        "'policy: FILE', or the name of an installed one, they are those of a policy, which "
-        "holds from 'tally policy publish' "
-        "on; from feature level 3 on, at once.\n\n"
-        "With --stolen-keys=0 a verifier asks for a majority of the members; each stolen key "
-        "more takes more cosignatures (of 3 members with F=1: all three). A node that is down "
-        "then delays receipts, never records.",
+    .summary = "create an unsigned genesis with the members, root keys and initial principals",
+    .description = "The genesis is the first record of a ledger. This command builds it from a "
+                   "YAML file such as:\n\n"
+                   "  name: acme\n"
+                   "  members:\n"
+                   "    - {name: n1, site: berlin, key: n1.key.pub}\n"
+                   "  root: {threshold: 1, keys: [root.pub]}\n"
+                   "  principals:\n"
+                   "    - {id: alice, kind: human, keys: [alice.pub], roles: [author]}\n\n"
+                   "Instead of 'members', the file may have 'nodes', a list of the lines that "
+                   "'tallyd setup' printed. Create member keys with 'tallyd keygen' and all "
+                   "other keys with 'tally keygen'. Paths are relative to the YAML file.\n\n"
+                   "A principal's kind is human, service or robot. The built-in roles are "
+                   "admin, author, evaluator, approver, deployer and auditor; 'tally events' "
+                   "lists which role may append which event. If the file has 'policy:' with a "
+                   "policy file or the name of an installed policy, the roles are those of "
+                   "that policy. At feature level 3 and above, the policy applies from the "
+                   "start. At lower levels, it applies once you run 'tally policy publish'.\n\n"
+                   "With --stolen-keys=0, a verifier requires cosignatures from a majority of "
+                   "the members. Tolerating compromised node keys requires more cosignatures: "
+                   "with 3 members and --stolen-keys=1, all three must sign. A node that is "
+                   "down then delays receipts, but not the recording of events.",
     .examples = "tally genesis new --config=genesis.yaml --stolen-keys=1 --out=genesis",
     .exits = new_exits,
     .exits_count = CLI_COUNT(new_exits),
@@ -233,15 +240,15 @@ static enum tally_err run_sign(struct cli *cli)
 }
 
 static const struct cli_option sign_options[] = {
-    CLI_KEY("secret key of one root key"),
+    CLI_KEY("secret key file of one of the root keys"),
     CLI_JSON,
 };
 static const struct cli_exit sign_exits[] = {
-    {TALLY_E_MALFORMED, "not a genesis file"},
-    {TALLY_E_SIGNATURE, "a signature that is in it does not verify"},
-    {TALLY_E_NOT_FOUND, "no such file"},
-    {TALLY_E_CONFLICT, "this key has signed"},
-    {TALLY_E_SIGNERS, "not one of the root keys"},
+    {TALLY_E_MALFORMED, "FILE is not a genesis file"},
+    {TALLY_E_SIGNATURE, "a signature in FILE is invalid"},
+    {TALLY_E_NOT_FOUND, "a file does not exist"},
+    {TALLY_E_CONFLICT, "this key has already signed"},
+    {TALLY_E_SIGNERS, "the key is not one of the root keys"},
 };
 const struct cli_command command_genesis_sign = {
     .name = "genesis sign",
@@ -250,10 +257,10 @@ const struct cli_command command_genesis_sign = {
     .arguments_max = 1,
     .options = sign_options,
     .options_count = CLI_COUNT(sign_options),
-    .summary = "sign a genesis with one root key, on its owner's machine",
-    .description =
-        "Prints what is signed, adds the signature to FILE, and says which root keys "
-        "are missing. Every root key must sign.",
+    .summary = "sign a genesis with one root key, on the key owner's machine",
+    .description = "Adds the signature of --key to FILE, and prints a summary of the genesis "
+                   "and the root keys that have not signed yet. Every root key must sign "
+                   "before the genesis can be sealed.",
     .examples = "tally genesis sign --key=root genesis",
     .exits = sign_exits,
     .exits_count = CLI_COUNT(sign_exits),
@@ -278,8 +285,9 @@ static enum tally_err print_sealed(struct cli *cli, const struct genesis *genesi
                                        trust_path, "tolerates", (int)trust_tolerates(trust)));
     print_genesis(cli, genesis);
     out_line(cli, "ledger id", "%s", out_hex(ledger_id->bytes, hex));
-    out_line(cli, "genesis", "%s: for 'tallyd init' on every node", out);
-    out_line(cli, "trust", "%s: for everyone who verifies; tolerates %u stolen node keys",
+    out_line(cli, "genesis", "%s (pass it to 'tallyd init' on every node)", out);
+    out_line(cli, "trust",
+             "%s (give it to every verifier; it tolerates %u compromised node keys)",
              trust_path, trust_tolerates(trust));
     return TALLY_OK;
 }
@@ -298,7 +306,9 @@ static enum tally_err work_seal(struct cli *cli, struct arena *arena)
     if (err != TALLY_OK) return err;
     if (genesis_missing(&genesis, missing) > 0) {
         if (!cli_flag(cli, "json")) print_missing(cli, &genesis);
-        return cli_failf(cli, TALLY_E_SIGNERS, "%u of %u root keys have not signed %s",
+        return cli_failf(cli, TALLY_E_SIGNERS,
+                         "%u of %u root keys have not signed '%s'; add their signatures with "
+                         "'tally genesis sign'",
                          genesis_missing(&genesis, missing),
                          genesis.event.genesis.root_keys_count, cli->arguments[0]);
     }
@@ -318,25 +328,26 @@ static const struct cli_option seal_options[] = {
     {.name = "key",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "secret key of the last root key that has not signed: it signs first"},
+     .text = "secret key of the last root key that has not signed; it signs before sealing"},
     {.name = "out",
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "the genesis file, for 'tallyd init'"},
+     .text = "file to write the sealed genesis to, for 'tallyd init'"},
     {.name = "trust",
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "the trust file, for everyone who verifies"},
+     .text = "trust file to write, for verifiers"},
     CLI_JSON,
 };
 static const struct cli_exit seal_exits[] = {
-    {TALLY_E_MALFORMED, "not a genesis file"},
-    {TALLY_E_SIGNATURE, "a signature that is in it does not verify"},
-    {TALLY_E_NOT_FOUND, "no such file"},
-    {TALLY_E_CONFLICT, "one of the files to write exists, or --key has signed"},
-    {TALLY_E_SIGNERS, "a root key has not signed, the message says which; or --key is none"},
+    {TALLY_E_MALFORMED, "FILE is not a genesis file"},
+    {TALLY_E_SIGNATURE, "a signature in FILE is invalid"},
+    {TALLY_E_NOT_FOUND, "a file does not exist"},
+    {TALLY_E_CONFLICT, "an output file already exists, or --key has already signed"},
+    {TALLY_E_SIGNERS,
+     "a root key has not signed (the output lists it), or --key is not a root key"},
 };
 const struct cli_command command_genesis_seal = {
     .name = "genesis seal",
@@ -345,11 +356,11 @@ const struct cli_command command_genesis_seal = {
     .arguments_max = 1,
     .options = seal_options,
     .options_count = CLI_COUNT(seal_options),
-    .summary = "finish a genesis that every root key has signed",
+    .summary = "finalise a fully signed genesis and write the trust file",
     .description =
-        "Writes the genesis file, whose record is number 0 of the ledger and gives it "
-        "its id, and the trust file, with which receipts are verified. Hand the trust "
-        "file to verifiers by a way that they trust: it is what they believe.",
+        "Writes the sealed genesis file and the trust file. The genesis becomes record 0 of "
+        "the ledger and determines the ledger id. Verifiers check receipts against the trust "
+        "file and rely on it completely, so give it to them over a channel that they trust.",
     .examples = "tally genesis seal --key=root --out=acme.genesis --trust=acme.trust genesis",
     .exits = seal_exits,
     .exits_count = CLI_COUNT(seal_exits),

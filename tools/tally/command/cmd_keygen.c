@@ -19,7 +19,7 @@ static enum tally_err print_key(struct cli *cli, const char *path, const char *p
                                   path, "public", public_path, "vkey", text, "key_id",
                                   out_json_hex(key_id.bytes, TALLY_HASH_BYTES), "public_key",
                                   out_json_hex(vkey->public_key, SIGN_PUBLIC_BYTES)));
-    out_line(cli, "secret", "%s (keep it; it cannot be made again)", path);
+    out_line(cli, "secret", "%s (keep it safe; it cannot be recovered)", path);
     out_line(cli, "public", "%s", public_path);
     out_line(cli, "vkey", "%s", text);
     out_line(cli, "key id", "%s", out_hex(key_id.bytes, hex));
@@ -48,29 +48,30 @@ static const struct cli_option options[] = {
      .type = CLI_TEXT,
      .required = true,
      .argument = "NAME",
-     .text = "a-z 0-9 . _ -; events are signed as principal/NAME unless they say otherwise"},
+     .text =
+         "name of the key (a-z 0-9 . _ -); by default the key signs events as principal/NAME"},
     {.name = "out",
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "the secret key; the public key goes to FILE.pub"},
+     .text = "file to write the secret key to; the public key is written to FILE.pub"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "not a name"},
+    {TALLY_E_INVALID, "the name is invalid"},
     {TALLY_E_IO, "the files cannot be written"},
-    {TALLY_E_CONFLICT, "FILE or FILE.pub exists: a key is never overwritten"},
+    {TALLY_E_CONFLICT, "FILE or FILE.pub already exists; a key is never overwritten"},
 };
 const struct cli_command command_keygen = {
     .name = "keygen",
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "make a key with which a person or program signs events",
-    .description =
-        "Writes the secret key (mode 0600) and, beside it, the public key as one line "
-        "of text. The public key is what goes into genesis or a key.enrolled event.\n\n"
-        "The keys of nodes are made by 'tallyd keygen', on the node.",
+    .summary = "generate a signing key for a person or a service",
+    .description = "Writes the secret key to FILE with mode 0600, and the public key to "
+                   "FILE.pub as one line of text. The public key is registered in the genesis "
+                   "or with a key.enrolled event.\n\n"
+                   "To generate the keys of a node, run 'tallyd keygen' on that node.",
     .examples = "tally keygen --name=alice --out=alice",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

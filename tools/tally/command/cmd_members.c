@@ -1,4 +1,4 @@
-/* cluster add, promote, remove, transfer: who the members are, and who leads. */
+/* `tally cluster add`, `promote` and `remove`: change the membership of the cluster. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,8 +13,6 @@
 #include "receipt/trust_file.h"
 #include "submit/members.h"
 #include "submit/signers.h"
-
-enum { TRANSFER_S = 30, ONE_MS = 2000, TRANSFER_ARENA_SIZE = 1024 * 1024 };
 
 /* ---- the event ---- */
 
@@ -57,7 +55,7 @@ static json_t *member_json(const struct ledger_member *member)
     return json;
 }
 
-/* Sign and append the change; `next` are the members that result. */
+/* Signs and appends the membership change. `next` is the resulting membership. */
 static enum tally_err authorise(struct submit *submit, const struct members *now,
                                 const char *action, const struct ledger_member *member,
                                 const struct ledger_config *next)
@@ -71,9 +69,10 @@ static enum tally_err authorise(struct submit *submit, const struct members *now
 
     if (err != TALLY_OK) return err;
     if (new_log_key && now->status->feature_level < LEVEL_STANDING)
-        return cli_failf(submit->cli, TALLY_E_INVALID,
-                         "--new-log-key: below feature level 3 each member has a log key of "
-                         "its own, which leaves with it");
+        return cli_failf(
+            submit->cli, TALLY_E_INVALID,
+            "--new-log-key requires feature level 3; at lower levels each member has its own "
+            "log key, which is retired with the member, so omit the option");
     (void)snprintf(subject, sizeof subject, "ledger/%s", now->status->ledger);
     draft =
         json_pack("{s:s, s:{s:s, s:o, s:s, s:o}}", "subject", subject, "ledger_member_changed",
@@ -90,11 +89,12 @@ static enum tally_err authorise(struct submit *submit, const struct members *now
 
 /* ---- add, promote, remove ---- */
 
-/* `record`: the index of the record that made it so; 0: it was so before. */
+/* Prints the member's state. `what` is the value of "is" in JSON output. `record` is the index
+ * of the record that made the change, or 0 if no change was needed. */
 static enum tally_err say(struct cli *cli, const char *what, const struct ledger_member *member,
                           uint64_t record)
 {
-    const bool already = record == 0;
+    const bool already = record == 0, removed = strcmp(what, "no member") == 0;
 
     if (cli_flag(cli, "json")) {
         json_t *json = json_pack("{s:s, s:i, s:s, s:b}", "member", member->name, "id",
@@ -103,23 +103,27 @@ static enum tally_err say(struct cli *cli, const char *what, const struct ledger
         if (!already) (void)json_object_set_new(json, "record", out_json_number(record));
         return out_json(cli, json);
     }
-    out_line(cli, "member", "%s is %s%s", member->name, what, already ? " already" : "");
+    out_line(cli, "member", "%s is %s%s", member->name, already && !removed ? "already " : "",
+             removed ? "not a member" : what);
     out_line(cli, "id", "%u", (unsigned)member->id);
     if (!already) out_line(cli, "record", "%llu", (unsigned long long)record);
     if (cli_has(cli, "node") && strcmp(what, "a learner") == 0) {
         if (cli_text(cli, "node") != NULL)
             out_line(cli, "next",
-                     "tallyd init --genesis=G --key=K --data=D --member=%u, run it",
+                     "run 'tallyd init --genesis=G --key=K --data=D --member=%u', then start "
+                     "the node",
                      (unsigned)member->id);
         else
             out_line(cli, "next",
-                     "beside ledger.genesis on %s: tallyd run --config=%s.yaml --member=%u",
+                     "on %s, in the directory with ledger.genesis: tallyd run --config=%s.yaml "
+                     "--member=%u",
                      member->name, member->name, (unsigned)member->id);
         out_line(cli, "then", "tally cluster promote %s", member->name);
     }
-    if (strcmp(what, "no member") == 0 && !already)
+    if (removed && !already)
         out_line(cli, "next",
-                 "stop %s once all others run and have caught up (tally cluster status)",
+                 "stop %s once all other members are running and have caught up (see 'tally "
+                 "cluster status')",
                  member->name);
     return TALLY_OK;
 }
@@ -129,7 +133,7 @@ static void take_url(const char *from, char to[LIMIT_URL_SIZE + 1])
     if (from != NULL) (void)snprintf(to, LIMIT_URL_SIZE + 1, "%s", from);
 }
 
-/* The node of the command line: its own line, or its key file and what the options say. */
+/* Reads the new node from its setup line or its key file, and applies the options. */
 static enum tally_err take_node(struct cli *cli, struct ledger_member *member)
 {
     const char *file = cli_text(cli, "node"), *site = cli_text(cli, "site");
@@ -138,10 +142,13 @@ static enum tally_err take_node(struct cli *cli, struct ledger_member *member)
     enum tally_err err;
 
     if (cli->arguments_count > 0 && file != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "either --node or the node's line, not both");
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "pass either --node or the line that 'tallyd setup' printed, not both");
     if (cli->arguments_count == 0 && (file == NULL || site == NULL)) {
         (void)cli_failf(cli, TALLY_E_INVALID,
-                        "which node? Its `tallyd setup` prints a line: tally cluster add LINE");
+                        "no node is specified; pass the line that 'tallyd setup' printed on it "
+                        "(tally cluster add LINE), or both --node and --site");
         return (enum tally_err)CLI_USAGE;
     }
     if (cli->arguments_count > 0) {
@@ -173,7 +180,7 @@ static enum tally_err add(struct submit *submit, struct members *now)
     }
     if (now->status->feature_level < LEVEL_STANDING)
         memset(member.tls_key, 0, sizeof member.tls_key);
-    *next = now->config; /* a learner changes no policy */
+    *next = now->config; /* adding a learner leaves the publication policy unchanged */
     err = authorise(submit, now, "MEMBER_ACTION_ADD", &member, next);
     if (err == TALLY_OK) err = members_wait_config(submit, now->config.version + 1);
     return err == TALLY_OK ? say(submit->cli, "a learner", &member, submit->index) : err;
@@ -188,7 +195,7 @@ static enum tally_err promote(struct submit *submit, struct members *now)
     if (member->voter) return say(submit->cli, "a voter", member, 0);
     err = members_wait_learner(submit, member);
     if (err != TALLY_OK) return err;
-    members_free(now); /* others may have changed the members meanwhile */
+    members_free(now); /* the membership may have changed during the wait */
     err = members_ask(submit, now);
     if (err == TALLY_OK) err = members_find(submit, now, &member);
     if (err != TALLY_OK) return err;
@@ -220,7 +227,7 @@ static enum tally_err remove_member(struct submit *submit, struct members *now)
     return err == TALLY_OK ? say(submit->cli, "no member", &member, submit->index) : err;
 }
 
-/* A receipt is named after the member, unless the command line has a name for it. */
+/* Names the receipt after the member, unless --out is given. */
 static enum tally_err name_receipt(struct cli *cli, char receipt[DISK_PATH_MAX])
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
@@ -275,104 +282,24 @@ static enum tally_err run_remove(struct cli *cli)
     return change(cli, remove_member);
 }
 
-/* ---- transfer ---- */
-
-/* An order to hand over to a member, and what became of it. */
-struct order {
-    const uint8_t *seed; /* of the key that signs it: the first half of its secret */
-    uint32_t id;
-    enum tally_err err; /* OK when some node took it */
-    struct tally_diag diag;
-};
-
-static bool give_order(void *context, struct tally_client *client)
-{
-    struct order *order = context;
-    struct tally_diag diag = {""};
-    const enum tally_err err = tally_client_transfer(client, order->id, order->seed, &diag);
-
-    if (err != TALLY_OK && order->err != TALLY_E_TIMEOUT) return true;
-    order->err = err;
-    order->diag = diag;
-    return true; /* the one that leads acts on it */
-}
-
-static enum tally_err leads_now(struct cli *cli, const struct ledger_member *member)
-{
-    if (cli_flag(cli, "json")) {
-        return out_json(cli, json_pack("{s:s, s:i, s:s}", "member", member->name, "id",
-                                       (int)member->id, "is", "the leader"));
-    }
-    out_line(cli, "leader", "%s", member->name);
-    return TALLY_OK;
-}
-
-static enum tally_err hand_over(struct submit *submit, struct members *now)
-{
-    const uint64_t until = cluster_now_ms() + (uint64_t)TRANSFER_S * 1000;
-    struct ledger_member *member = NULL;
-    struct tally_diag diag = {""};
-    enum tally_err err = members_find(submit, now, &member);
-
-    while (err == TALLY_OK && cluster_now_ms() < until) {
-        const struct tally_status_result *status = NULL;
-        bool leads;
-
-        err = tally_client_status(submit->client, &status, &diag);
-        if (err != TALLY_OK) return cluster_fail(submit->cli, err, &diag);
-        leads = status->leader_id == member->id;
-        tally_client_result_free(status);
-        if (leads) return leads_now(submit->cli, member);
-        struct order order = {
-            .seed = submit->key.key.secret, .id = member->id, .err = TALLY_E_TIMEOUT};
-        cluster_each(submit->cli, ONE_MS, give_order, &order);
-        if (order.err != TALLY_OK) return cluster_fail(submit->cli, order.err, &order.diag);
-        members_pause();
-    }
-    if (err != TALLY_OK) return err;
-    tally_diag_set(&diag, "%s does not lead after %d s: is it a voter, up, and not behind?",
-                   member->name, TRANSFER_S);
-    return cli_fail(submit->cli, TALLY_E_TIMEOUT, &diag);
-}
-
-/* Nothing is recorded: of a submission only its client, key and memory are wanted. */
-static enum tally_err run_transfer(struct cli *cli)
-{
-    struct submit submit = {.cli = cli};
-    struct tally_diag diag = {""};
-    struct members now;
-    enum tally_err err = arena_open(TRANSFER_ARENA_SIZE, &submit.arena);
-
-    if (err == TALLY_OK) err = keyfile_user_load(cli_text(cli, "key"), &submit.key, &diag);
-    if (err != TALLY_OK) {
-        submit_close(&submit);
-        return cli_fail(cli, err, &diag);
-    }
-    err = cluster_open(cli, true, &submit.client);
-    if (err == TALLY_OK) err = members_ask(&submit, &now);
-    if (err == TALLY_OK) {
-        err = hand_over(&submit, &now);
-        members_free(&now);
-    }
-    submit_close(&submit);
-    return err;
-}
-
 #define CHANGE_OPTIONS                                                                         \
-    CLI_CLUSTER, CLI_KEY("secret key of a principal with the role admin"), SIGNERS_WITH,       \
+    CLI_CLUSTER, CLI_KEY("secret key of a principal with the admin role"), SIGNERS_WITH,       \
         SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK, SUBMIT_TRUST, SUBMIT_DENIAL,              \
         {.name = "policy",                                                                     \
          .type = CLI_TEXT,                                                                     \
          .argument = "FILE",                                                                   \
-         .text = "group and quorum lines from then on (default: a majority of the voters)"},   \
-        {.name = "no-wait", .type = CLI_FLAG, .text = "do not wait until it is in force"},     \
+         .text = "file with the 'group' and 'quorum' lines of the publication policy to "      \
+                 "apply after the change (default: a majority of the voters)"},                \
+        {.name = "no-wait",                                                                    \
+         .type = CLI_FLAG,                                                                     \
+         .text = "do not wait for the change to take effect"},                                 \
         CLI_CA,                                                                                \
         {.name = "timeout",                                                                    \
          .type = CLI_NUMBER,                                                                   \
          .min = 1,                                                                             \
          .max = 3600,                                                                          \
          .argument = "SECONDS",                                                                \
-         .text = "give up after so long (default 30 for an answer, 600 for the change)"},      \
+         .text = "time limit (default 30 for a response, 600 for the change to take effect)"}, \
         CLI_JSON
 
 static const struct cli_option change_options[] = {CHANGE_OPTIONS};
@@ -380,34 +307,35 @@ static const struct cli_option remove_options[] = {
     CHANGE_OPTIONS,
     {.name = "new-log-key",
      .type = CLI_FLAG,
-     .text = "the others get a new log key; always when the member's key was stolen"},
+     .text = "also replace the ledger's log key; always use this if the member's key was "
+             "compromised"},
 };
 static const struct cli_option add_options[] = {
     {.name = "node",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "instead of LINE: public key file of the new node (tallyd keygen)"},
+     .text = "public key file of the new node (from 'tallyd keygen'), instead of LINE"},
     {.name = "site",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "where it stands: a-z 0-9 . _ -; needed with --node"},
+     .text = "name of the node's site (a-z 0-9 . _ -); required with --node"},
     {.name = "peer-url",
      .type = CLI_TEXT,
      .argument = "URL",
-     .text = "where it listens for members, unless their configurations say"},
-    {.name = "client-url", .type = CLI_TEXT, .argument = "URL", .text = "and for clients"},
+     .text = "URL on which the node listens for other members, unless their configuration "
+             "files specify it"},
+    {.name = "client-url",
+     .type = CLI_TEXT,
+     .argument = "URL",
+     .text = "URL on which the node listens for clients"},
     CHANGE_OPTIONS,
 };
-static const struct cli_option transfer_options[] = {
-    CLI_CLUSTER, CLI_KEY("secret key of a principal with the role admin"), CLI_CA, CLI_TIMEOUT,
-    CLI_JSON,
-};
 static const struct cli_exit exits[] = {
-    {TALLY_E_NOT_FOUND, "no such member"},
-    {TALLY_E_TIMEOUT, "not done in time; run the same command again"},
+    {TALLY_E_NOT_FOUND, "the ledger has no member with this name"},
+    {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},
     SUBMIT_DENIED,
-    {TALLY_E_UNKNOWN_KEY, "refused: the key is not enrolled"},
-    {TALLY_E_SIGNERS, "refused: the key is not an admin's"},
+    {TALLY_E_UNKNOWN_KEY, "the key is not enrolled"},
+    {TALLY_E_SIGNERS, "the key does not belong to an administrator"},
 };
 
 const struct cli_command command_cluster_add = {
@@ -416,12 +344,14 @@ const struct cli_command command_cluster_add = {
     .arguments_max = 1,
     .options = add_options,
     .options_count = CLI_COUNT(add_options),
-    .summary = "authorise a new member, as a learner",
-    .description =
-        "LINE is what 'tallyd setup' printed on the new node. The command records "
-        "ledger.member_changed and waits until the members know of it. The node gets a member "
-        "id, with which it starts for the first time: tallyd run --member=ID. As a learner it "
-        "gets every block and counts for nothing. Run again, the command says what is so.",
+    .summary = "add a node to the cluster as a learner",
+    .description = "LINE is the line that 'tallyd setup' printed on the new node. The command "
+                   "records a ledger.member_changed event and waits until the new membership "
+                   "takes effect. It prints the node's member id, which the node needs for its "
+                   "first start: tallyd run --member=ID. A learner receives every block but "
+                   "does not vote or count towards a quorum.\n\n"
+                   "The command is idempotent: if the node is already a member, it prints the "
+                   "node's current role.",
     .examples =
         "tally cluster add --key=admin $(cat n4.line)\n"
         "tally cluster add --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=admin "
@@ -438,10 +368,10 @@ const struct cli_command command_cluster_promote = {
     .arguments_max = 1,
     .options = change_options,
     .options_count = CLI_COUNT(change_options),
-    .summary = "make a learner a voter, once it has caught up",
-    .description =
-        "Waits until the learner lags by no more than 64 blocks, saying how far it is, "
-        "then records ledger.member_changed and waits until it is in force.",
+    .summary = "promote a learner to a voter once it has caught up",
+    .description = "Waits until the learner is at most 64 blocks behind the leader, and prints "
+                   "its progress. Then records a ledger.member_changed event and waits until "
+                   "the change takes effect.",
     .examples = "tally cluster promote n4 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--key=admin --ack=committed",
     .exits = exits,
@@ -455,32 +385,17 @@ const struct cli_command command_cluster_remove = {
     .arguments_max = 1,
     .options = remove_options,
     .options_count = CLI_COUNT(remove_options),
-    .summary = "remove a member for good",
+    .summary = "remove a member permanently",
     .description =
-        "Records ledger.member_changed and waits until it is in force. The id and the keys "
-        "of the member are never used again. A leader that is removed steps down.\n\n"
-        "It still has the ledger's log key, which proves nothing alone. With --new-log-key the "
-        "leader draws another, and trust files need 'tally trust update'.",
+        "Records a ledger.member_changed event and waits until the change takes effect. The "
+        "member's id and keys can never be used again. If the removed member is the leader, it "
+        "steps down.\n\n"
+        "The removed member still holds the ledger's log key, but a signature by that key "
+        "proves nothing without cosignatures. With --new-log-key, the leader generates a new "
+        "log key, and every trust file must then be updated with 'tally trust update'.",
     .examples = "tally cluster remove n2 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--key=admin --ack=committed",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),
     .run = run_remove,
-};
-const struct cli_command command_cluster_transfer = {
-    .name = "cluster transfer",
-    .arguments = "NAME",
-    .arguments_min = 1,
-    .arguments_max = 1,
-    .options = transfer_options,
-    .options_count = CLI_COUNT(transfer_options),
-    .summary = "hand leadership to a member",
-    .description =
-        "The order is signed with the key and good for a minute. The leader brings its "
-        "successor up to date first; nothing that was acknowledged is lost.",
-    .examples = "tally cluster transfer n3 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
-                "--key=admin",
-    .exits = exits,
-    .exits_count = CLI_COUNT(exits),
-    .run = run_transfer,
 };

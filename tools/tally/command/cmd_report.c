@@ -1,4 +1,4 @@
-/* report KIND: an auditor's questions, each answered by a replay of the whole log. */
+/* `tally report KIND`: produces audit reports, each by replaying the whole log. */
 #include <jansson.h>
 #include <string.h>
 
@@ -25,12 +25,12 @@ static enum tally_err take_time(struct cli *cli, const char *name, bool *ret_has
     *ret_has = text != NULL;
     if (text == NULL || moment_parse(text, ret_time_ms)) return TALLY_OK;
     return cli_failf(cli, TALLY_E_INVALID,
-                     "--%s=%s: write a date or a time: 2026-03-01, 2026-03-01T12:00 "
-                     "(UTC) or 2026-03-01T12:00+01:00",
+                     "--%s=%s is not a valid date or time; use the form 2026-03-01, "
+                     "2026-03-01T12:00 (UTC) or 2026-03-01T12:00+01:00",
                      name, text);
 }
 
-/* --at is that moment, of a date its first one; --on the end of that day. */
+/* --at is an exact time (a date means the start of that day); --on is the end of a day. */
 static enum tally_err take_moment(struct cli *cli, struct report *report)
 {
     const char *day = cli_text(cli, "on");
@@ -38,9 +38,10 @@ static enum tally_err take_moment(struct cli *cli, struct report *report)
     report->of_moment = true;
     if (day == NULL) return take_time(cli, "at", &report->has_to, &report->to_ms);
     if (cli_text(cli, "at") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "give either --at or --on");
+        return cli_failf(cli, TALLY_E_INVALID, "pass either --at or --on, not both");
     if (strlen(day) != strlen("2026-03-01") || !moment_parse(day, &report->to_ms))
-        return cli_failf(cli, TALLY_E_INVALID, "--on=%s: write a date: 2026-03-01", day);
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--on=%s is not a valid date; use the form 2026-03-01", day);
     report->has_to = true;
     report->to_ms += DAY_MS;
     return TALLY_OK;
@@ -56,9 +57,9 @@ static enum tally_err take_interval(struct cli *cli, struct report *report)
     if (err == TALLY_OK) err = take_time(cli, "to", &report->has_to, &report->to_ms);
     if (err != TALLY_OK) return err;
     if (report->has_from && report->has_to && report->from_ms >= report->to_ms)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--to must be after --from: records at --from belong to the interval, "
-                         "records at --to do not");
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--to must be later than --from; the interval includes --from and excludes --to");
     return TALLY_OK;
 }
 
@@ -72,7 +73,7 @@ static enum tally_err take_subject(struct cli *cli, struct report *report)
         const char *base = cli_text(cli, "base"), *dataset = cli_text(cli, "dataset");
 
         if ((base == NULL) == (dataset == NULL))
-            return cli_failf(cli, TALLY_E_INVALID, "give either --base or --dataset");
+            return cli_failf(cli, TALLY_E_INVALID, "pass exactly one of --base and --dataset");
         asked = base != NULL ? SUBJECT_BASE : SUBJECT_DATASET;
         report->subject = base != NULL ? base : dataset;
     }
@@ -110,7 +111,8 @@ static enum tally_err take_age(struct cli *cli, struct report *report)
     cli_default(cli, "max-age", MAX_AGE);
     text = cli_text(cli, "max-age");
     if (duration_parse(text, &report->max_age_ms)) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID, "--max-age=%s: write a span of time: 90d or 12h",
+    return cli_failf(cli, TALLY_E_INVALID,
+                     "--max-age=%s is not a valid duration; use a form such as 90d or 12h",
                      text);
 }
 
@@ -125,7 +127,7 @@ static enum tally_err take_options(struct cli *cli, struct report *report)
     if (cli_has(cli, "threshold"))
         report->threshold_ms = 1000 * cli_number(cli, "threshold", THRESHOLD_S);
     if (cli_flag(cli, "json") && cli_flag(cli, "csv"))
-        return cli_failf(cli, TALLY_E_INVALID, "give either --json or --csv");
+        return cli_failf(cli, TALLY_E_INVALID, "pass either --json or --csv, not both");
     return TALLY_OK;
 }
 
@@ -149,7 +151,7 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
     return report->kind->state == NULL ? TALLY_OK : report->kind->state(report, replay);
 }
 
-/* A log with a fault has no report: what comes before the fault may be false, too. */
+/* A log that fails the audit gets no report, because earlier records may be forged too. */
 static enum tally_err refuse(struct cli *cli, const struct report *report,
                              const struct audit_result *result)
 {
@@ -157,7 +159,7 @@ static enum tally_err refuse(struct cli *cli, const struct report *report,
         json_t *object = json_pack(
             "{s:s, s:b, s:s, s:s, s:{s:b, s:s}}", "report", report->kind->command, "ok", false,
             "error", tally_err_name(result->err), "message", result->diag.text, "covers",
-            "complete", false, "reason", "the log has a fault: there is no report of it");
+            "complete", false, "reason", "the log failed the audit, so no report was produced");
 
         if (object != NULL && result->has_index)
             (void)json_object_set_new(object, "index", out_json_number(result->index));
@@ -165,10 +167,12 @@ static enum tally_err refuse(struct cli *cli, const struct report *report,
         if (err != TALLY_OK) return err;
     }
     if (result->has_index)
-        cli_note(cli, "there is no report of a log with a fault: record %llu: %s",
+        cli_note(cli,
+                 "cannot produce a report because the log failed the audit at record %llu: %s",
                  (unsigned long long)result->index, result->diag.text);
     else
-        cli_note(cli, "there is no report of a log with a fault: %s", result->diag.text);
+        cli_note(cli, "cannot produce a report because the log failed the audit: %s",
+                 result->diag.text);
     return result->err;
 }
 
@@ -189,11 +193,11 @@ static enum tally_err ask(struct cli *cli, struct report *report, struct source 
     if (err != TALLY_OK && result.err == TALLY_OK) return cli_fail(cli, err, &report->refusal);
     if (err != TALLY_OK) return refuse(cli, report, &result);
     if (report->subject != NULL && !report->found)
-        return cli_failf(cli, TALLY_E_NOT_FOUND, "the log has no event about %s",
+        return cli_failf(cli, TALLY_E_NOT_FOUND, "the log contains no event about %s",
                          report->subject);
     for (size_t i = 0; i < REPORT_SCOPES; i++)
         if (report->scopes[i].subject[0] != '\0' && !report->scopes[i].found)
-            return cli_failf(cli, TALLY_E_NOT_FOUND, "the log has no %s",
+            return cli_failf(cli, TALLY_E_NOT_FOUND, "the log does not contain %s",
                              report->scopes[i].subject);
     if (report->kind->end != NULL) err = report->kind->end(report);
     if (err == TALLY_OK && !report->kind->uncut) err = report_scope_cut(report);
@@ -239,36 +243,37 @@ static enum tally_err run(struct cli *cli)
     SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT, CLI_JSON,                  \
     {                                                                                          \
         .name = "csv", .type = CLI_FLAG,                                                       \
-        .text = "print CSV (RFC 4180); what it covers goes to standard error"                  \
+        .text = "print CSV (RFC 4180); the coverage summary goes to standard error"            \
     }
 #define INTERVAL_OPTIONS                                                                       \
     {.name = "from",                                                                           \
      .type = CLI_TEXT,                                                                         \
      .argument = "TIME",                                                                       \
-     .text = "date or time in UTC; records of that moment are in (default: genesis)"},         \
+     .text = "start of the interval, inclusive, as a date or time in UTC (default: genesis)"}, \
     {                                                                                          \
         .name = "to", .type = CLI_TEXT, .argument = "TIME",                                    \
-        .text = "date or time in UTC; records of that moment are not in (default: the end)"    \
+        .text = "end of the interval, exclusive, as a date or time in UTC (default: the end "  \
+                "of the log)"                                                                  \
     }
 #define AT_OPTIONS                                                                             \
     {.name = "at",                                                                             \
      .type = CLI_TEXT,                                                                         \
      .argument = "TIME",                                                                       \
-     .text = "time in UTC, or a date, which is its first moment; records before it are in "    \
-             "(default: now)"},                                                                \
+     .text = "report the state just before this time in UTC; a date means the start of that "  \
+             "day (default: now)"},                                                            \
     {                                                                                          \
         .name = "on", .type = CLI_TEXT, .argument = "DATE",                                    \
-        .text = "the end of that day in UTC, in the place of --at"                             \
+        .text = "report the state at the end of this day in UTC, instead of --at"              \
     }
 #define MODEL_OPTION                                                                           \
     {                                                                                          \
         .name = "model", .type = CLI_TEXT, .argument = "NAME",                                 \
-        .text = "only what is about this model, its versions and their bytes"                  \
+        .text = "include only this model, its versions and their artifacts"                    \
     }
 #define ENVIRONMENT_OPTION                                                                     \
     {                                                                                          \
         .name = "environment", .type = CLI_TEXT, .argument = "NAME",                           \
-        .text = "only what is about this environment and its endpoints"                        \
+        .text = "include only this environment and its endpoints"                              \
     }
 
 static const struct cli_option compute_options[] = {INTERVAL_OPTIONS, MODEL_OPTION,
@@ -282,7 +287,7 @@ static const struct cli_option overdue_options[] = {
     {.name = "max-age",
      .type = CLI_TEXT,
      .argument = "SPAN",
-     .text = "how old an evaluation or a monitoring report may be (default " MAX_AGE ")"},
+     .text = "maximum age of an evaluation or a monitoring report (default " MAX_AGE ")"},
     COMMON_OPTIONS};
 static const struct cli_option interval_options[] = {INTERVAL_OPTIONS, COMMON_OPTIONS};
 static const struct cli_option breakglass_options[] = {INTERVAL_OPTIONS, ENVIRONMENT_OPTION,
@@ -298,7 +303,7 @@ static const struct cli_option times_options[] = {
      .min = 0,
      .max = 1000000000,
      .argument = "SECONDS",
-     .text = "leave out differences up to so long (default 300)"},
+     .text = "omit differences of at most this many seconds (default 300)"},
     COMMON_OPTIONS};
 static const struct cli_option bundle_options[] = {{.name = "subject",
                                                     .type = CLI_TEXT,
@@ -311,11 +316,11 @@ static const struct cli_option derived_options[] = {
     {.name = "base",
      .type = CLI_TEXT,
      .argument = "BASE",
-     .text = "base/<name>: what was made from it"},
+     .text = "list the versions derived from this base model, given as base/<name>"},
     {.name = "dataset",
      .type = CLI_TEXT,
      .argument = "DATASET",
-     .text = "dataset/<name>: what was trained on it"},
+     .text = "list the versions trained on this data set, given as dataset/<name>"},
     INTERVAL_OPTIONS,
     COMMON_OPTIONS};
 
@@ -323,44 +328,51 @@ static const struct cli_option pack_options[] = {
     {.name = "subject",
      .type = CLI_TEXT,
      .argument = "VERSION",
-     .text = "model/<name>/version/<version>: how it came to be, and what became of it"},
+     .text = "version whose history to document, given as model/<name>/version/<version>"},
     ENVIRONMENT_OPTION,
     INTERVAL_OPTIONS,
     {.name = "out",
      .type = CLI_TEXT,
      .required = true,
      .argument = "DIR",
-     .text = "new folder"},
+     .text = "directory to create for the evidence pack"},
     COMMON_OPTIONS};
 
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "a time, an interval or a subject that cannot be"},
-    {TALLY_E_MALFORMED, "a record is not canonical; a file is not whole"},
-    {TALLY_E_PROOF, "records, tiles and checkpoint do not fit together"},
-    {TALLY_E_SIGNATURE, "a signature of an event, of genesis or of the checkpoint is wrong"},
-    {TALLY_E_SPLIT_VIEW, "another tree than the one that the trust file remembers"},
-    {TALLY_E_NOT_FOUND, "a file is missing; nothing is published; no event is about it"},
-    {TALLY_E_TIMEOUT, "no node answered in time"},
+    {TALLY_E_INVALID, "a time, interval or subject is invalid"},
+    {TALLY_E_MALFORMED, "a record is not canonically encoded, or a file is incomplete"},
+    {TALLY_E_PROOF, "the records, tiles and checkpoint are inconsistent with each other"},
+    {TALLY_E_SIGNATURE, "a signature on an event, the genesis or the checkpoint is invalid"},
+    {TALLY_E_SPLIT_VIEW, "the log conflicts with the checkpoint saved in the trust file"},
+    {TALLY_E_NOT_FOUND, "a file is missing, no checkpoint has been published, or the log has "
+                        "no event about the subject"},
+    {TALLY_E_TIMEOUT, "no node responded before the timeout"},
     {TALLY_E_IO, "a file cannot be read"},
-    {TALLY_E_CONFLICT, "an event id has two records"},
-    {TALLY_E_QUORUM, "too few cosignatures for the trust file"},
-    {TALLY_E_MISMATCH, "a record is not the one that its history makes"},
-    {TALLY_E_STALE, "the trust file has expired, or has seen a longer log"},
-    {TALLY_E_UNKNOWN_KEY, "an event by a key that was not enrolled is not void"},
-    {TALLY_E_WRONG_LEDGER, "of another ledger than the checkpoint or the trust file"},
-    {TALLY_E_TOO_LARGE, "a record is over a limit; a pack would have over 5000 records"},
-    {TALLY_E_SIGNERS, "an event without the signers that it requires is not void"},
+    {TALLY_E_CONFLICT, "two records have the same event id"},
+    {TALLY_E_QUORUM, "the checkpoint has fewer cosignatures than the trust file requires"},
+    {TALLY_E_MISMATCH, "a record differs from the result of replaying the log"},
+    {TALLY_E_STALE,
+     "the trust file has expired, or its saved checkpoint is larger than the log"},
+    {TALLY_E_UNKNOWN_KEY,
+     "an event was signed by a key that was not enrolled, but was not recorded as void"},
+    {TALLY_E_WRONG_LEDGER,
+     "the log, the checkpoint and the trust file do not all belong to the same ledger"},
+    {TALLY_E_TOO_LARGE,
+     "a record exceeds a size limit, or an evidence pack would contain more than 5000 records"},
+    {TALLY_E_SIGNERS, "an event lacks a required signer, but was not recorded as void"},
 };
 
 #define PASS                                                                                   \
-    "\n\nThe whole log is audited in the same pass (see 'tally help audit'), and a log with "  \
-    "a "                                                                                       \
-    "fault has no report. The last lines say what the report covers, and whether and by what " \
-    "it is proven that no record is missing; without --trust it is not."
+    "\n\nThe command audits the whole log in the same pass (see 'tally help audit') and "      \
+    "produces no report if the audit fails. The last lines of the report state what it "       \
+    "covers, and whether and how it is proven that no record is missing. That proof requires " \
+    "--trust."
+
 #define INTERVAL                                                                               \
-    "\n\nThe interval is half open: records with --from <= time < --to, by the ledger's own "  \
-    "time. A date alone is its first moment, so --to=2026-04-01 is all of March. An interval " \
-    "that ends after the newest record can still get more."
+    "\n\nThe interval is half-open: it contains the records with --from <= time < --to, by "   \
+    "the ledger's clock. A date without a time means the start of that day, so "               \
+    "--to=2026-04-01 includes all of March. If the interval ends after the newest record, "    \
+    "more records may still be added to it."
 
 #define REPORT(variable, word, table, line, text, example)                                     \
     const struct cli_command variable = {                                                      \
@@ -377,86 +389,93 @@ static const struct cli_exit exits[] = {
     }
 
 REPORT(command_report_changes, "changes", events_options,
-       "every event that was allowed in a period",
-       "All of them, in the ledger's order, with who signed, by which key and in which sense. "
-       "What was denied: 'tally report denied'." INTERVAL,
+       "list every allowed event in a period",
+       "Lists the allowed events in ledger order, each with its signers, their keys and the "
+       "meaning of each signature. For denied events, use 'tally report denied'." INTERVAL,
        " --from=2026-03-01 --to=2026-04-01");
 REPORT(command_report_denied, "denied", events_options,
-       "every attempt that was denied, and by which rules",
-       "Events that authenticated principals sent and that the rules denied. Of one that was "
-       "cut the payload and the type are not in the log." INTERVAL,
+       "list every denied event and the rules that denied it",
+       "Lists the events that authenticated principals submitted and the rules denied. A large "
+       "denied event is stored truncated, so its payload and type are not in the log." INTERVAL,
        " --csv");
 REPORT(command_report_exports, "exports", interval_options,
-       "who took which part of the log out",
-       "The audit.exported events. Whoever reads a node or a copy without saying so leaves no "
-       "event." INTERVAL,
+       "list the recorded exports of the log",
+       "Lists the audit.exported events, which record who exported which part of the log. "
+       "Reading from a node or from a copy does not create such an event by itself." INTERVAL,
        "");
 REPORT(command_report_times, "times", times_options,
-       "events whose claimed time is far from the ledger's",
-       "Compares what the client's clock claimed with the time of the record, allowed or "
-       "denied. The claim decides nothing; a large difference is a wrong clock, or an event "
-       "that was kept back." INTERVAL,
+       "list events whose client timestamp is far from the ledger's",
+       "Compares the time that the client claimed with the time of the record, for both "
+       "allowed and denied events. The client's time does not affect any decision. A large "
+       "difference indicates that the client's clock was wrong or that the event was submitted "
+       "late." INTERVAL,
        " --threshold=3600");
 REPORT(command_report_bundle, "bundle", bundle_options,
-       "everything about a version: what it is made of, judged by and approved with",
-       "In the ledger's order: the model, the version's own events (registration, "
-       "evaluations, approvals, attestations, corrections; denied ones, too), where its bytes "
-       "were deployed, what it is made of (base, data sets, code, run, merged versions, and "
-       "what these are made of), data it "
-       "was tested on, incidents about it, and what else refers to it. Of merged versions the "
-       "registrations alone." INTERVAL,
+       "list all records about a version, its inputs, evaluations and approvals",
+       "Lists, in ledger order, the records about: the model; the version itself (its "
+       "registration, evaluations, approvals, attestations and corrections, including denied "
+       "events); the deployments of its artifact; its inputs (base, data sets, code, run and "
+       "merged versions, and their inputs in turn); the data that it was tested on; and "
+       "incidents and other events that refer to it. For merged versions, only the "
+       "registrations are listed." INTERVAL,
        " --subject=model/credit-scorer/version/7");
 REPORT(command_report_pack, "pack", pack_options,
-       "a folder of evidence: a page for people, and the receipt of each record in it",
-       "What was decided about a version or in an environment, by whom and on what grounds, as "
-       "one page that prints well and needs no network. The receipts beside it prove each "
-       "sentence: 'tally verify' checks them and the page. With --from and --to: what was "
-       "recorded then, and all that it rests on.",
+       "write an evidence pack: a readable page and a receipt for each record",
+       "Writes a directory with one printable, offline page that describes the decisions about "
+       "a version or in an environment, who made them, and on what evidence. The receipts in "
+       "the directory prove each statement on the page, and 'tally verify' checks both the "
+       "receipts and the page. With --from and --to, the pack covers the records in that "
+       "interval and every record that they depend on.",
        " --subject=model/credit-scorer/version/7 --out=scorer-evidence");
-REPORT(command_report_derived, "derived", derived_options,
-       "every version derived from a base or a data set",
-       "A version is derived when it names the base, the run, the data set or a merged version "
-       "that is, or leads to, what was asked for; over any number of steps. Each row names the "
-       "steps before it. A derived version that is registered again as a base counts as a "
-       "step. The interval is about its registration." INTERVAL,
-       " --base=base/llama-3");
 REPORT(
-    command_report_access, "access", interval_options,
-    "who could do what when: principals, keys, roles",
-    "Each key and role with its beginning, its end and who caused them. With --from or --to: "
-    "those that held at some moment of it." INTERVAL,
-    "");
-REPORT(command_report_compromised, "compromised", interval_options, "what stolen keys signed",
-       "For each key that was revoked as compromised since some record: the events that it "
-       "signed from that record on, and the revocation." INTERVAL,
+    command_report_derived, "derived", derived_options,
+    "list every version derived from a base model or a data set",
+    "A version is derived from a base or data set if it refers to it directly, or through any "
+    "number of bases, runs, data sets and merged versions. Each row lists the intermediate "
+    "steps. A derived version that was registered again as a base counts as one step. The "
+    "interval applies to the time at which the version was registered." INTERVAL,
+    " --base=base/llama-3");
+REPORT(command_report_access, "access", interval_options,
+       "list the principals, keys and roles, and when each was valid",
+       "Lists each key and role with the times at which it became valid and ended, and who "
+       "made those changes. With --from or --to, lists only those that were valid at some time "
+       "in the interval." INTERVAL,
        "");
-REPORT(
-    command_report_compute, "compute", compute_options,
-    "what fine-tuning took, for each model and base",
-    "The sum over run.completed and run.failed of a model's own runs, for each base that "
-    "they start from, directly or from a version of it (to six digits); and the cumulative "
-    "ratio to the base's training that the newest risk assessment states: the ledger does "
-    "not hold what the base's own training took. A run that starts from several bases counts "
-    "for each. The interval is about the ends of runs." INTERVAL,
-    " --json");
+REPORT(command_report_compromised, "compromised", interval_options,
+       "list the events signed by compromised keys",
+       "For each key that was revoked as compromised from a given record onwards, lists the "
+       "revocation and the events that the key signed from that record onwards." INTERVAL,
+       "");
+REPORT(command_report_compute, "compute", compute_options,
+       "show the compute used for fine-tuning, by model and base",
+       "Sums the compute in the run.completed and run.failed events of each model's own runs, "
+       "to six digits. The sums are grouped by the base that a run started from, either "
+       "directly or through a version of that base. A run that started from several bases "
+       "counts towards each of them.\n\n"
+       "The report also shows the cumulative ratio to the base's training compute, as stated "
+       "in the newest risk assessment; the ledger does not record the base's own training "
+       "compute. The interval applies to the time at which a run ended." INTERVAL,
+       " --json");
 REPORT(command_report_live, "live", live_options,
-       "everything that was serving at a time, and whether it might run",
-       "One row for each artifact that is live at an endpoint, being rolled out, observed, or "
-       "the target of an environment's alias, with the answer of 'tally check' at that moment. "
-       "The state is 'deployed'; 'observed' if the deployed artifact was also observed; "
-       "'differs' for an observed artifact that is not among the deployed ones; 'only "
-       "observed' if nothing is deployed there; 'rolling out'; 'alias'; or 'nothing'. "
-       "An artifact that was deployed without a record appears only when somebody observes it.",
+       "list everything that was serving at a given time, and whether it was allowed to run",
+       "Prints one row for each artifact that is live at an endpoint, is being rolled out, was "
+       "observed, or is the target of an environment's alias. Each row includes the result "
+       "that 'tally check' would have given at that time.\n\n"
+       "The state is one of: 'deployed'; 'observed' (the deployed artifact was also observed); "
+       "'differs' (the observed artifact is not one of those deployed); 'only observed' "
+       "(nothing is deployed there); 'rolling out'; 'alias'; or 'nothing'. An artifact that "
+       "was deployed without a record appears only if an observation of it was recorded.",
        " --on=2026-03-01 --environment=production");
 REPORT(command_report_overdue, "overdue", overdue_options,
-       "late evaluations and monitoring, expired approvals, and other late duties",
-       "For each artifact that is serving: every suite whose newest evaluation did not pass or "
-       "is older than --max-age, and monitoring that reported a breach or is older than "
-       "--max-age. Then approvals that have expired, and reviews of emergencies and erasures "
-       "that are past their date.",
+       "list overdue evaluations, monitoring and reviews, and expired approvals",
+       "For each artifact that is serving, lists every suite whose newest evaluation did not "
+       "pass or is older than --max-age, and monitoring that reported a breach or is older "
+       "than --max-age. Then lists expired approvals, and emergency reviews and erasures that "
+       "are past their due date.",
        " --max-age=30d");
 REPORT(command_report_breakglass, "breakglass", breakglass_options,
-       "every emergency: who opened it, what was done, was it reviewed in time",
-       "One row for each breakglass.opened of the interval, whatever came of it later. 'done' "
-       "lists what was done without the policy, as record:event:subject." INTERVAL,
+       "list every emergency, the actions taken and whether it was reviewed in time",
+       "Prints one row for each breakglass.opened event in the interval, including what "
+       "happened after the interval ended. The 'done' column lists the actions that bypassed "
+       "the policy, as record:event:subject." INTERVAL,
        "");

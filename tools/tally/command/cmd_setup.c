@@ -1,5 +1,5 @@
-/* setup: what `genesis new` and `genesis seal` do, from the lines of `tallyd setup`, with new
- * keys for the first people. */
+/* `tally setup`: combines `genesis new` and `genesis seal`. It builds the genesis from the
+ * lines that `tallyd setup` printed, and generates keys for the initial people. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +24,7 @@ enum {
 
 static const char genesis_path[] = "ledger.genesis", trust_path[] = "ledger.trust";
 
-/* Keys that this command makes; they go again when it fails. */
+/* The keys that this command generated. They are deleted if the command fails. */
 struct made {
     char names[PEOPLE_MAX + 1][LIMIT_NAME_SIZE + 1];
     size_t count;
@@ -57,17 +57,18 @@ static enum tally_err make_key(struct setup *setup, const char *name)
     const enum tally_err err = keyfile_user_create(name, name, &diag);
 
     if (err == TALLY_E_CONFLICT && strcmp(name, "root") != 0)
-        return cli_failf(setup->cli, err,
-                         "there is a key %s here already: --people=%s.pub:ROLE takes it", name,
-                         name);
+        return cli_failf(
+            setup->cli, err,
+            "the key file '%s' already exists; to use that key, pass --people=%s.pub:ROLE",
+            name, name);
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
     (void)snprintf(setup->made.names[setup->made.count++], LIMIT_NAME_SIZE + 1, "%s", name);
     return TALLY_OK;
 }
 
-/* ---- the beginning, as `genesis new` reads it ------------------------------------------ */
+/* ---- the YAML input of `genesis new` --------------------------------------------------- */
 
-/* A text between single quotes, as YAML has it. */
+/* Writes a single-quoted YAML string. */
 static void put_quoted(struct text *yaml, const char *text, size_t size)
 {
     text_put(yaml, "'");
@@ -76,8 +77,8 @@ static void put_quoted(struct text *yaml, const char *text, size_t size)
     text_put(yaml, "'");
 }
 
-/* "alice:admin+author", with a new key; "alice.pub:admin", with hers; "alice:", without a role.
- */
+/* Adds one entry of --people: "alice:admin+author" generates a key, "alice.pub:admin" uses an
+ * existing key, and "alice:" assigns no role. */
 static enum tally_err put_person(struct setup *setup, const char *word)
 {
     const size_t size = strcspn(word, ":");
@@ -88,10 +89,13 @@ static enum tally_err put_person(struct setup *setup, const char *word)
 
     if (size == 0 || word[size] == '\0')
         return cli_failf(setup->cli, TALLY_E_INVALID,
-                         "--people: '%s' names no role: alice:admin, or alice:admin+author",
+                         "--people: '%s' is not of the form NAME:ROLE; write, for example, "
+                         "alice:admin or alice:admin+author",
                          word);
     if (setup->made.count == PEOPLE_MAX)
-        return cli_failf(setup->cli, TALLY_E_INVALID, "--people: more than %d", PEOPLE_MAX);
+        return cli_failf(setup->cli, TALLY_E_INVALID,
+                         "--people lists too many people; at most %d keys can be generated",
+                         PEOPLE_MAX);
     (void)snprintf(path, sizeof path, "%.*s", (int)size, word);
     if (size < 4 || strcmp(path + size - 4, ".pub") != 0) {
         err = make_key(setup, path);
@@ -145,7 +149,7 @@ static enum tally_err put_all(struct setup *setup)
     return err;
 }
 
-/* Faults without their places: nobody wrote the file. */
+/* Prints the errors without file positions, because the YAML was generated. */
 static void say_faults(struct cli *cli, const char *faults)
 {
     while (*faults != '\0') {
@@ -176,7 +180,7 @@ static enum tally_err begin(struct setup *setup)
     return err == TALLY_OK ? err : cli_fail(setup->cli, err, &diag);
 }
 
-/* ---- signed, sealed and written -------------------------------------------------------- */
+/* ---- signing, sealing and writing ------------------------------------------------------ */
 
 static enum tally_err seal(struct setup *setup)
 {
@@ -201,9 +205,9 @@ static enum tally_err seal(struct setup *setup)
     return cli_fail(setup->cli, err, &diag);
 }
 
-/* ---- what comes next ------------------------------------------------------------------- */
+/* ---- printing the next steps ----------------------------------------------------------- */
 
-/* "10.0.0.1" of "tls+tcp://10.0.0.1:7400". */
+/* Extracts "10.0.0.1" from "tls+tcp://10.0.0.1:7400". */
 static void put_host(struct text *to, const char *url)
 {
     const char *host = strstr(url, "://") + 3;
@@ -228,12 +232,15 @@ static enum tally_err print_json(struct setup *setup, const char *urls)
                               "keys", keys, "cluster", urls));
 }
 
-/* Where a node was set up in this folder, the genesis is there. */
+/* A node that was set up in this directory needs no copy of the genesis. */
 static void print_starts(struct cli *cli, const struct ledger_config *config)
 {
     char path[LIMIT_NAME_SIZE + 8], host[LIMIT_URL_SIZE + 1];
 
-    (void)fputs("\nStart each node, with the genesis beside its configuration:\n", cli->out);
+    (void)fputs(
+        "\n"
+        "Copy the genesis next to each node's configuration file, and start the node:\n",
+        cli->out);
     for (uint32_t i = 0; i < config->members_count; i++) {
         struct text text = text_begin(host, sizeof host);
 
@@ -256,13 +263,14 @@ static enum tally_err print(struct setup *setup)
     if (cli_flag(cli, "json")) return print_json(setup, urls);
     for (size_t i = 1; i < setup->made.count; i++)
         text_put(&key, "%s%s", i == 1 ? "" : ", ", setup->made.names[i]);
-    out_line(cli, "genesis", "%s: the ledger %s begins with it", genesis_path,
+    out_line(cli, "genesis", "%s (the first record of the ledger %s)", genesis_path,
              setup->genesis.event.genesis.name);
-    out_line(cli, "trust", "%s: for everyone who verifies, and for clients", trust_path);
-    if (setup->made.count > 1) out_line(cli, "keys", "%s: give each person theirs", keys);
-    out_line(cli, "root key", "root: keep it in a safe, not on a node");
+    out_line(cli, "trust", "%s (give it to every client and verifier)", trust_path);
+    if (setup->made.count > 1)
+        out_line(cli, "keys", "%s (give each person their own key)", keys);
+    out_line(cli, "root key", "root (store it securely, not on a node)");
     print_starts(cli, config);
-    (void)fputs("Ask how the ledger is:\n", cli->out);
+    (void)fputs("Then check the state of the cluster:\n", cli->out);
     out_line(cli, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/%s", urls, trust_path);
     out_line(cli, NULL, "    tally cluster status");
     return TALLY_OK;
@@ -284,7 +292,8 @@ static enum tally_err run(struct cli *cli)
     setup->yaml = text_begin(yaml, YAML_SIZE);
     if (disk_exists(genesis_path) || disk_exists(trust_path)) {
         err = cli_failf(cli, TALLY_E_CONFLICT,
-                        "%s or %s is here already: begin another ledger in a folder of its own",
+                        "%s or %s already exists in this directory; set up each ledger in its "
+                        "own directory",
                         genesis_path, trust_path);
         goto out;
     }
@@ -304,36 +313,36 @@ static const struct cli_option options[] = {
      .type = CLI_TEXT,
      .required = true,
      .argument = "NAME",
-     .text = "of the ledger: a-z 0-9 . _ -"},
+     .text = "name of the ledger (a-z 0-9 . _ -)"},
     {.name = "people",
      .type = CLI_TEXT,
      .required = true,
      .argument = "WHO:ROLE,...",
-     .text =
-         "the first people, each with a new key in the file WHO; WHO.pub is a key of theirs, "
-         "and WHO: alone has no role yet"},
+     .text = "initial people and their roles; a new key is written to the file WHO. Write "
+             "WHO.pub to use an existing key, or 'WHO:' to assign no role"},
     {.name = "policy",
      .type = CLI_TEXT,
      .argument = "NAME|FILE",
-     .text = "who may do what: default (the default), small, none, or a file"},
+     .text = "policy to start with: 'default' (the default), 'small', 'none' or a policy file"},
     {.name = "stolen-keys",
      .type = CLI_NUMBER,
      .min = 0,
      .max = LIMIT_VOTERS - 1,
      .argument = "F",
-     .text = "so many stolen node keys must not be able to fool a verifier (default 0)"},
+     .text = "number of compromised node keys that verification tolerates (default 0)"},
     {.name = "feature-level",
      .type = CLI_NUMBER,
      .min = 1,
      .max = LEVEL_NEWEST,
      .argument = "N",
-     .text = "begin at an older one, while programs of older versions take part"},
+     .text = "start at an older feature level, for compatibility with older programs (default: "
+             "the newest level)"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "a name, role or line is wrong: the message says which; nothing is made"},
-    {TALLY_E_NOT_FOUND, "no such public key"},
-    {TALLY_E_CONFLICT, "one of the files to write is there"},
+    {TALLY_E_INVALID, "a name, role or LINE is invalid; no files were created"},
+    {TALLY_E_NOT_FOUND, "a public key file does not exist"},
+    {TALLY_E_CONFLICT, "an output file already exists"},
 };
 const struct cli_command command_setup = {
     .name = "setup",
@@ -342,16 +351,15 @@ const struct cli_command command_setup = {
     .arguments_max = LIMIT_VOTERS,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "begin a ledger, from the lines that 'tallyd setup' printed on its nodes",
+    .summary = "create a ledger from the lines that 'tallyd setup' printed on its nodes",
     .description =
-        "Writes ledger.genesis, for the nodes; ledger.trust, for whoever verifies; a key for "
-        "each person; and the root key, 'root', which signs the beginning. Then it prints the "
-        "commands that start the nodes.\n\n"
-        "Both policies that come with tally ask for two admins; with --policy=none one is "
-        "enough, "
-        "and 'tally events' says who may do what. For several root keys, and "
-        "people "
-        "who are services, write a file: 'tally help genesis new'.",
+        "Writes these files to the current directory: ledger.genesis for the nodes, "
+        "ledger.trust for verifiers, a key for each person, and the root key 'root', which "
+        "signs the genesis. Then prints the commands that start the nodes.\n\n"
+        "The policies 'default' and 'small' both require two administrators. With "
+        "--policy=none, one administrator is enough, and 'tally events' lists which role may "
+        "append which event. To use several root keys or to register services as principals, "
+        "write a genesis configuration instead (see 'tally help genesis new').",
     .examples = "tally setup --name=acme --people=alice:admin,bob:admin $(cat lines)",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -1,4 +1,4 @@
-/* trust: a trust file with the members of today, when the old one names others. */
+/* `tally trust` and `tally trust update`: write a trust file with the current members. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,18 +11,18 @@
 #include "log/audit.h"
 #include "receipt/trust_file.h"
 
-/* What the log says of its members and root keys, up to the record that was replayed last. */
+/* The members and root keys as of the most recently replayed record. */
 struct renewal {
     struct arena *arena;
     char name[LIMIT_NAME_SIZE + 1];
     struct ledger_config config;
-    uint32_t stolen_keys; /* that genesis wants to be tolerated */
+    uint32_t stolen_keys; /* compromised keys to tolerate, from genesis */
     uint32_t roots_threshold, roots_count;
     struct tally_hash roots[LIMIT_GENESIS_SIGNERS];
-    const struct trust *old;          /* NULL: nobody asks whom the ledger ever had */
-    uint32_t logs_met, witnesses_met; /* sets of the old file's keys that some Config has */
-    struct tally_hash root;           /* over all records ... */
-    uint64_t size;                    /* ... whose number this is */
+    const struct trust *old;          /* NULL: past members are not tracked */
+    uint32_t logs_met, witnesses_met; /* bit sets: the old file's keys seen in a Config */
+    struct tally_hash root;           /* root hash of the whole log */
+    uint64_t size;                    /* number of records in the log */
 };
 
 static void take_roots(struct renewal *renewal, uint32_t threshold, uint32_t count,
@@ -33,7 +33,7 @@ static void take_roots(struct renewal *renewal, uint32_t threshold, uint32_t cou
     for (uint32_t i = 0; i < count; i++) sign_key_id(keys[i], &renewal->roots[i]);
 }
 
-/* Which keys of the old file are in this Config? */
+/* Marks the keys of the old trust file that appear in the current Config. */
 static void meet(struct renewal *renewal)
 {
     for (uint32_t j = 0; renewal->old != NULL && j < renewal->old->logs_count; j++)
@@ -81,7 +81,7 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
     return take_config(renewal, event->genesis.config);
 }
 
-/* The old file says which ledger it is, and perhaps which tree was seen of it. */
+/* Loads the old trust file, which identifies the ledger and may hold a saved checkpoint. */
 static enum tally_err load_old(struct cli *cli, struct source *source)
 {
     const char *path = cli_text(cli, "old");
@@ -96,7 +96,10 @@ static enum tally_err load_old(struct cli *cli, struct source *source)
     err = trust_parse(text.data, text.size, source->trust, &diag);
     if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
     if (!source->trust->has_ledger)
-        return cli_failf(cli, TALLY_E_MALFORMED, "%s: no line '# tally ledger <id>'", path);
+        return cli_failf(cli, TALLY_E_MALFORMED,
+                         "trust file '%s' has no '# tally ledger <id>' line; ask the ledger's "
+                         "operator for a new copy",
+                         path);
     return TALLY_OK;
 }
 
@@ -124,7 +127,7 @@ static void put_roots(const struct renewal *renewal, struct trust *trust)
     memcpy(trust->roots, renewal->roots, sizeof trust->roots);
 }
 
-/* The members of now must have signed the log that says that they are. */
+/* Builds the trust file. The current members must have signed the log that lists them. */
 static enum tally_err make(struct cli *cli, const struct source *source,
                            const struct renewal *renewal, struct trust *ret_trust)
 {
@@ -160,7 +163,8 @@ static enum tally_err say(struct cli *cli, const struct renewal *renewal,
         if (renewal->config.members[i].voter)
             out_line(cli, "voter", "%s at %s", renewal->config.members[i].name,
                      renewal->config.members[i].site);
-    out_line(cli, "trust", "%s: for everyone who verifies; tolerates %u stolen node keys", out,
+    out_line(cli, "trust",
+             "%s (give it to every verifier; it tolerates %u compromised node keys)", out,
              trust_tolerates(trust));
     return TALLY_OK;
 }
@@ -199,7 +203,7 @@ static enum tally_err run(struct cli *cli)
 
 /* ---- update -------------------------------------------------------------------------- */
 
-/* When the new file expires: as --expires says, or as the old one. */
+/* Returns the new file's expiry: the value of --expires, or else that of the old file. */
 static enum tally_err read_expiry(struct cli *cli, const struct trust *old, uint64_t *ret_s)
 {
     uint64_t expires_ms = old->expires_s * 1000;
@@ -210,30 +214,32 @@ static enum tally_err read_expiry(struct cli *cli, const struct trust *old, uint
     return err;
 }
 
-/* A log with the same beginning, and members of its own, is a fork. */
+/* A log with the same genesis that never had the old file's members is a fork. */
 static enum tally_err check_known(struct cli *cli, const struct renewal *renewal)
 {
     const struct trust *old = renewal->old;
 
     for (uint32_t i = 0; i < old->logs_count; i++) {
         if ((renewal->logs_met >> i & 1) == 0)
-            return cli_failf(cli, TALLY_E_SPLIT_VIEW,
-                             "line %u of the trust file names a log key that no member of this "
-                             "log ever had: keep both as evidence",
-                             (unsigned)old->logs[i].line);
+            return cli_failf(
+                cli, TALLY_E_SPLIT_VIEW,
+                "line %u of the trust file has a log key that this log has never used, so the "
+                "log may be a fork; keep the log and the trust file as evidence",
+                (unsigned)old->logs[i].line);
     }
     for (uint32_t i = 0; i < old->witnesses_count; i++) {
         if (trust_is_member(old, &old->witnesses[i].key) &&
             (renewal->witnesses_met >> i & 1) == 0)
-            return cli_failf(cli, TALLY_E_SPLIT_VIEW,
-                             "this log never had the member %s of the trust file: keep both as "
-                             "evidence",
-                             old->witnesses[i].name);
+            return cli_failf(
+                cli, TALLY_E_SPLIT_VIEW,
+                "the trust file lists the member %s, which was never a member in this log, so "
+                "the log may be a fork; keep the log and the trust file as evidence",
+                old->witnesses[i].name);
     }
     return TALLY_OK;
 }
 
-/* What the ledger says of itself today. */
+/* Builds a trust structure from the current state of the ledger. */
 static enum tally_err describe(struct cli *cli, const struct renewal *renewal,
                                struct trust *ret_now)
 {
@@ -252,7 +258,7 @@ static enum tally_err describe(struct cli *cli, const struct renewal *renewal,
     return read_expiry(cli, renewal->old, &ret_now->expires_s);
 }
 
-/* Old receipts need the file of their time: it stays beside the new one. */
+/* Keeps the old file next to the new one, because older receipts are verified against it. */
 static enum tally_err keep_old(struct cli *cli, const struct renewal *renewal,
                                struct bytes text, const char *path)
 {
@@ -265,11 +271,14 @@ static enum tally_err keep_old(struct cli *cli, const struct renewal *renewal,
     const enum tally_err err = file_create(kept, text, 0644, &diag);
     if (err != TALLY_OK && err != TALLY_E_CONFLICT) return cli_fail(cli, err, &diag);
     if (!cli_flag(cli, "json"))
-        out_line(cli, "before", "%s: for receipts of before the members changed", kept);
+        out_line(cli, "before",
+                 "%s (the previous trust file; use it for receipts issued before the "
+                 "membership changed)",
+                 kept);
     return TALLY_OK;
 }
 
-/* The new text; the members of today must have signed the log as it asks for. */
+/* Produces the new file's text, and checks that the log's checkpoint satisfies it. */
 static enum tally_err rewrite(struct cli *cli, const struct source *source,
                               const struct renewal *renewal, struct bytes text,
                               struct trust *trust, struct bytes *ret_text)
@@ -324,15 +333,15 @@ static enum tally_err update(struct cli *cli, struct source *source)
 
 static enum tally_err run_update(struct cli *cli)
 {
-    const bool admins = cli_flag(cli, "believe-admins");
+    const bool admins = cli_flag(cli, "trust-admins") || cli_flag(cli, "believe-admins");
     struct source source = {.asked = admins ? SOURCE_ANY : SOURCE_LATER};
     enum tally_err err = source_open(cli, cli_text(cli, "from-log"), &source);
 
     if (err == TALLY_E_QUORUM)
-        cli_note(cli,
-                 "the members that the file knows were replaced, or this log is not theirs. "
-                 "Ask who runs the ledger; --believe-admins takes the word of its "
-                 "administrators, whose signatures are in the log");
+        cli_note(cli, "too few of the members in the trust file signed this log: either they "
+                      "have been replaced, or this is not their log. Ask the ledger's "
+                      "operator; if they were replaced, pass --trust-admins to rely on the "
+                      "administrators' signatures in the log instead");
     if (err == TALLY_OK) err = update(cli, &source);
     source_close(&source);
     return err;
@@ -343,8 +352,8 @@ static enum tally_err run_update(struct cli *cli)
 #define STOLEN_KEYS                                                                            \
     {                                                                                          \
         .name = "stolen-keys", .type = CLI_NUMBER, .max = LIMIT_VOTERS - 1, .argument = "F",   \
-        .text = "so many stolen node keys must not be able to fool a verifier (default: as "   \
-                "in genesis)"                                                                  \
+        .text = "number of compromised node keys that verification tolerates (default: the "   \
+                "number in the genesis)"                                                       \
     }
 
 static const struct cli_option update_options[] = {
@@ -352,20 +361,23 @@ static const struct cli_option update_options[] = {
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "the trust file",
+     .text = "trust file to update",
      .variable = "TALLY_TRUST"},
     SOURCE_FROM_LOG,
     {.name = "out",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "write a new file, and leave the old one as it is"},
+     .text = "write the result to this new file and leave the original unchanged"},
     {.name = "expires",
      .type = CLI_TEXT,
      .argument = "TIME",
-     .text = "from when on the file must not be used: 2027-12-31 or 400d (default: as before)"},
-    {.name = "believe-admins",
+     .text = "expiry of the trust file: a date such as 2027-12-31, or a duration such as 400d "
+             "(default: unchanged)"},
+    {.name = "trust-admins",
      .type = CLI_FLAG,
-     .text = "too few of the members that the file knows are left: believe the administrators"},
+     .text = "if too few of the members in the trust file remain, trust the administrators' "
+             "signatures on the membership changes instead"},
+    {.name = "believe-admins", .type = CLI_FLAG, .text = "the former name of --trust-admins"},
     STOLEN_KEYS,
     AUDIT_JOBS,
     CLI_CA,
@@ -373,26 +385,30 @@ static const struct cli_option update_options[] = {
     CLI_JSON,
 };
 static const struct cli_exit update_exits[] = {
-    {TALLY_E_INVALID, "somebody has to decide: a group or the quorum needs a member who left"},
-    {TALLY_E_SPLIT_VIEW, "a fork: another tree, or other members, than the file remembers"},
-    {TALLY_E_QUORUM, "too few whom the file knows, or of today's members, signed the log"},
-    {TALLY_E_STALE, "the file has expired; or the log lost records that the file has seen"},
-    {TALLY_E_WRONG_LEDGER, "the log is of another ledger"},
+    {TALLY_E_INVALID, "the file must be edited by hand: a group or the quorum depends on a "
+                      "member that has left"},
+    {TALLY_E_SPLIT_VIEW,
+     "the log is a fork: its tree or its members conflict with the trust file"},
+    {TALLY_E_QUORUM,
+     "too few of the trust file's members, or of the current members, signed the log"},
+    {TALLY_E_STALE,
+     "the trust file has expired, or its saved checkpoint is larger than the log"},
+    {TALLY_E_WRONG_LEDGER, "the log belongs to another ledger"},
 };
 const struct cli_command command_trust_update = {
     .name = "trust update",
     .arguments = "",
     .options = update_options,
     .options_count = CLI_COUNT(update_options),
-    .summary = "bring a trust file to the members, keys and root keys of today",
+    .summary = "update a trust file to the current members, node keys and root keys",
     .description =
-        "Audits the whole log as 'tally audit' does, follows each change of the members, and "
-        "writes those of today into the file. Members whom the file knows must have signed the "
-        "log, as many as it asks for. Comments, URLs, witnesses from outside and groups of "
-        "one's own stay.\n\n"
-        "The file then remembers the tree that it was brought to: a later log must go on from "
-        "there. The old file is kept as FILE.N, N being the version of its members, for "
-        "receipts of that time.",
+        "Audits the whole log as 'tally audit' does, follows each membership change, and "
+        "writes the current members to the trust file. The log must be signed by as many of "
+        "the file's existing members as the file requires. Comments, URLs, external witnesses "
+        "and custom groups are preserved.\n\n"
+        "The updated file stores the size and root hash of the audited tree, and any later log "
+        "must extend that tree. If the membership changed, the previous file is kept as "
+        "FILE.N, where N is its membership version, for verifying older receipts.",
     .examples = "tally trust update --trust=acme.trust --from-log=acme-log\n"
                 "tally trust update --expires=400d",
     .exits = update_exits,
@@ -405,14 +421,14 @@ static const struct cli_option options[] = {
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "a trust file of the ledger; it says which ledger is meant",
+     .text = "an existing trust file, which identifies the ledger",
      .variable = "TALLY_TRUST"},
     SOURCE_FROM_LOG,
     {.name = "out",
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "the new trust file"},
+     .text = "file to write the new trust file to"},
     STOLEN_KEYS,
     AUDIT_JOBS,
     CLI_CA,
@@ -420,24 +436,27 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "more stolen keys than the members can tolerate"},
-    {TALLY_E_SPLIT_VIEW, "another tree than the one that the old file remembers"},
-    {TALLY_E_CONFLICT, "FILE exists"},
-    {TALLY_E_QUORUM, "too few of the members have signed the newest checkpoint: try again"},
-    {TALLY_E_WRONG_LEDGER, "the log is of another ledger than the old file"},
+    {TALLY_E_INVALID, "--stolen-keys is too large for the number of members"},
+    {TALLY_E_SPLIT_VIEW, "the log conflicts with the checkpoint saved in the old trust file"},
+    {TALLY_E_CONFLICT, "the output file already exists"},
+    {TALLY_E_QUORUM, "too few members have signed the newest checkpoint; try again"},
+    {TALLY_E_WRONG_LEDGER, "the log and the old trust file belong to different ledgers"},
 };
 const struct cli_command command_trust = {
     .name = "trust",
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "make a new trust file from a log, for who runs the ledger",
+    .summary = "create a new trust file from a log (for the ledger's operator)",
     .description =
-        "Audits the whole log as 'tally audit' does, takes the members and root keys that it "
-        "ends with, and demands that these members signed it.\n\n"
-        "This is for who runs the ledger, with a log from a node of their own: it believes the "
-        "administrators' keys, and a thief of these could make a history with other members. "
-        "'tally trust update' asks the members that the file knows, and keeps its other lines.",
+        "Audits the whole log as 'tally audit' does, and writes a trust file with the members "
+        "and root keys that are current at the end of the log. Those members must have signed "
+        "the log.\n\n"
+        "This command is for the ledger's operator, with a log from one of the operator's own "
+        "nodes. It trusts the administrators' keys, so an attacker who has compromised those "
+        "keys could forge a history with different members. Other users should run 'tally "
+        "trust update', which requires signatures from the members already in the trust file "
+        "and preserves the file's other lines.",
     .examples = "tally trust --old=acme.trust --from-log=acme-log --out=acme-2.trust",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

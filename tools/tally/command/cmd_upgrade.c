@@ -1,4 +1,5 @@
-/* cluster upgrade: the rules of the next feature level, once every voter knows them. */
+/* `tally cluster upgrade`: moves the ledger to the next feature level once every voter supports
+ * it. */
 #include <jansson.h>
 #include <string.h>
 
@@ -12,9 +13,9 @@
 
 enum { ONE_MS = 3000 };
 
-/* The signature of each member, by its place in the Config, that it knows the next level. */
+/* Each member's signed statement of support for the next level, in Config order. */
 struct voices {
-    uint32_t level; /* that one */
+    uint32_t level; /* the next level */
     const struct ledger_config *config;
     json_t *said[LIMIT_MEMBERS];
 };
@@ -35,8 +36,8 @@ static bool take_voice(void *context, struct tally_client *client)
     return true;
 }
 
-/* What the voters said, for the event. A voter that does not know the rules would stop, so all
- * of them are needed; without one the list is NULL. */
+/* Returns the voters' statements for the event, or NULL if one is missing. All are required,
+ * because a voter that does not support the new level would stop. */
 static json_t *support_of(struct cli *cli, const struct voices *voices)
 {
     const struct ledger_config *config = voices->config;
@@ -52,11 +53,10 @@ static json_t *support_of(struct cli *cli, const struct voices *voices)
                                                         "signature", voices->said[i]));
             continue;
         }
-        cli_note(
-            cli,
-            "%s does not say that it knows feature level %u: is it up, named by --cluster, "
-            "and its tallyd new enough?",
-            member->name, (unsigned)voices->level);
+        cli_note(cli,
+                 "%s has not confirmed that it supports feature level %u; check that it is "
+                 "running, is listed in --cluster and has a recent enough tallyd",
+                 member->name, (unsigned)voices->level);
         missing = true;
     }
     if (!missing) return list;
@@ -88,8 +88,8 @@ static void print_answer(struct cli *cli, const char *when, const json_t *answer
              json_string_value(json_object_get(answer, "why")));
 }
 
-/* Fill `changes` with everything serving whose exit status or end differs at the next level,
- * and print it unless JSON is wanted. */
+/* Fills `changes` with everything serving whose exit status or expiry differs at the next
+ * level, and prints the list unless --json is given. */
 static enum tally_err list_changes(struct cli *cli, struct tally_client *client, uint32_t level,
                                    json_t *changes)
 {
@@ -102,7 +102,8 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
     err = serving_each(cli, client, query, add_change, changes);
     if (err != TALLY_OK || cli_flag(cli, "json")) return err;
     if (json_array_size(changes) == 0)
-        out_line(cli, "changes", "none: everything that is serving keeps its answer");
+        out_line(cli, "changes",
+                 "none; the result stays the same for everything that is serving");
     json_array_foreach(changes, i, change)
     {
         serving_print(cli, "changes", change);
@@ -114,7 +115,7 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
 
 /* ---- the command ---- */
 
-/* `already`: nothing was left to do. */
+/* `already` is true if the ledger needed no upgrade. */
 static enum tally_err say_level(struct cli *cli, uint32_t level, bool already, json_t *changes)
 {
     const bool dry_run = cli_flag(cli, "dry-run");
@@ -124,8 +125,8 @@ static enum tally_err say_level(struct cli *cli, uint32_t level, bool already, j
                         json_pack("{s:i, s:b, s:b, s:O}", "feature_level", (int)level,
                                   "already", already, "dry_run", dry_run, "changes", changes));
     out_line(cli, "level", "the ledger is at feature level %u%s", (unsigned)level,
-             already   ? ", the newest that this program knows"
-             : dry_run ? "; without --dry-run this command upgrades it"
+             already   ? ", the newest that this program supports"
+             : dry_run ? "; run the command without --dry-run to upgrade it"
                        : "");
     return TALLY_OK;
 }
@@ -142,7 +143,8 @@ static enum tally_err upgrade(struct submit *submit, const struct members *now, 
     for (uint32_t i = 0; i < now->config.members_count; i++) json_decref(voices.said[i]);
     if (support == NULL)
         return cli_failf(submit->cli, TALLY_E_LEVEL,
-                         "nothing was sent: not every voter knows feature level %u",
+                         "the upgrade was not submitted because not every voter has confirmed "
+                         "support for feature level %u",
                          (unsigned)voices.level);
     (void)snprintf(subject, sizeof subject, "ledger/%s", now->status->ledger);
     draft = json_pack("{s:s, s:{s:i, s:o}}", "subject", subject, "ledger_upgraded",
@@ -204,7 +206,8 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err;
 
     if (!cli_flag(cli, "dry-run") && cli_text(cli, "key") == NULL) {
-        (void)cli_failf(cli, TALLY_E_INVALID, "--key=FILE is missing");
+        (void)cli_failf(cli, TALLY_E_INVALID,
+                        "--key=FILE is required unless --dry-run is given");
         return (enum tally_err)CLI_USAGE;
     }
     changes = json_array();
@@ -218,10 +221,10 @@ static const struct cli_option options[] = {
     {.name = "key",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "secret key of a principal with the role admin; not needed with --dry-run"},
+     .text = "secret key of a principal with the admin role; not needed with --dry-run"},
     {.name = "dry-run",
      .type = CLI_FLAG,
-     .text = "list the answers that would change, and record nothing"},
+     .text = "list the 'tally check' results that would change, and record nothing"},
     SIGNERS_WITH,
     SIGNERS_AS_ROOT,
     SUBMIT_RECEIPT,
@@ -233,25 +236,26 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_TIMEOUT, "not done in time; run the same command again"},
+    {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},
     SUBMIT_DENIED,
-    {TALLY_E_SIGNERS, "signatures are missing; the .pending file goes to who must sign next"},
-    {TALLY_E_LEVEL, "a voter does not know the next feature level"},
+    {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},
+    {TALLY_E_LEVEL, "a voter does not support the next feature level"},
 };
 const struct cli_command command_cluster_upgrade = {
     .name = "cluster upgrade",
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "let the rules of the next feature level begin",
+    .summary = "upgrade the ledger to the next feature level",
     .description =
-        "A new tallyd decides by the old rules until all voters run it and this command says "
-        "so. It "
-        "asks each node of --cluster for its word, and records ledger.upgraded with the words "
-        "of all "
-        "voters. There is no way back: an older tallyd does not start on this ledger any "
-        "more.\n\nBefore the step from level 3 to level 4, it lists everything serving whose "
-        "answer will change. It asks for no confirmation, so run it with --dry-run first.",
+        "A newer tallyd keeps applying the rules of the ledger's current feature level until "
+        "every voter runs it and you run this command. The command collects a signed statement "
+        "of support from each node in --cluster, and records a ledger.upgraded event with the "
+        "statements of all voters. An upgrade cannot be undone: afterwards, an older tallyd "
+        "refuses to start on this ledger.\n\n"
+        "Before upgrading from level 3 to level 4, the command lists every serving artifact "
+        "whose 'tally check' result will change. It does not ask for confirmation, so run it "
+        "with --dry-run first.",
     .examples = "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --dry-run\n"
                 "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "
                 "--with=admin2 --ack=committed",

@@ -8,17 +8,19 @@
 
 enum { SILENT_MS = 1000, ARENA_SIZE_MAX = 4 * 1024 * 1024, NAMES_SIZE = 256 };
 
-/* Why a voter does not take part, and what to do: the words around the names. */
+/* The reasons why a voter is unavailable. `advice` holds the text that is printed before and
+ * after the names of the affected voters. */
 enum fault { DOWN, FULL, LATE, LOST, READS, OTHER, UNHEARD, FAULTS };
 
 static const char *const advice[FAULTS][2] = {
     [DOWN] = {"start ", ""},
-    [FULL] = {"free space on ", ""},
-    [LATE] = {"look at the clock of ", ""},
-    [LOST] = {"wait for ", ", which gets back what it lost"},
-    [READS] = {"wait until the ledger is read at ", ""},
-    [OTHER] = {"look at what ", " says of itself"},
-    [UNHEARD] = {"the leader does not hear ", ": address, firewall, or it begins just now"},
+    [FULL] = {"free disk space on ", ""},
+    [LATE] = {"check the clock on ", ""},
+    [LOST] = {"wait for ", " to recover the lost part of the log"},
+    [READS] = {"wait for the ledger to be loaded on ", ""},
+    [OTHER] = {"check the problem reported by ", ""},
+    [UNHEARD] = {"the leader has no contact with ",
+                 " (check the address and firewall, or wait if the node has just started)"},
 };
 
 struct some {
@@ -26,12 +28,12 @@ struct some {
     char names[NAMES_SIZE];
 };
 
-/* The voters as one node sees them, and those that do not take part. */
+/* One node's view of the voters, with the faulty ones grouped by reason. */
 struct voters {
     const struct tally_status_result *view;
     uint32_t count, working, needed;
     struct some faulty[FAULTS];
-    uint32_t absent; /* set of places in view->members: all of these */
+    uint32_t absent; /* unavailable voters, as a bit set over view->members */
 };
 
 static void add(struct some *some, const char *name)
@@ -42,7 +44,7 @@ static void add(struct some *some, const char *name)
                    some->count++ == 0 ? "" : ", ", name);
 }
 
-/* Did this node hear the member lately? */
+/* Returns whether this node has had recent contact with the member. */
 static bool hears(const struct tally_status_result *status, uint32_t id)
 {
     for (size_t i = 0; i < status->members_count; i++) {
@@ -55,7 +57,7 @@ static bool hears(const struct tally_status_result *status, uint32_t id)
     return false;
 }
 
-/* The leader's word counts; without it that of anyone. */
+/* Uses the leader's view if there is one; otherwise contact with any node counts. */
 static bool is_heard(const struct nodes *nodes, const struct tally_status_result *leader,
                      uint32_t id)
 {
@@ -65,7 +67,7 @@ static bool is_heard(const struct nodes *nodes, const struct tally_status_result
     return false;
 }
 
-/* What it lacks to be of use as the leader; FAULTS: nothing. */
+/* Returns the fault that keeps the node from working as leader, or FAULTS if it has none. */
 static enum fault fault_of(const struct tally_status_result *status)
 {
     switch (status->trouble_kind) {
@@ -83,7 +85,7 @@ static enum fault fault_of(const struct tally_status_result *status)
     case TALLY_TROUBLE_BLOCK_EARLY:
     case TALLY_TROUBLE_ASKS:
         return FAULTS;
-    default: /* in words alone */
+    default: /* the problem, if any, is reported only as text */
         return status->trouble[0] == '\0' ? FAULTS : OTHER;
     }
 }
@@ -111,7 +113,7 @@ static void look_at_voters(const struct nodes *nodes, const struct tally_status_
     voters->needed = voters->count / 2 + 1;
 }
 
-/* Can those who take part cosign what the publication policy asks for? */
+/* Returns whether the available voters can satisfy the publication policy. */
 static bool is_published(const struct voters *voters, struct arena *arena)
 {
     const struct tally_status_result *view = voters->view;
@@ -135,14 +137,14 @@ static bool is_published(const struct voters *voters, struct arena *arena)
     return trust_satisfied(trust, working);
 }
 
-/* ---- words ----------------------------------------------------------------------------- */
+/* ---- messages -------------------------------------------------------------------------- */
 
 static void part(struct text *text, const char *before, const char *names, const char *after)
 {
     text_put(text, "%s%s%s%s", text->at > 0 ? "; " : "", before, names, after);
 }
 
-/* Enough voters run, and nobody leads: who hears too few of the others? */
+/* A quorum is running but has no leader: names the voters that reach too few of the others. */
 static void advise_election(const struct nodes *nodes, const struct voters *voters,
                             struct text *todo)
 {
@@ -160,11 +162,13 @@ static void advise_election(const struct nodes *nodes, const struct voters *vote
         if (heard < voters->needed) add(&alone, member->name);
     }
     if (alone.count > 0)
-        part(todo, "too few of the others are heard by ", alone.names, ": address or firewall");
+        part(todo, "too few other voters are reachable from ", alone.names,
+             " (check the addresses and firewalls)");
     else
         part(todo,
-             "ask again; if it stays so, look for disks and clocks below, and in the logs", "",
-             "");
+             "try again; if there is still no leader, check the node list and the nodes' logs "
+             "for disk or clock problems",
+             "", "");
 }
 
 static void say_taken(const struct tally_status_result *newest, const struct voters *voters,
@@ -172,17 +176,18 @@ static void say_taken(const struct tally_status_result *newest, const struct vot
 {
     struct arena *arena = NULL;
 
-    text_put(why, "taken: %s leads, %u of %u voters work, ",
+    text_put(why, "accepted: %s is the leader, %u of %u voters are available, ",
              nodes_name(newest, newest->leader_id), (unsigned)voters->working,
              (unsigned)voters->count);
     if (voters->count == 1)
-        text_put(why, "there is no other");
+        text_put(why, "so there is no redundancy");
     else if (voters->working == voters->needed)
-        text_put(why, "none of them may fail");
+        text_put(why, "so no further failure can be tolerated");
     else
-        text_put(why, "%u of them may fail", (unsigned)(voters->working - voters->needed));
+        text_put(why, "so %u may fail", (unsigned)(voters->working - voters->needed));
     if (voters->absent == 0 || arena_open(ARENA_SIZE_MAX, &arena) != TALLY_OK) return;
-    if (!is_published(voters, arena)) text_put(why, "; receipts wait for the others");
+    if (!is_published(voters, arena))
+        text_put(why, "; receipts are delayed until more voters are available");
     arena_close(arena);
 }
 
@@ -200,19 +205,20 @@ static void judge(const struct nodes *nodes, struct health *health, struct text 
     for (int i = 0; i < FAULTS; i++)
         if (voters.faulty[i].count > 0)
             part(todo, advice[i][0], voters.faulty[i].names, advice[i][1]);
-    /* Whoever hears a leader that does not answer us: a majority follows it. */
+    /* If a node follows a leader that we cannot reach, assume that the leader has a quorum. */
     if (newest != NULL && leader == NULL && voters.working < voters.needed)
         voters.working = voters.needed;
     health->err = TALLY_E_QUORUM;
     if (leader != NULL && fault_of(leader) != FAULTS) {
         health->err = TALLY_E_BUSY;
-        text_put(why, "not taken: %s leads, and %s", leader->node_name, leader->trouble);
+        text_put(why, "not accepted: the leader %s has a problem: %s", leader->node_name,
+                 leader->trouble);
     } else if (voters.working < voters.needed) {
-        text_put(why, "not taken: %u of %u voters %s, and it takes %u",
+        text_put(why, "not accepted: %u of %u voters %s available, but a quorum needs %u",
                  (unsigned)voters.working, (unsigned)voters.count,
-                 voters.working == 1 ? "works" : "work", (unsigned)voters.needed);
+                 voters.working == 1 ? "is" : "are", (unsigned)voters.needed);
     } else if (newest == NULL) {
-        text_put(why, "not taken: %u of %u voters run, and none leads",
+        text_put(why, "not accepted: %u of %u voters are available, but there is no leader",
                  (unsigned)voters.working, (unsigned)voters.count);
         advise_election(nodes, &voters, todo);
     } else {
@@ -232,7 +238,8 @@ void health_of(const struct nodes *nodes, struct health *health)
         return;
     }
     health->err = nodes->list[0].err;
-    text_put(&why, "not taken, as far as can be seen: no node answers");
-    text_put(&todo,
-             "start the nodes; or is --cluster another ledger's, or a firewall between?");
+    text_put(&why, "probably not accepted: no node responds");
+    text_put(
+        &todo,
+        "start the nodes; if they are running, check --cluster and any firewall in between");
 }

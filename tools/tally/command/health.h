@@ -1,18 +1,20 @@
-/* health - does the ledger take events, and if not, why and what to do? Told from the answers
- * of its nodes, by the same rules for `tally cluster status` and `watch`.
+/* health - Determines from the nodes' status responses whether the ledger accepts events and,
+ * if it does not, the reason and the remedy.
  *
- * No input or output; nothing is kept. */
+ * `tally cluster status` and `tally cluster watch` both use it. It does no I/O and keeps no
+ * state. */
 #ifndef COMMAND_HEALTH_H
 #define COMMAND_HEALTH_H
 
 #include "command/nodes.h"
 
 struct health {
-    /* TALLY_OK: it takes events. TALLY_E_QUORUM: too few voters work together.
-     * TALLY_E_BUSY: for want of space. Others: nobody answered, and this is why. */
+    /* TALLY_OK: the ledger accepts events. TALLY_E_QUORUM: there is no quorum or no leader.
+     * TALLY_E_BUSY: the leader has a problem, such as a full disk. Any other value: no node
+     * responded, and this is the first node's error. */
     enum tally_err err;
-    char why[512];  /* one line, without a full stop */
-    char todo[512]; /* the same; "": nothing */
+    char why[512];  /* the diagnosis: one line without a full stop */
+    char todo[512]; /* the remedy, in the same form; "" if there is none */
 };
 
 void health_of(const struct nodes *nodes, struct health *ret_health);

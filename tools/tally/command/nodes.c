@@ -33,7 +33,7 @@ static void ask(void *argument)
     tally_client_close(client);
 }
 
-/* All at once: those that are down cost the time of one. */
+/* Queries in parallel, so that unreachable nodes cost one timeout in total. */
 enum tally_err nodes_ask(struct nodes *nodes)
 {
     struct pool *pool = NULL;

@@ -1,6 +1,6 @@
-/* nodes - what each node of --cluster says of itself, all asked at once.
+/* nodes - Queries the status of every node in --cluster in parallel.
  *
- * One thread calls these; the questions have threads of their own. */
+ * Call these functions from one thread. nodes_ask() uses one worker thread per node. */
 #ifndef COMMAND_NODES_H
 #define COMMAND_NODES_H
 
@@ -14,8 +14,8 @@ struct node {
     struct cli *cli;
     const char *url; /* `url_size` characters of --cluster */
     size_t url_size;
-    const struct tally_status_result *status; /* NULL: no answer */
-    struct tally_diag diag;                   /* and why */
+    const struct tally_status_result *status; /* NULL: no response */
+    struct tally_diag diag;                   /* why there was no response */
     enum tally_err err;
     uint32_t timeout_ms;
 };
@@ -25,20 +25,20 @@ struct nodes {
     size_t count;
 };
 
-/* Those that the command line names; none has been asked yet. */
+/* Returns the nodes listed in --cluster, without querying them. */
 struct nodes nodes_named(struct cli *cli, uint32_t timeout_ms);
-/* Ask them, each for its time at most. Give the answers back before you ask again.
+/* Queries every node, each with its own timeout. Call nodes_free() before querying again.
  * Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err nodes_ask(struct nodes *nodes);
 void nodes_free(struct nodes *nodes);
 
-/* The answer with the highest term that knows a leader; NULL if none does. */
+/* Returns the response with the highest term among those that name a leader, or NULL. */
 const struct tally_status_result *nodes_newest(const struct nodes *nodes);
-/* The first answer; NULL: nobody answered. */
+/* Returns the first response, or NULL if no node responded. */
 const struct tally_status_result *nodes_first(const struct nodes *nodes);
-/* That of the member with this id; NULL: it was not asked, or gave none. */
+/* Returns the response of member `id`, or NULL if it was not queried or did not respond. */
 const struct tally_status_result *nodes_answer(const struct nodes *nodes, uint32_t id);
-/* The name of a member in what a node says; "" when it knows none with this id. */
+/* Returns the name of member `id` in a status response, or "" if it is not listed. */
 const char *nodes_name(const struct tally_status_result *status, uint32_t id);
 
 #endif

@@ -23,13 +23,13 @@ static void on_end(int signal)
     ended = 1;
 }
 
-/* ---- a terminal ------------------------------------------------------------------------ */
+/* ---- terminal display ------------------------------------------------------------------ */
 
 struct screen {
     struct cli *cli;
     bool has_keys; /* standard input is a terminal, too */
     struct termios before;
-    uint64_t records, at_ms; /* at the last look */
+    uint64_t records, at_ms; /* at the previous poll */
 };
 
 static void open_screen(struct screen *screen)
@@ -43,7 +43,7 @@ static void open_screen(struct screen *screen)
         keys.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
         (void)tcsetattr(STDIN_FILENO, TCSANOW, &keys);
     }
-    (void)fputs("\033[2J\033[?25l", screen->cli->out); /* an empty one, without its cursor */
+    (void)fputs("\033[2J\033[?25l", screen->cli->out); /* clear the screen, hide the cursor */
 }
 
 static void close_screen(struct screen *screen)
@@ -53,7 +53,7 @@ static void close_screen(struct screen *screen)
     if (screen->has_keys) (void)tcsetattr(STDIN_FILENO, TCSANOW, &screen->before);
 }
 
-/* The picture over the last one, cut where the terminal ends. */
+/* Draws the text over the previous frame, clipped to the size of the terminal. */
 static void draw(FILE *out, const char *text)
 {
     struct winsize size = {0};
@@ -72,7 +72,7 @@ static void draw(FILE *out, const char *text)
     (void)fflush(out);
 }
 
-/* Records a second since the last look. */
+/* Prints the records per second since the previous poll. */
 static void print_rate(struct screen *screen, const struct nodes *nodes)
 {
     const struct tally_status_result *status = nodes_newest(nodes);
@@ -81,7 +81,7 @@ static void print_rate(struct screen *screen, const struct nodes *nodes)
 
     if (screen->at_ms > 0 && now_ms > screen->at_ms && records >= screen->records &&
         screen->records > 0)
-        out_line(screen->cli, "rate", "%llu records a second",
+        out_line(screen->cli, "rate", "%llu records per second",
                  (unsigned long long)((records - screen->records) * 1000 /
                                       (now_ms - screen->at_ms)));
     screen->records = records;
@@ -101,7 +101,7 @@ static enum tally_err show(struct screen *screen, const struct nodes *nodes,
         print(cli, nodes, health);
         (void)fputc('\n', cli->out);
         print_rate(screen, nodes);
-        out_line(cli, "now", "%s; q ends", out_time_ms(clock_wall_ms(), time));
+        out_line(cli, "now", "%s (press q to quit)", out_time_ms(clock_wall_ms(), time));
         (void)fclose(cli->out);
     }
     cli->out = terminal;
@@ -111,9 +111,9 @@ static enum tally_err show(struct screen *screen, const struct nodes *nodes,
     return TALLY_OK;
 }
 
-/* ---- lines ----------------------------------------------------------------------------- */
+/* ---- line output ----------------------------------------------------------------------- */
 
-/* What changed, when it is another state than the last one. */
+/* Prints one line if the health differs from the previous poll. */
 static enum tally_err tell(struct cli *cli, const struct health *health, struct health *last)
 {
     char time[OUT_TIME_SIZE];
@@ -139,9 +139,9 @@ static enum tally_err tell(struct cli *cli, const struct health *health, struct 
     return fflush(cli->out) == 0 ? TALLY_OK : cli_fail(cli, TALLY_E_IO, NULL);
 }
 
-/* ---- both ------------------------------------------------------------------------------ */
+/* ---- polling loop ---------------------------------------------------------------------- */
 
-/* Until the next second begins; true: q was pressed. */
+/* Waits until `until_ms`. Returns true if the user pressed q. */
 static bool wait_for_key(bool has_keys, uint64_t until_ms)
 {
     struct pollfd keys = {.fd = has_keys ? STDIN_FILENO : -1, .events = POLLIN};

@@ -22,14 +22,15 @@ struct audit {
     struct pool *pool;
     struct tiles_builder builder; /* the tree of the leaves that were read */
     struct audit_window windows[WINDOWS];
-    struct audit_window *now; /* the one that is replayed */
+    struct audit_window *now; /* the window being replayed */
     struct progress progress;
-    bool told; /* the sink has asked the state */
+    bool told; /* the sink's `state` callback has run */
 };
 
 /* ---- faults -------------------------------------------------------------------------- */
 
-/* Keep the fault with the smallest index; one without an index only when there is no other. */
+/* Keeps the fault with the smallest record index. A fault without an index is kept only if
+ * there is no other. */
 static enum tally_err fault(struct audit *audit, enum tally_err err, bool has_index,
                             uint64_t index, const struct tally_diag *diag)
 {
@@ -68,14 +69,16 @@ static enum tally_err compare_tile(void *context, uint32_t level, uint64_t index
     for (uint32_t i = 0; err == TALLY_OK && i < width; i++) {
         if (hash_equal(&there[i], &hashes[i])) continue;
         tiles_path((int)level, index, width, path);
-        tally_diag_set(diag, "%s: hash %u is not that of the records from this one on", path,
-                       (unsigned)i);
+        tally_diag_set(
+            diag,
+            "%s: hash %u does not match the records that it covers, which start at this record",
+            path, (unsigned)i);
         err = fault_at(audit, TALLY_E_PROOF, (index * TILES_WIDTH + i) << level * 8, diag);
     }
     return err;
 }
 
-/* The trust file remembers a tree that was verified before. */
+/* The audited tree must extend the checkpoint saved in the trust file. */
 static enum tally_err check_seen(struct audit *audit)
 {
     const struct trust *trust = audit->options->source->trust;
@@ -88,12 +91,14 @@ static enum tally_err check_seen(struct audit *audit)
     }
     tiles_root(&audit->builder, &root);
     if (hash_equal(&root, &trust->checkpoint_root)) return TALLY_OK;
-    tally_diag_set(&diag, "two trees of %" PRIu64 " records: this one, and the trust file's",
+    tally_diag_set(&diag,
+                   "the log's root hash at size %" PRIu64
+                   " differs from the checkpoint saved in the trust file",
                    trust->checkpoint_size);
     return fault_at(audit, TALLY_E_SPLIT_VIEW, audit->builder.size - 1, &diag);
 }
 
-/* Whose ledger is it that genesis began? */
+/* Checks that the genesis, the checkpoint and the trust file belong to the same ledger. */
 static enum tally_err check_ledger(struct audit *audit)
 {
     const struct source *source = audit->options->source;
@@ -105,13 +110,14 @@ static enum tally_err check_ledger(struct audit *audit)
     *ledger_id = *replay_ledger_id(audit->replay);
     genesis_origin(replay_ledger_name(audit->replay), ledger_id, origin);
     if (!bytes_equal(checkpoint->origin, bytes_of(origin, strlen(origin)))) {
-        tally_diag_set(&diag, "the genesis of %s, under a checkpoint of %.*s", origin,
-                       (int)checkpoint->origin.size, (const char *)checkpoint->origin.data);
+        tally_diag_set(
+            &diag, "the genesis belongs to ledger %s, but the checkpoint belongs to %.*s",
+            origin, (int)checkpoint->origin.size, (const char *)checkpoint->origin.data);
         return fault_at(audit, TALLY_E_WRONG_LEDGER, 0, &diag);
     }
     if (source->trust == NULL || hash_equal(&source->trust->ledger_id, ledger_id))
         return TALLY_OK;
-    tally_diag_set(&diag, "not the ledger of the trust file");
+    tally_diag_set(&diag, "the log and the trust file belong to different ledgers");
     return fault_at(audit, TALLY_E_WRONG_LEDGER, 0, &diag);
 }
 
@@ -129,7 +135,8 @@ static enum tally_err check_end(struct audit *audit)
     if (hash_equal(&audit->result->root, &checkpoint->root)) return TALLY_OK;
     bytes_hex(audit->result->root.bytes, 32, made);
     bytes_hex(checkpoint->root.bytes, 32, said);
-    tally_diag_set(&diag, "the records have the root %s, the checkpoint says %s", made, said);
+    tally_diag_set(&diag, "the records have the root hash %s, but the checkpoint has %s", made,
+                   said);
     return fault(audit, TALLY_E_PROOF, false, 0, &diag);
 }
 
@@ -164,7 +171,7 @@ static void count(struct audit_result *result, const struct record *record)
     if (record->event.cut) result->cut++;
 }
 
-/* Once, when the moment that the sink asks for has come. */
+/* Calls the sink's `state` callback once, when the requested time has been reached. */
 static enum tally_err tell_state(struct audit *audit, bool come)
 {
     const struct audit_sink *sink = audit->options->sink;
@@ -196,7 +203,8 @@ static enum tally_err replay_item(struct audit *audit, const struct replay_item 
     return audit->options->sink->record(audit->options->sink->context, item);
 }
 
-/* Is all judged that is wanted? A batch is judged when its last record is there. */
+/* Returns whether all requested records have been checked. A batch is checked only when its
+ * last record has been replayed. */
 static bool enough(const struct audit *audit)
 {
     const uint64_t until = audit->options->until;
@@ -228,9 +236,9 @@ static enum tally_err replay_window(struct audit *audit, const struct audit_wind
     if (err != TALLY_OK || enough(audit)) return err;
     if (window->err != TALLY_OK)
         return fault_at(audit, window->err, window->end, &window->diag);
-    /* The items of a batch stay for two windows; no honest one needs more. */
+    /* The items of a batch are kept for two windows, which is enough for any valid batch. */
     if (replay_waits(audit->replay) && replay_size(audit->replay) < window->first) {
-        tally_diag_set(&diag, "it begins a batch that is larger than a block");
+        tally_diag_set(&diag, "the record starts a batch that is larger than a block");
         return fault_at(audit, TALLY_E_MISMATCH, replay_size(audit->replay), &diag);
     }
     return TALLY_OK;
@@ -238,7 +246,7 @@ static enum tally_err replay_window(struct audit *audit, const struct audit_wind
 
 /* ---- windows ------------------------------------------------------------------------- */
 
-/* Signatures of a window that were still being verified. */
+/* Waits for the window's signature checks and records the first failure. */
 static enum tally_err end_verify(struct audit *audit, struct audit_window *window)
 {
     const struct replay_signature *failed;
@@ -249,11 +257,11 @@ static enum tally_err end_verify(struct audit *audit, struct audit_window *windo
     failed = audit_window_failed(window);
     if (failed == NULL) return TALLY_OK;
     bytes_hex(failed->key_id.bytes, 32, key_id);
-    tally_diag_set(&diag, "the signature by key %s does not verify", key_id);
+    tally_diag_set(&diag, "the signature by key %s is invalid", key_id);
     return fault_at(audit, TALLY_E_SIGNATURE, failed->index, &diag);
 }
 
-/* Read the window at `first`, and let it be decoded. */
+/* Reads the window that starts at record `first`, and starts decoding it. */
 static enum tally_err begin_window(struct audit *audit, struct audit_window *window,
                                    uint64_t first)
 {
@@ -279,7 +287,8 @@ static enum tally_err run_windows(struct audit *audit)
         if (err != TALLY_OK) return err;
         pool_wait(audit->pool, &audit->now->decode);
         err = replay_window(audit, audit->now);
-        /* Also after a fault: a signature before it may be the first one. */
+        /* Verify even after a fault, because an earlier record may have an invalid
+         * signature. */
         const enum tally_err verify = audit_window_verify(audit->now, audit->pool);
         if (err == TALLY_OK) err = verify;
     }
@@ -308,7 +317,7 @@ static enum tally_err run(struct audit *audit)
     return audit->result->err != TALLY_OK ? audit->result->err : err;
 }
 
-/* What the sink asks of the replay. */
+/* Builds the replay callbacks that the audit's sink needs. */
 static struct replay_sink sink_of(struct audit *audit)
 {
     const struct audit_sink *sink = audit->options->sink;

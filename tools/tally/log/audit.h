@@ -1,12 +1,12 @@
-/* audit - a whole log checked from genesis: bytes, tree, signatures, decisions.
+/* audit - Verifies a whole log from genesis: encoding, Merkle tree, signatures and decisions.
  *
- * Windows of pages go through three stages: decode and hash (all cores), replay in order
- * (node/ledger/replay.h, one thread), verify signatures (all cores). A window is replayed while
- * the next one is decoded and the one before is verified, so that memory is three windows and
- * the state. The record with the smallest index is named as the first fault: what comes before
- * it was checked, what comes after it was not.
+ * The log is read in windows of pages, which pass through a three-stage pipeline: decoding and
+ * hashing (all cores), replay in order (node/ledger/replay.h, one thread), and signature
+ * verification (all cores). One window is replayed while the next is decoded and the previous
+ * one is verified, so memory use is three windows plus the ledger state.
  *
- * One audit at a time for each struct. */
+ * The audit reports the fault with the smallest record index. The records before it have been
+ * checked; those after it have not. Each struct serves one audit at a time. */
 #ifndef LOG_AUDIT_H
 #define LOG_AUDIT_H
 
@@ -19,26 +19,26 @@
 #include "ledger/replay.h"
 #include "log/source.h"
 
-/* Option of commands that audit: audit_threads reads it. */
+/* The --jobs option of commands that audit. audit_threads() reads it. */
 #define AUDIT_JOBS                                                                             \
     {                                                                                          \
         .name = "jobs", .type = CLI_NUMBER, .min = 1, .max = POOL_THREADS_MAX,                 \
-        .argument = "N", .text = "threads (default: one for each core)"                        \
+        .argument = "N", .text = "number of worker threads (default: one per core)"            \
     }
 
-/* Gets every record in order, once it was replayed. Nothing of it is to be believed before
- * audit_run has returned TALLY_OK: signatures are verified later than records are replayed, and
- * the root comes last. The item lives until the function returns. Errors end the audit, and are
- * its return value without a fault. */
+/* Callbacks that receive every record in order, after it has been replayed. Do not trust the
+ * records until audit_run() returns TALLY_OK: signatures are verified after replay, and the
+ * root hash is checked last. An item is valid only during the call. If a callback returns an
+ * error, audit_run() stops and returns that error without reporting a fault. */
 struct audit_sink {
     void *context;
     enum tally_err (*record)(void *context, const struct replay_item *item);
-    /* The decision on record `asked`, as in struct replay_sink; NULL: nobody asks. */
+    /* Optional. Receives the decision on record `asked`, as in struct replay_sink. */
     enum tally_err (*decision)(void *context, const struct replay_decision *decision);
     uint64_t asked;
-    /* The state can be asked; NULL: nobody wants to. It is that before the first record whose
-     * time is `state_ms` or later; where there is none, or for 0, that of the whole log, and
-     * everything is checked. */
+    /* Optional. Called once with the state just before the first record whose time is
+     * `state_ms` or later. If there is no such record, or `state_ms` is 0, it is called with
+     * the final state after all checks have passed. */
     enum tally_err (*state)(void *context, struct ledger_replay *replay);
     uint64_t state_ms;
 };
@@ -47,36 +47,36 @@ struct audit_options {
     struct cli *cli; /* for the progress line */
     struct source *source;
     uint32_t threads;
-    const struct audit_sink *sink; /* NULL: nobody wants the records */
-    uint64_t until; /* stop when record until - 1 is judged; 0: go on to the end */
+    const struct audit_sink *sink; /* optional */
+    uint64_t until;                /* stop after checking record until - 1; 0: check all */
 };
-/* The option --jobs of the command, or one for each core. */
+/* Returns the value of --jobs, or by default the number of cores. */
 uint32_t audit_threads(const struct cli *cli);
 
 struct audit_result {
     uint64_t size; /* records that were replayed */
     uint64_t events, allowed, denied, cut, voids, configs;
-    uint64_t signatures; /* of events, verified */
-    bool whole;          /* all records, and their root is the checkpoint's */
+    uint64_t signatures; /* event signatures that were verified */
+    bool whole;          /* the audit reached the size of the checkpoint */
     struct tally_hash ledger_id, root;
     double seconds;
 
-    /* Not TALLY_OK: the first thing that is wrong. */
+    /* The first fault, or TALLY_OK. */
     enum tally_err err;
-    bool has_index; /* it is about a record: */
+    bool has_index; /* the fault concerns the record at `index` */
     uint64_t index;
-    struct tally_diag diag; /* what it should be, or which file */
+    struct tally_diag diag; /* the expected content, or the file concerned */
 };
 
-/* Check everything. Only TALLY_E_NO_MEMORY and errors of the sink are returned without a fault
- * in *ret_result; else the return value is ret_result->err:
- *   TALLY_OK              the log is what its records say
- *   TALLY_E_MALFORMED     a record or event is not canonical; a bundle or tile is not whole
- *   TALLY_E_PROOF         records, tiles and checkpoint do not fit together
- *   TALLY_E_SIGNATURE     a signature of an event does not verify
- *   TALLY_E_SPLIT_VIEW    another tree than the one that the trust file remembers
- *   TALLY_E_WRONG_LEDGER  the checkpoint or the trust file is another ledger's
- *   others                of replay_push and source_page */
+/* Runs the audit. TALLY_E_NO_MEMORY and errors from the sink are returned without a fault in
+ * *ret_result. Otherwise the return value equals ret_result->err:
+ *   TALLY_OK              the log is valid
+ *   TALLY_E_MALFORMED     a record or event is not canonical, or a bundle or tile is incomplete
+ *   TALLY_E_PROOF         the records, tiles and checkpoint are inconsistent
+ *   TALLY_E_SIGNATURE     an event's signature is invalid
+ *   TALLY_E_SPLIT_VIEW    the tree conflicts with the checkpoint saved in the trust file
+ *   TALLY_E_WRONG_LEDGER  the checkpoint or the trust file belongs to another ledger
+ * Errors from replay_push() and source_page() are passed on. */
 TALLY_NODISCARD enum tally_err audit_run(const struct audit_options *options,
                                          struct audit_result *ret_result);
 

@@ -73,9 +73,11 @@ static void decode(void *argument)
     for (; part->err == TALLY_OK && part->decoded < page->count; part->decoded++) {
         const uint32_t i = part->decoded;
 
-        /* The tile first: it says more of a changed byte than what the byte breaks. */
+        /* Check the tile first: a hash mismatch explains corruption better than a decode
+         * error. */
         if (page->has_tile && !hash_equal(&hashes[i], &page->tile[i])) {
-            tally_diag_set(&part->diag, "its bytes do not have the hash that the tile has");
+            tally_diag_set(&part->diag,
+                           "the record's hash does not match the hash in its tile");
             part->err = TALLY_E_PROOF;
             return;
         }

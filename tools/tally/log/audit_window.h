@@ -1,7 +1,9 @@
-/* audit_window - one window of an audit: pages, what was decoded of them, their signatures.
+/* audit_window - One unit of work in the audit pipeline: a run of pages, their decoded records
+ * and their signatures.
  *
- * The thread of the audit owns it; between audit_window_decode and the wait for `decode` the
- * pool's threads own the parts, and likewise the checks for `verify`. */
+ * The audit's thread owns the window. The pool's threads own the parts from
+ * audit_window_decode() until the wait on `decode` returns, and own the checks from
+ * audit_window_verify() until the wait on `verify` returns. */
 #ifndef LOG_AUDIT_WINDOW_H
 #define LOG_AUDIT_WINDOW_H
 
@@ -10,10 +12,10 @@
 #include "log/source.h"
 
 enum {
-    /* A batch has at most 4,096 events: it then lies in two windows, not in three. */
+    /* A batch has at most 4,096 events, so it spans at most two windows. */
     AUDIT_PAGES = 18,
-    AUDIT_WINDOW_SIZE = 16 * 1024 * 1024, /* after so many bytes no further page is read */
-    AUDIT_CHECK_SIGNATURES = 32,          /* in one task */
+    AUDIT_WINDOW_SIZE = 16 * 1024 * 1024, /* stop reading pages after this many bytes */
+    AUDIT_CHECK_SIGNATURES = 32,          /* per pool task */
 };
 _Static_assert((AUDIT_PAGES - 1) * TILES_WIDTH >= LIMIT_BLOCK_EVENTS,
                "two windows hold a batch");
@@ -27,18 +29,18 @@ struct audit_part {
     struct tally_diag diag;
 };
 
-/* Signatures from .. to - 1 of a window. */
+/* One pool task, which verifies a range of the window's signatures. */
 struct audit_check {
     const struct replay_signature *signatures;
     uint32_t count;
-    uint32_t failed; /* the first one that does not verify; count: none */
+    uint32_t failed; /* index of the first invalid signature; `count` if all are valid */
 };
 
 struct audit_window {
-    uint64_t first, end; /* records */
+    uint64_t first, end; /* range of record indexes */
     struct audit_part parts[AUDIT_PAGES];
     uint32_t parts_count;
-    enum tally_err err; /* of reading the page at `end` */
+    enum tally_err err; /* from reading the page at `end` */
     struct tally_diag diag;
     struct replay_signature *signatures;
     size_t signatures_count, signatures_capacity;
@@ -47,20 +49,20 @@ struct audit_window {
     struct pool_group decode, verify;
 };
 
-/* Read pages from record `first` on, until the window or the log is full. What fails is in
- * window->err. */
+/* Reads pages from record `first` until the window is full or the log ends. An error is stored
+ * in window->err. */
 void audit_window_load(struct audit_window *window, struct source *source, uint64_t first);
-/* Decode them all on the pool. */
+/* Starts decoding all pages on the pool. */
 void audit_window_decode(struct audit_window *window, struct pool *pool);
-/* Errors: TALLY_E_NO_MEMORY. */
+/* Queues a signature for verification. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err audit_window_add(struct audit_window *window,
                                                 const struct replay_signature *signature);
-/* Verify all signatures on the pool. Errors: TALLY_E_NO_MEMORY. */
+/* Starts verifying all queued signatures on the pool. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err audit_window_verify(struct audit_window *window,
                                                    struct pool *pool);
-/* After the wait: the first signature that does not verify, or NULL. */
+/* Returns the first invalid signature, or NULL. Call it after waiting on `verify`. */
 const struct replay_signature *audit_window_failed(const struct audit_window *window);
-/* Free the pages and what was decoded; memory is kept for the next use. */
+/* Frees the pages and discards the decoded records, but keeps the buffers for reuse. */
 void audit_window_clear(struct audit_window *window);
 void audit_window_free(struct audit_window *window);
 

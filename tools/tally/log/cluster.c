@@ -21,7 +21,7 @@ uint64_t cluster_now_ms(void)
     return clock_monotonic_ms();
 }
 
-/* A trust file that names the nodes' keys is as good as their certificates: wire/wire.h. */
+/* A trust file that lists the nodes' TLS keys can replace their certificates (wire/wire.h). */
 static const char *trust_file(const struct cli *cli)
 {
     static _Thread_local char path[PATH_MAX];
@@ -39,8 +39,9 @@ enum tally_err cluster_check_ca(struct cli *cli, const char *urls, struct tally_
     if (strstr(urls, "tls+") == NULL) return TALLY_OK;
     cli_default(cli, "ca", trust_file(cli));
     if (cli_text(cli, "ca") != NULL) return TALLY_OK;
-    tally_diag_set(diag,
-                   "tls+tcp:// needs the certificates of the nodes: --ca=FILE, or $TALLY_CA");
+    tally_diag_set(
+        diag,
+        "a tls+tcp:// URL requires the nodes' certificates; pass --ca=FILE or set $TALLY_CA");
     return TALLY_E_INVALID;
 }
 
@@ -67,7 +68,8 @@ enum tally_err cluster_open_one(struct cli *cli, const char *url, size_t size,
     char copy[LIMIT_URL_SIZE + 1];
 
     if (size >= sizeof copy) {
-        tally_diag_set(diag, "a URL is longer than %d characters", LIMIT_URL_SIZE);
+        tally_diag_set(diag, "a node URL is longer than the limit of %d characters",
+                       LIMIT_URL_SIZE);
         return TALLY_E_INVALID;
     }
     memcpy(copy, url, size);

@@ -1,4 +1,4 @@
-/* cluster - a client from the options --cluster, --ca and --timeout. */
+/* cluster - Opens clients from the options --cluster, --ca and --timeout. */
 #ifndef LOG_CLUSTER_H
 #define LOG_CLUSTER_H
 
@@ -13,33 +13,35 @@
 
 enum { CLUSTER_TIMEOUT_S = 30 };
 
-/* What commands that append, prove and find call; tests put a ledger of their own there. */
+/* The client functions used to append, prove and find. Tests replace them with a fake
+ * ledger. */
 extern const struct cluster_calls *cluster_calls;
 struct cluster cluster_of(struct tally_client *client);
 
-/* A client of the nodes that the command line names; close it with tally_client_close().
- * Whoever acts on what is read wants it fresh (tally_client_options): a node that was cut off a
- * moment ago may not know a new member, and tell of one that is gone.
- * Errors are said through cli_fail: TALLY_E_INVALID, TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Opens a client for the nodes in --cluster; close it with tally_client_close(). Set `fresh`
+ * (see tally_client_options) if the command acts on what it reads, because a node that was just
+ * partitioned may report an outdated membership. Errors, reported through cli_fail:
+ * TALLY_E_INVALID, TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err cluster_open(struct cli *cli, bool fresh,
                                             struct tally_client **ret_client);
-/* The same of one URL (a copy of `size` characters) with a deadline for each call. */
+/* Opens a client for one URL of `size` characters, with a timeout for each call. */
 TALLY_NODISCARD enum tally_err cluster_open_one(struct cli *cli, const char *url, size_t size,
                                                 uint32_t timeout_ms,
                                                 struct tally_client **ret_client,
                                                 struct tally_diag *diag);
-/* A client of each node of --cluster alone, with a deadline for each call, until `ask` returns
- * false. Who leads, and who knows what, only the nodes themselves can say. */
+/* cluster_each() calls `ask` with a separate client for each node in --cluster, until `ask`
+ * returns false. Use it for facts that only a particular node, such as the leader, has. */
 typedef bool cluster_ask(void *context, struct tally_client *client);
 void cluster_each(struct cli *cli, uint32_t timeout_ms, cluster_ask *ask, void *context);
-/* Before a client of these URLs is opened: what TLS needs is there, and --ca says whom it
- * believes: a trust file with the nodes' keys, when the option was not given. The client's own
- * words know no options. Error: TALLY_E_INVALID (--ca is missing). */
+/* Checks, before a client is opened, that TLS URLs have a --ca value. If the option was not
+ * given, it defaults to the trust file, which lists the nodes' keys. The check is made here
+ * because the client's own errors cannot name command-line options. Error: TALLY_E_INVALID
+ * (--ca is missing). */
 TALLY_NODISCARD enum tally_err cluster_check_ca(struct cli *cli, const char *urls,
                                                 struct tally_diag *diag);
-/* Say why a call failed, with what to do about it. Returns `err`. */
+/* Prints why a call failed and the remedy. Returns `err`. */
 enum tally_err cluster_fail(struct cli *cli, enum tally_err err, const struct tally_diag *diag);
-/* Milliseconds of a clock that only goes forward. */
+/* Returns the monotonic clock in milliseconds. */
 uint64_t cluster_now_ms(void);
 
 #endif

@@ -18,7 +18,9 @@ static enum tally_err join(const char *directory, const char *path, char to[DISK
     const int size = snprintf(to, DISK_PATH_MAX, "%s/%s", directory, path);
 
     if (size > 0 && size < DISK_PATH_MAX) return TALLY_OK;
-    tally_diag_set(diag, "the path of a directory is longer than %d characters", DISK_PATH_MAX);
+    tally_diag_set(diag,
+                   "a path in the export directory is longer than the limit of %d characters",
+                   DISK_PATH_MAX);
     return TALLY_E_IO;
 }
 
@@ -53,8 +55,8 @@ enum tally_err export_tile_read(const char *directory, uint32_t level, uint64_t 
         memcpy(ret_hashes, data, size);
     } else {
         tiles_path((int)level, index, width, name);
-        tally_diag_set(diag, "%s: %zu bytes; a tile of %u hashes has %zu", name, size,
-                       (unsigned)width, expected);
+        tally_diag_set(diag, "tile %s has %zu bytes, but a tile of %u hashes must have %zu",
+                       name, size, (unsigned)width, expected);
         err = TALLY_E_MALFORMED;
     }
     free(data);
@@ -107,7 +109,7 @@ enum tally_err export_dir_make(const char *directory, struct tally_diag *diag)
 {
     if (mkdir(directory, 0755) == 0) return file_sync_directory(directory, diag);
     if (errno == EEXIST) return TALLY_OK;
-    tally_diag_set(diag, "%s: %s", directory, strerror(errno));
+    tally_diag_set(diag, "cannot create directory '%s': %s", directory, strerror(errno));
     return TALLY_E_IO;
 }
 
@@ -130,7 +132,7 @@ enum tally_err export_dir_foreign(const char *directory, struct arena *arena,
 
     *ret_name = (struct bytes){0};
     if (open == NULL) {
-        tally_diag_set(diag, "%s: %s", directory, strerror(errno));
+        tally_diag_set(diag, "cannot open directory '%s': %s", directory, strerror(errno));
         return TALLY_E_IO;
     }
     while (ret_name->data == NULL && (entry = readdir(open)) != NULL) {
@@ -145,7 +147,8 @@ enum tally_err export_dir_foreign(const char *directory, struct arena *arena,
     return err;
 }
 
-/* The directories above `path` below `directory`; each new one is made to last. */
+/* Creates the parent directories of `path` inside `directory`, and makes each new one
+ * durable. */
 static enum tally_err make_above(const char *directory, char *path, struct tally_diag *diag)
 {
     for (char *slash = strchr(path + strlen(directory) + 1, '/'); slash != NULL;
@@ -170,14 +173,16 @@ enum tally_err export_file_write(const char *directory, const char *path, struct
     return err == TALLY_OK ? file_write_unsynced(whole, data, 0644, diag) : err;
 }
 
-/* The file system as a whole: an fsync for each of thousands of files takes longer than all
- * else. */
+/* Syncs the whole file system, because an fsync for each of thousands of files would take
+ * longer than the rest of the export. */
 enum tally_err export_dir_sync(const char *directory, struct tally_diag *diag)
 {
     const int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const bool synced = fd >= 0 && syncfs(fd) == 0;
 
-    if (!synced) tally_diag_set(diag, "%s: %s", directory, strerror(errno));
+    if (!synced)
+        tally_diag_set(diag, "cannot sync directory '%s' to disk: %s", directory,
+                       strerror(errno));
     if (fd >= 0) (void)close(fd);
     return synced ? TALLY_OK : TALLY_E_IO;
 }

@@ -10,21 +10,21 @@
 
 enum { LEVEL_BITS = 8, ROOM_MIN = 1024, PAGES = 16 };
 
-/* An array that grows. */
+/* A growable array. */
 struct rows {
     void *items;
     size_t count, room;
 };
 
 struct place {
-    uint64_t hash; /* what that of an event or subject begins with */
+    uint64_t hash; /* prefix of the hash of an event or a subject */
     uint64_t index;
 };
 
 struct known_key {
     struct tally_hash key_id;
     uint8_t public_key[SIGN_PUBLIC_BYTES];
-    uint64_t index; /* of the record that named it first */
+    uint64_t index; /* of the record that first named the key */
 };
 
 struct prover {
@@ -33,11 +33,11 @@ struct prover {
     struct rows places, keys;
     bool sorted;
     struct cached {
-        struct source_page page; /* count 0: none */
-        uint64_t used;           /* at this reading */
-    } pages[PAGES];              /* what is named together stands together */
+        struct source_page page; /* count 0: the slot is empty */
+        uint64_t used;           /* value of `readings` at the last use */
+    } pages[PAGES];              /* LRU cache; related records are usually adjacent */
     uint64_t readings;
-    /* The events of the batch that was asked for last. */
+    /* The event hashes of the most recently read batch. */
     uint64_t batch_first;
     uint32_t batch_count;
     struct tally_hash batch[LIMIT_BLOCK_EVENTS];
@@ -159,7 +159,7 @@ static enum tally_err add_place(struct prover *prover, const struct tally_hash *
     return add(&prover->places, &place, sizeof place);
 }
 
-/* Does it say what its subject is? */
+/* Returns whether the event describes its subject. */
 static bool describes(const struct event *event)
 {
     const enum event_effect effect = event_type_info(event->type)->effect;
@@ -202,9 +202,10 @@ enum tally_err prover_take(struct prover *prover, const struct replay_item *item
     return err == TALLY_OK ? learn_keys(prover, index, event) : err;
 }
 
-/* ---- records again ------------------------------------------------------------------- */
+/* ---- rereading records --------------------------------------------------------------- */
 
-/* The page with this record; it takes the place of the one that was used longest ago. */
+/* Returns the page that contains the record, evicting the least recently used page if
+ * needed. */
 static enum tally_err find_page(struct prover *prover, uint64_t index,
                                 const struct source_page **ret_page, struct tally_diag *diag)
 {
@@ -244,7 +245,7 @@ enum tally_err prover_record(struct prover *prover, uint64_t index, struct arena
     err = replay_decode(leaf, index, arena, ret_item, diag);
     if (err == TALLY_OK && hash_equal(&ret_item->hash, hash_at(prover, 0, index)))
         return TALLY_OK;
-    tally_diag_set(diag, "record %llu is another one than a moment ago",
+    tally_diag_set(diag, "record %llu has changed since it was audited",
                    (unsigned long long)index);
     return err == TALLY_E_NO_MEMORY ? err : TALLY_E_MISMATCH;
 }
@@ -326,7 +327,7 @@ static enum tally_err read_batch(struct prover *prover, uint64_t first, uint32_t
     return TALLY_OK;
 }
 
-/* Who signed the event, and its path in the batch that they signed. */
+/* Adds the signers' public keys, and the event's Merkle path in the batch that they signed. */
 static enum tally_err put_signers(struct prover *prover, const struct replay_item *item,
                                   struct arena *arena, struct proof_extra *extra,
                                   struct tally_diag *diag)

@@ -1,7 +1,9 @@
-/* prover - records of a log that was audited, read again, and receipts of them, without a node.
+/* prover - Rereads records of an audited log and builds receipts for them, without asking a
+ * node for proofs.
  *
- * The audit gives it every record once. It keeps 50 bytes of each: the hash of the leaf, and
- * where events are. What it reads again must have the same hash. One thread. */
+ * The audit passes every record to the prover once. The prover keeps about 50 bytes per record:
+ * the leaf hash and index entries for finding events. A record that is read again must have the
+ * same hash. It is not thread-safe. */
 #ifndef LOG_PROVER_H
 #define LOG_PROVER_H
 
@@ -17,32 +19,33 @@
 
 struct prover;
 
-/* `source` is the one that is audited, and outlives the prover. Errors: TALLY_E_NO_MEMORY. */
+/* `source` is the log being audited, and must outlive the prover. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err prover_open(struct source *source, struct prover **ret_prover);
 void prover_close(struct prover *prover); /* NULL is accepted */
-/* The next record. Errors: TALLY_E_NO_MEMORY. */
+/* Adds the next record. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err prover_take(struct prover *prover,
                                            const struct replay_item *item);
 
-/* What follows is for when the audit has found no fault. What they give lives in the arena.
- * Errors: of source_page, and TALLY_E_MISMATCH (the log is another one now). */
+/* Call the remaining functions only after the audit has passed. Their results are allocated in
+ * the arena. Errors: those of source_page(), and TALLY_E_MISMATCH (the log has changed). */
 
 TALLY_NODISCARD enum tally_err prover_record(struct prover *prover, uint64_t index,
                                              struct arena *arena, struct replay_item *ret_item,
                                              struct tally_diag *diag);
-/* Records that may be of the event with this hash, or that prover_about() stands for. The next
- * one, from *at on, which is 0 at first; false: there is none. A few can be others: look at
- * them. */
+/* Iterates over the records that may match `hash`, which is an event hash or a result of
+ * prover_about(). Set *at to 0 before the first call. Returns false at the end. False positives
+ * are possible, so the caller must check each record. */
 bool prover_next(struct prover *prover, const struct tally_hash *hash, size_t *at,
                  uint64_t *ret_index);
-/* What says what a subject is: its registration and its end, and everything about inputs and
- * people. `all`: every record about a version, denied ones too. */
+/* Computes the lookup hash for the records that describe a subject: its registration and its
+ * end, or all allowed events for inputs and principals. With `all`, the hash selects every
+ * record about a version, including denied ones. */
 void prover_about(const char *subject, bool all, struct tally_hash *ret_hash);
-/* The record that first named a key. TALLY_E_NOT_FOUND: none did. */
+/* Finds the record that first named a key. Error: TALLY_E_NOT_FOUND. */
 TALLY_NODISCARD enum tally_err prover_key(const struct prover *prover,
                                           const struct tally_hash *key_id, uint64_t *ret_index);
-/* A proof file of record `index` under the checkpoint of the source. `extra` has what stands in
- * it beside the record and its signers, or is NULL. */
+/* Builds a proof file for record `index` under the source's checkpoint. `extra` holds data to
+ * include in addition to the record and its signers, or is NULL. */
 TALLY_NODISCARD enum tally_err prover_receipt(struct prover *prover, uint64_t index,
                                               const struct proof_extra *extra,
                                               struct arena *arena, struct bytes *ret_file,

@@ -12,10 +12,10 @@
 #include "wire/wire.h"
 
 enum {
-    SOURCE_AHEAD = 4,   /* pages */
-    WAIT_MS = 2000,     /* at the node, for records that it has not applied yet */
-    ASK_AGAIN_MS = 100, /* for a checkpoint with more cosignatures */
-    VOTERS_MS = 1000,   /* at the node, for one with all */
+    SOURCE_AHEAD = 4,   /* pages to prefetch */
+    WAIT_MS = 2000,     /* how long a node may wait for records it has not applied */
+    ASK_AGAIN_MS = 100, /* polling interval while waiting for a checkpoint */
+    VOTERS_MS = 1000,   /* how long a node may wait for all voters to cosign */
 };
 
 /* ---- checkpoint and trust ------------------------------------------------------------ */
@@ -35,7 +35,9 @@ static enum tally_err load_trust(struct cli *cli, struct source *source)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (!source->trust->has_ledger)
         return cli_failf(cli, TALLY_E_MALFORMED,
-                         "%s: the trust file has no line '# tally ledger <id>'", path);
+                         "trust file '%s' has no '# tally ledger <id>' line; ask the ledger's "
+                         "operator for a new copy",
+                         path);
     return TALLY_OK;
 }
 
@@ -58,7 +60,7 @@ static enum tally_err check_signed(struct source *source, struct tally_diag *dia
     return source->asked == SOURCE_ANY && err == TALLY_E_QUORUM ? TALLY_OK : err;
 }
 
-/* Is the checkpoint one to believe, and not older than what was verified before? */
+/* Checks that the checkpoint satisfies the trust file and is not older than the saved one. */
 static enum tally_err check_trust(struct source *source, struct tally_diag *diag)
 {
     const struct trust *trust = source->trust;
@@ -68,7 +70,8 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
     if (trust == NULL) return TALLY_OK;
     if (!bytes_equal(checkpoint->origin,
                      bytes_of(trust_origin(trust), strlen(trust_origin(trust))))) {
-        tally_diag_set(diag, "the checkpoint is of %.*s, the trust file of %s",
+        tally_diag_set(diag,
+                       "the checkpoint belongs to ledger %.*s, but the trust file is for %s",
                        (int)checkpoint->origin.size, (const char *)checkpoint->origin.data,
                        trust_origin(trust));
         return TALLY_E_WRONG_LEDGER;
@@ -76,13 +79,15 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
     err = check_signed(source, diag);
     if (err != TALLY_OK) return err;
     if (has_expired(trust)) {
-        tally_diag_set(diag, "the trust file has expired");
+        tally_diag_set(diag,
+                       "the trust file has expired; ask the ledger's operator for a new copy");
         return TALLY_E_STALE;
     }
     if (!trust->has_checkpoint || trust->checkpoint_size <= checkpoint->size) return TALLY_OK;
-    tally_diag_set(diag, "%llu records; the trust file has seen %llu",
-                   (unsigned long long)checkpoint->size,
-                   (unsigned long long)trust->checkpoint_size);
+    tally_diag_set(
+        diag,
+        "the log has %llu records, but the checkpoint saved in the trust file covers %llu",
+        (unsigned long long)checkpoint->size, (unsigned long long)trust->checkpoint_size);
     return TALLY_E_STALE;
 }
 
@@ -107,8 +112,9 @@ enum tally_err source_open_directory(struct cli *cli, const char *directory,
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
 }
 
-/* The newest note that all voters cosigned, as one under which record 0 is proven. The newest
- * one of a busy ledger has just enough cosignatures; there may be none with all. */
+/* Fetches the newest checkpoint that all voters cosigned, by requesting a proof of record 0.
+ * The newest checkpoint of a busy ledger has only the minimum of cosignatures, and there may be
+ * none that has all of them. */
 static struct bytes ask_all_voters(struct source *source,
                                    const struct tally_status_result *status)
 {
@@ -127,8 +133,8 @@ static struct bytes ask_all_voters(struct source *source,
     return note;
 }
 
-/* The newest checkpoint that the node has; of one that others than the file's members may have
- * signed, the newest with everybody's word. */
+/* Fetches the node's newest checkpoint. If the members may differ from those in the trust file,
+ * prefers the newest checkpoint that all voters cosigned. */
 static enum tally_err ask_checkpoint(struct source *source, struct tally_diag *diag)
 {
     const struct tally_status_result *status = NULL;
@@ -143,18 +149,18 @@ static enum tally_err ask_checkpoint(struct source *source, struct tally_diag *d
     tally_client_result_free(status);
     if (note.data == NULL) return TALLY_E_NO_MEMORY;
     if (note.size == 0) {
-        tally_diag_set(diag, "the node has no published checkpoint yet");
+        tally_diag_set(diag, "the node has not published a checkpoint yet; try again shortly");
         return TALLY_E_NOT_FOUND;
     }
     return export_checkpoint_parse(note, &source->checkpoint, diag);
 }
 
-/* A page that nodes are asked for while one before it is read. */
+/* A page that is prefetched while an earlier page is processed. */
 struct source_ahead {
     struct source *source;
-    struct tally_client *client; /* NULL: it was not needed yet */
+    struct tally_client *client; /* NULL until first needed */
     pthread_t thread;
-    bool asked; /* the thread runs, or its page waits */
+    bool asked; /* the thread is running, or its page is ready */
     struct source_page page;
     enum tally_err err;
     struct tally_diag diag;
@@ -179,7 +185,8 @@ enum tally_err source_open_nodes(struct cli *cli, const char *urls, struct sourc
     source->timeout_ms = cli_number(cli, "timeout", CLUSTER_TIMEOUT_S) * 1000;
     err = begin(cli, source);
     if (err != TALLY_OK) return err;
-    /* A log that the file's members signed needs no channel of theirs: they may all be gone. */
+    /* The members' signatures authenticate the log, so TLS need not authenticate the node. The
+     * nodes in the trust file may all have been replaced. */
     if (source->asked == SOURCE_LATER && wire_url_tls(urls))
         cli_default(cli, "ca", WIRE_ANYONE);
     err = cluster_check_ca(cli, urls, &diag);
@@ -192,7 +199,7 @@ enum tally_err source_open_nodes(struct cli *cli, const char *urls, struct sourc
     for (;;) {
         err = ask_checkpoint(source, &diag);
         if (err == TALLY_OK) err = check_trust(source, &diag);
-        /* Late cosignatures come; so do a first checkpoint, and records that others saw. */
+        /* Retry while cosignatures, the first checkpoint or newer records may still arrive. */
         const bool behind = err == TALLY_E_STALE && !has_expired(source->trust);
         if (err != TALLY_E_QUORUM && err != TALLY_E_NOT_FOUND && !behind) break;
         if (clock_monotonic_ms() >= deadline_ms) break;
@@ -207,7 +214,7 @@ enum tally_err source_open(struct cli *cli, const char *from, struct source *ret
                                        : source_open_directory(cli, from, ret_source);
 }
 
-/* Pages take turns. */
+/* Pages use the prefetch slots in rotation. */
 static struct source_ahead *ahead_of(const struct source *source, uint64_t first)
 {
     return &source->ahead[first / TILES_WIDTH % SOURCE_AHEAD];
@@ -254,7 +261,7 @@ static enum tally_err page_of_directory(struct source *source, struct source_pag
     return TALLY_OK;
 }
 
-/* Put what the node gave behind what is there: the page is a bundle, too. */
+/* Appends the node's records to the page, which has the format of a bundle. */
 static enum tally_err take_records(const struct tally_log_result *result, uint64_t from,
                                    uint32_t limit, struct source_page *page,
                                    struct tally_diag *diag)
@@ -264,15 +271,17 @@ static enum tally_err take_records(const struct tally_log_result *result, uint64
     uint8_t *grown;
 
     if (result->records_count > limit || result->next != from + result->records_count) {
-        tally_diag_set(diag, "the node gave other records than it was asked for");
+        tally_diag_set(diag,
+                       "the node returned a different range of records than was requested");
         return TALLY_E_MALFORMED;
     }
     for (size_t i = 0; i < result->records_count; i++) {
         const size_t leaf_size = result->records[i].size;
 
         if (leaf_size == 0 || leaf_size > LIMIT_RECORD_SIZE) {
-            tally_diag_set(diag, "record %llu has %zu bytes", (unsigned long long)from + i,
-                           leaf_size);
+            tally_diag_set(diag,
+                           "the node returned record %llu with an invalid size of %zu bytes",
+                           (unsigned long long)from + i, leaf_size);
             return TALLY_E_MALFORMED;
         }
         size += tiles_leaf_size(leaf_size);
@@ -313,7 +322,9 @@ static enum tally_err page_of_nodes(const struct source *source, struct tally_cl
         tally_client_result_free(result);
         if (err != TALLY_OK) return err;
         if (!none || clock_monotonic_ms() < deadline_ms) continue; /* a node may be behind */
-        tally_diag_set(diag, "the node has %llu of the %llu records of its checkpoint",
+        tally_diag_set(diag,
+                       "the node has applied only %llu of the %llu records that its checkpoint "
+                       "covers; try again, or use another node",
                        (unsigned long long)applied, (unsigned long long)size);
         return TALLY_E_TIMEOUT;
     }
@@ -328,7 +339,7 @@ static void *ask(void *context)
     return NULL;
 }
 
-/* Not being asked ahead costs time, nothing else. */
+/* Starts a prefetch. A failure is ignored, because it only costs time. */
 static void ahead_begin(struct source *source, uint64_t first)
 {
     struct source_ahead *ahead = ahead_of(source, first);

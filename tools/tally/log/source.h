@@ -1,7 +1,8 @@
-/* source - a log to read from its first record on: a directory of `tally export`, or nodes.
+/* source - Reads a log from its first record, either from an export directory or from nodes.
  *
- * Gives the checkpoint, and then the leaves below it page by page. Nothing of what it gives is
- * checked here but its form; with a trust file the checkpoint is. One thread. */
+ * A source provides the checkpoint, and then the leaves that it covers, page by page. It checks
+ * only their format, except that it verifies the checkpoint if there is a trust file. It is not
+ * thread-safe. */
 #ifndef LOG_SOURCE_H
 #define LOG_SOURCE_H
 
@@ -15,11 +16,11 @@
 #include "log/export_dir.h"
 #include "note/trust.h"
 
-/* Options of commands that read a source: which one, and what it must satisfy. */
+/* The options that select a source and the trust file that it must satisfy. */
 #define SOURCE_FROM_LOG                                                                        \
     {                                                                                          \
         .name = "from-log", .type = CLI_TEXT, .required = true, .argument = "DIR|URL",         \
-        .text = "directory of 'tally export', or where nodes answer clients",                  \
+        .text = "directory written by 'tally export', or client URLs of nodes",                \
         .variable = "TALLY_CLUSTER"                                                            \
     }
 #define SOURCE_TRUST                                                                           \
@@ -28,62 +29,65 @@
         .text = "trust file that the checkpoint must satisfy", .variable = "TALLY_TRUST"       \
     }
 
-/* What the trust file must say of the checkpoint. */
+/* How strictly the checkpoint is checked against the trust file. */
 enum source_trust {
-    SOURCE_BELIEVED, /* trust_check_checkpoint() is content */
-    SOURCE_LATER,    /* trust_check_later() is */
-    SOURCE_ANY,      /* that it is of the same log, and not shorter than one that was seen */
+    SOURCE_BELIEVED, /* it must pass trust_check_checkpoint() */
+    SOURCE_LATER,    /* it must pass trust_check_later() */
+    SOURCE_ANY,      /* it must be of the same log, and not smaller than the saved one */
 };
 
 struct source {
-    enum source_trust asked;     /* written before the open; what follows is written by it */
-    const char *directory;       /* NULL: nodes are asked */
-    struct tally_client *client; /* the first of `ahead`; NULL: the directory is read */
-    struct tally_client_options nodes; /* for clients; borrows from the command line */
+    enum source_trust asked;           /* set by the caller; opening sets the other fields */
+    const char *directory;             /* NULL when reading from nodes */
+    struct tally_client *client;       /* the first client of `ahead`; NULL for a directory */
+    struct tally_client_options nodes; /* for new clients; points into the command line */
     uint64_t timeout_ms;
-    struct arena *arena; /* of the checkpoint */
+    struct arena *arena; /* holds the checkpoint */
     struct export_checkpoint checkpoint;
-    uint64_t next;                 /* the end of the page before */
-    struct source_ahead *ahead;    /* the next pages, which nodes are asked for already */
-    struct trust *trust;           /* NULL: there is none */
+    uint64_t next;                 /* the end of the previous page */
+    struct source_ahead *ahead;    /* pages being prefetched from the nodes */
+    struct trust *trust;           /* NULL without a trust file */
     struct trust_checkpoint found; /* with a trust file: who signed */
 };
 
-/* Leaves first .. first + count - 1; they borrow from the page. */
+/* Leaves first .. first + count - 1. They point into `data`. */
 struct source_page {
     uint64_t first;
     uint32_t count;
     struct bytes leaves[TILES_WIDTH];
-    bool has_tile; /* a directory says what the leaf hashes are */
+    bool has_tile; /* `tile` holds the leaf hashes from a directory */
     struct tally_hash tile[TILES_WIDTH];
     uint8_t *data;
-    size_t size; /* bytes of a page that nodes gave */
+    size_t size; /* bytes in `data`, for a page from nodes */
 };
 
-/* Each takes a zeroed struct, but for `asked`.
- * A directory. Errors, said through cli_fail: as export_checkpoint_read and source_checkpoint.
- */
+/* Each open function requires a struct that is zeroed except for `asked`.
+ *
+ * Opens an export directory. Errors, reported through cli_fail: those of
+ * export_checkpoint_read() and of the trust check. */
 TALLY_NODISCARD enum tally_err source_open_directory(struct cli *cli, const char *directory,
                                                      struct source *ret_source);
-/* Nodes, at "URL[,URL]", with the options --ca, --timeout and --trust of the command; waits for
- * a checkpoint with the cosignatures that the trust file asks for. Errors, said through
- * cli_fail: TALLY_E_NOT_FOUND (nothing is published), of the client and of the check. */
+/* Opens the nodes at "URL[,URL]", using the command's --ca, --timeout and --trust options.
+ * Waits for a checkpoint with the cosignatures that the trust file requires. Errors, reported
+ * through cli_fail: TALLY_E_NOT_FOUND (no checkpoint is published), and those of the client and
+ * of the trust check. */
 TALLY_NODISCARD enum tally_err source_open_nodes(struct cli *cli, const char *urls,
                                                  struct source *ret_source);
-/* What --from-log names: nodes when it is a URL, else a directory. Errors: as theirs. */
+/* Opens the value of --from-log: nodes if it is a URL, otherwise a directory. */
 TALLY_NODISCARD enum tally_err source_open(struct cli *cli, const char *from,
                                            struct source *ret_source);
-/* source_follow.c: too few whom the trust file knows signed the checkpoint. Do they vouch,
- * change after change, for those who did? Errors: TALLY_E_QUORUM (no), those of the check. */
+/* Handles a checkpoint that too few of the trust file's members signed, by following signed
+ * membership changes from those members to the actual signers (source_follow.c). Errors:
+ * TALLY_E_QUORUM (there is no such chain), and those of the trust check. */
 TALLY_NODISCARD enum tally_err source_follow(struct source *source, struct tally_diag *diag);
-/* Also after an error of an open, and of a zeroed struct. */
+/* Closes the source. It accepts a zeroed struct, and a source that failed to open. */
 void source_close(struct source *source);
 
-/* The next page, full up to a multiple of 256 or to the end; `first` is a multiple of 256.
- * While each begins where the one before ended, nodes are asked for two pages ahead, and their
- * client belongs to that until the close. Free it, also after an error. Errors:
- * TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (a file; the diag names it), TALLY_E_IO, TALLY_E_TIMEOUT
- * and others of the client, TALLY_E_NO_MEMORY. */
+/* Reads the page from record `first` up to the next multiple of 256 or the end of the log. For
+ * a directory, `first` must be a multiple of 256. Sequential reads from nodes prefetch later
+ * pages, and the prefetch threads may use the source's client until source_close(). Free the
+ * page even after an error. Errors: TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the diag names the
+ * file), TALLY_E_IO, TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. */
 TALLY_NODISCARD enum tally_err source_page(struct source *source, uint64_t first,
                                            struct source_page *ret_page,
                                            struct tally_diag *diag);

@@ -1,5 +1,6 @@
-/* The members that a trust file knows may all be gone. Then the nodes have a proof of each
- * change since, which leads from those members to the ones who signed the log. */
+/* Follows membership changes. All members in a trust file may have been replaced. The nodes
+ * keep a proof of each change, and these proofs form a chain from the file's members to those
+ * that signed the log. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,8 +9,8 @@
 #include "receipt/config_proof.h"
 #include "receipt/trust_file.h"
 
-/* Take one change into `known`. False: it is none that the known members signed for, or its
- * policy asks for less than the trust file: so many stolen keys must not be enough. */
+/* Applies one membership change to `known`. Returns false if the known members did not sign it,
+ * or if its publication policy tolerates fewer than `stolen_keys` compromised keys. */
 static bool follow(struct trust *known, uint32_t stolen_keys, struct bytes proof,
                    struct arena *arena)
 {
@@ -30,7 +31,7 @@ static bool follow(struct trust *known, uint32_t stolen_keys, struct bytes proof
            trust_tolerates(known) >= stolen_keys;
 }
 
-/* The changes behind those that are known, as far as one answer has them. */
+/* Fetches one response's worth of later changes and applies them. Returns true on progress. */
 static bool follow_more(struct source *source, struct trust *known)
 {
     const struct rpc_request request = {.kind = RPC_CONFIGS,
@@ -53,7 +54,8 @@ static bool follow_more(struct source *source, struct trust *known)
     return known->config_version > before;
 }
 
-/* Do members alone satisfy the trust file? A witness from outside vouches for nobody. */
+/* Returns whether the members alone can satisfy the trust file. External witnesses cannot
+ * authorise a membership change. */
 static bool members_suffice(const struct trust *trust)
 {
     uint32_t members = 0;

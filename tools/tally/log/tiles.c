@@ -58,12 +58,12 @@ enum tally_err tiles_bundle_split(struct bytes bundle, uint32_t width, struct by
 
         ret_leaves[i] = bytes_of(bytes_get(&reader, size), size);
         if (!reader.bad && size > 0) continue;
-        tally_diag_set(diag, "the bundle ends in entry %u of %u, or that one is empty",
-                       (unsigned)i, (unsigned)width);
+        tally_diag_set(diag, "entry %u of %u in the bundle is truncated or empty", (unsigned)i,
+                       (unsigned)width);
         return TALLY_E_MALFORMED;
     }
     if (bytes_reader_done(&reader)) return TALLY_OK;
-    tally_diag_set(diag, "the bundle has %zu bytes more than its %u entries",
+    tally_diag_set(diag, "the bundle has %zu extra bytes after its %u entries",
                    bundle.size - reader.at, (unsigned)width);
     return TALLY_E_MALFORMED;
 }

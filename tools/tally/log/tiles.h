@@ -1,11 +1,11 @@
-/* tiles - the files of a log as C2SP tlog-tiles (docs/formats.md, "Export").
+/* tiles - Lays out a log as C2SP tlog-tiles files (docs/formats.md, "Export").
  *
- * A tree of `size` leaves is cut into tiles of 256 hashes: tile (level, index) holds the hashes
- * of the perfect subtrees of 256^level leaves from number index * 256 on; level 0 holds leaf
- * hashes. A bundle holds the leaves of one tile of level 0. The last tile of a level may be
- * partial: its file's name says how many hashes it has, its width.
+ * A tree of `size` leaves is divided into tiles of 256 hashes. Tile (level, index) holds the
+ * hashes of the perfect subtrees of 256^level leaves, starting at subtree index * 256; level 0
+ * holds leaf hashes. A bundle holds the leaves of one level 0 tile. The last tile of a level
+ * may be partial, in which case its file name gives its width (its number of hashes).
  *
- * Pure but for what the callbacks do. Thread-safe: no shared state. */
+ * The functions have no side effects except through callbacks, and are thread-safe. */
 #ifndef LOG_TILES_H
 #define LOG_TILES_H
 
@@ -27,29 +27,30 @@ enum {
     TILES_TILE_SIZE_MAX = TILES_WIDTH * TALLY_HASH_BYTES,
 };
 
-/* "tile/0/x001/x234/067", "tile/entries/000.p/17". `width` 1..256; below 256 it is partial. */
+/* Formats a path such as "tile/0/x001/x234/067" or "tile/entries/000.p/17". `width` is 1..256;
+ * a width below 256 denotes a partial tile. */
 void tiles_path(int level, uint64_t index, uint32_t width, char ret_path[TILES_PATH_SIZE]);
-/* Width of tile `index` of a level in the tree of `size` leaves: 0 (there is none) to 256.
- * TILES_BUNDLE counts as level 0. */
+/* Returns the width of a tile in a tree of `size` leaves, from 0 (the tile does not exist) to
+ * 256. TILES_BUNDLE counts as level 0. */
 uint32_t tiles_width(int level, uint64_t index, uint64_t size);
 
-/* Split a bundle of exactly `width` leaves; they borrow from it. `ret_leaves` has room for
- * `width`. Errors: TALLY_E_MALFORMED: fewer or more leaves, an empty one, bytes left over. */
+/* Splits a bundle of exactly `width` leaves into `ret_leaves`, which point into the bundle.
+ * Error: TALLY_E_MALFORMED (the wrong number of leaves, an empty leaf, or trailing bytes). */
 TALLY_NODISCARD enum tally_err tiles_bundle_split(struct bytes bundle, uint32_t width,
                                                   struct bytes *ret_leaves,
                                                   struct tally_diag *diag);
-/* Bytes that one leaf takes in a bundle. */
+/* Returns the number of bytes that a leaf occupies in a bundle. */
 size_t tiles_leaf_size(size_t leaf_size);
-/* Put a leaf of 1..LIMIT_RECORD_SIZE bytes. */
+/* Appends a leaf of 1..LIMIT_RECORD_SIZE bytes to a bundle. */
 void tiles_bundle_put(struct bytes_writer *writer, struct bytes leaf);
 
-/* Gets a tile when its last hash is known, and at the end the partial ones. An error ends. */
+/* Receives each tile when it is full, and the partial tiles at the end. An error stops the
+ * caller. */
 typedef enum tally_err tiles_visit(void *context, uint32_t level, uint64_t index,
                                    const struct tally_hash *hashes, uint32_t width,
                                    struct tally_diag *diag);
 
-/* A tree that grows leaf by leaf; zeros are the empty one. Holds the last tile of each level.
- */
+/* Builds a tree leaf by leaf and holds the last tile of each level. Zero it to start. */
 struct tiles_builder {
     uint64_t size; /* leaves */
     struct tally_hash hashes[TILES_LEVELS][TILES_WIDTH];

@@ -16,7 +16,8 @@
 #include "governance/policy/policy_gate.h"
 #include "receipt/trust_file.h"
 
-static const char segment_rule[] = "'%.80s': use a-z 0-9 . _ -, and not only dots";
+static const char segment_rule[] =
+    "'%.80s' is not a valid name; use only a-z 0-9 . _ -, and not dots alone";
 
 static void check_segment(struct config *config, const struct config_text *text)
 {
@@ -24,7 +25,7 @@ static void check_segment(struct config *config, const struct config_text *text)
         config_fault(config, text->place, segment_rule, text->text);
 }
 
-/* Read one public key file; a fault when it is none. */
+/* Reads one public key file, and records a configuration error if that fails. */
 static bool load_user_key(struct config *config, const struct config_text *path,
                           uint8_t ret_key[SIGN_PUBLIC_BYTES])
 {
@@ -34,14 +35,14 @@ static bool load_user_key(struct config *config, const struct config_text *path,
     if (path->text == NULL || path->text[0] == '\0') return false;
     const enum tally_err err = keyfile_user_public_load(path->text, &vkey, &diag);
     if (err != TALLY_OK) {
-        config_fault(config, path->place, "no public key file: %s", diag.text);
+        config_fault(config, path->place, "cannot load the public key file: %s", diag.text);
         return false;
     }
     memcpy(ret_key, vkey.public_key, SIGN_PUBLIC_BYTES);
     return true;
 }
 
-/* A list of key files; NULL without memory. */
+/* Reads a list of public key files. Returns NULL if memory runs out. */
 static uint8_t (*load_user_keys(struct config *config, const struct config_texts *paths,
                                 struct arena *arena))[SIGN_PUBLIC_BYTES]
 {
@@ -51,7 +52,8 @@ static uint8_t (*load_user_keys(struct config *config, const struct config_texts
         if (!load_user_key(config, &paths->items[i], keys[i])) continue;
         for (uint32_t j = 0; j < i; j++)
             if (memcmp(keys[i], keys[j], SIGN_PUBLIC_BYTES) == 0)
-                config_fault(config, paths->items[i].place, "the same key as '%.80s'",
+                config_fault(config, paths->items[i].place,
+                             "this key is the same as '%.80s'; list each key only once",
                              paths->items[j].text);
     }
     return keys;
@@ -69,19 +71,21 @@ static void build_member(struct config *config, const struct genesis_config_memb
     if (from->name.text == NULL || from->site.text == NULL || from->key.text == NULL) return;
     const enum tally_err err = keyfile_node_public_load(from->key.text, &keys, &diag);
     if (err != TALLY_OK) {
-        config_fault(config, from->key.place, "no public key file of a node: %s", diag.text);
+        config_fault(config, from->key.place, "cannot load the node's public key file: %s",
+                     diag.text);
         return;
     }
     if (strcmp(keys.name, from->name.text) != 0)
-        config_fault(config, from->key.place, "the key is of the node '%s', not of '%.80s'",
-                     keys.name, from->name.text);
+        config_fault(config, from->key.place,
+                     "the key file belongs to the node '%s', not to '%.80s'", keys.name,
+                     from->name.text);
     *to = (struct ledger_member){.id = id, .voter = true};
     member_line_name(to, &keys);
     (void)snprintf(to->site, sizeof to->site, "%s", from->site.text);
     if (level < LEVEL_STANDING) memset(to->tls_key, 0, sizeof to->tls_key);
 }
 
-/* The same of a line that the node's own `tallyd setup` printed. */
+/* Builds a member from the line that `tallyd setup` printed on the node. */
 static void build_node(struct config *config, const struct config_text *line, uint32_t id,
                        uint32_t level, struct ledger_config *members)
 {
@@ -98,7 +102,8 @@ static void build_node(struct config *config, const struct config_text *line, ui
     if (level < LEVEL_STANDING) memset(to->tls_key, 0, sizeof to->tls_key);
     for (uint32_t i = 0; i + 1 < id; i++)
         if (strcmp(members->members[i].name, to->name) == 0)
-            config_fault(config, line->place, "two nodes have the name '%s'", to->name);
+            config_fault(config, line->place,
+                         "two nodes are named '%s'; each node needs a unique name", to->name);
 }
 
 /* human 1, service 2, robot 3: PrincipalKind in proto/event.proto. */
@@ -108,8 +113,8 @@ static uint32_t kind_number(const char *kind)
     return strcmp(kind, "human") == 0 ? 1 : strcmp(kind, "service") == 0 ? 2 : 3;
 }
 
-/* The policy that the file names; *ret_policy is NULL when it names none, or a faulty one. The
- * name of an installed policy stands for its edition for `level`. */
+/* Loads the policy that the file names. *ret_policy is NULL if there is none or it is invalid.
+ * The name of an installed policy selects its edition for `level`. */
 static enum tally_err load_policy(struct config *config, const struct config_text *path,
                                   uint32_t level, struct arena *arena,
                                   const struct policy **ret_policy, struct bytes *ret_encoded)
@@ -129,15 +134,17 @@ static enum tally_err load_policy(struct config *config, const struct config_tex
               ? config_open(path->text, &yaml, &diag)
               : config_open_text(name, packs_text(name, level), &yaml, &diag);
     if (err == TALLY_OK) err = policy_config_read(yaml, arena, &file);
-    /* Of its own, not the config's. */
+    /* The decoded policy must outlive `yaml`. */
     if (err == TALLY_OK) err = policy_decode(file.encoded, arena, policy, &diag);
     config_close(yaml);
     if (err == TALLY_OK) *ret_policy = policy;
     if (err == TALLY_OK) *ret_encoded = file.encoded;
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
-    config_fault(config, path->place, "%s",
-                 err == TALLY_E_MALFORMED ? "no policy: 'tally policy check' lists its faults"
-                                          : diag.text);
+    config_fault(
+        config, path->place, "%s",
+        err == TALLY_E_MALFORMED
+            ? "the policy file is invalid; run 'tally policy check' on it to list the errors"
+            : diag.text);
     return TALLY_OK;
 }
 
@@ -148,12 +155,12 @@ static void check_level(struct config *config, const struct config_text *path,
     if (policy == NULL || level < LEVEL_STANDING || policy_level(policy) <= level) return;
     config_fault(
         config, path->place,
-        "the policy %s needs feature level %u, but the ledger begins at level %u: raise the "
-        "level, or give the name of an installed policy to get its edition for this level",
+        "the policy %s requires feature level %u, but the ledger starts at level %u; raise the "
+        "level, or name an installed policy to get its edition for this level",
         policy->name, policy_level(policy), level);
 }
 
-/* Whoever is there at the beginning must be able to change the policy later. */
+/* The initial principals must be able to change the policy later. */
 static enum tally_err check_lock_out(struct config *config, const struct config_text *path,
                                      const struct policy *policy,
                                      const struct event_principal *principals, uint32_t count,
@@ -171,14 +178,14 @@ static enum tally_err check_lock_out(struct config *config, const struct config_
             persons[i].roles |= policy_role_bit(policy, principals[i].roles[k]);
     }
     if (!policy_gate_publishable(policy, persons, count, findings))
-        config_fault(
-            config, path->place,
-            "these principals could never change this policy: those that are installed "
-            "ask for two admins; 'tally policy check --persons=FILE' says it of others");
+        config_fault(config, path->place,
+                     "the initial principals could never change this policy; the installed "
+                     "policies require two admins, and 'tally policy check --persons=FILE' "
+                     "checks other policies");
     return TALLY_OK;
 }
 
-/* Those of the policy that will hold, else those that hold without one. */
+/* A role must be defined by the policy, or be a built-in role if there is no policy. */
 static void check_role(struct config *config, const struct policy *policy,
                        const struct config_text *role)
 {
@@ -189,15 +196,15 @@ static void check_role(struct config *config, const struct policy *policy,
     if (policy != NULL && policy_role_bit(policy, role->text) == 0) {
         for (uint32_t i = 0; i < policy->roles_count; i++)
             text_put(&text, "%s%s", i == 0 ? "" : ", ", policy->roles[i]);
-        config_fault(config, role->place, "no role '%.80s' in the policy %s: it has %s",
+        config_fault(config, role->place,
+                     "the role '%.80s' is not defined in the policy %s, whose roles are %s",
                      role->text, policy->name, known);
     }
     if (policy == NULL && role_named(role->text, strlen(role->text)) == ROLE_NONE)
-        config_fault(
-            config, role->place,
-            "no role '%.80s': admin, author, evaluator, approver, deployer or auditor; "
-            "or name the policy that has it, 'policy: FILE'",
-            role->text);
+        config_fault(config, role->place,
+                     "unknown role '%.80s'; use admin, author, evaluator, approver, deployer "
+                     "or auditor, or add 'policy: FILE' with a policy that defines it",
+                     role->text);
 }
 
 static enum tally_err build_principal(struct config *config, const struct policy *policy,
@@ -224,7 +231,7 @@ static enum tally_err build_principal(struct config *config, const struct policy
     return TALLY_OK;
 }
 
-/* A key speaks for one principal only. */
+/* A key may belong to only one principal. */
 static void check_shared_keys(struct config *config, const struct genesis_config *file,
                               const struct event_principal *principals, uint32_t at)
 {
@@ -236,16 +243,18 @@ static void check_shared_keys(struct config *config, const struct genesis_config
                 if (memcmp(principals[at].public_keys[i], principals[other].public_keys[j],
                            EVENT_KEY_BYTES) == 0)
                     config_fault(config, from[at].keys.items[i].place,
-                                 "the key of another principal, '%.80s'",
+                                 "this key already belongs to the principal '%.80s'; "
+                                 "principals cannot share a key",
                                  from[other].id.text == NULL ? "?" : from[other].id.text);
 }
 
-/* The newest one, unless the file says another. */
+/* Returns the configured feature level, or by default the newest. */
 static uint32_t feature_level(struct config *config, const struct config_number *said)
 {
     if (said->value == 0) return LEVEL_NEWEST;
     if (said->value > LEVEL_NEWEST)
-        config_fault(config, said->place, "this program knows the feature levels 1 to %d",
+        config_fault(config, said->place,
+                     "unsupported feature level; this program supports levels 1 to %d",
                      LEVEL_NEWEST);
     return (uint32_t)said->value;
 }
@@ -290,7 +299,7 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, uint64
     if (err != TALLY_OK) return err;
     if (config_result(config) != TALLY_OK) return TALLY_E_MALFORMED;
 
-    /* Publication needs a majority; what verifiers ask for is in the trust file. */
+    /* Publication needs only a majority. The verifiers' requirement goes in the trust file. */
     char policy[LEDGER_PUBLICATION_SIZE];
     err = trust_file_policy(members, stolen_keys, policy, diag);
     if (err == TALLY_OK) err = trust_file_policy(members, 0, members->publication, diag);

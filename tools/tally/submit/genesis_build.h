@@ -1,5 +1,5 @@
-/* genesis_build - from the YAML of `tally genesis new` to an unsigned genesis file, and from a
- * signed one to the trust file. */
+/* genesis_build - Builds an unsigned genesis file from the YAML of `tally genesis new`, and the
+ * trust file from a signed genesis. */
 #ifndef SUBMIT_GENESIS_BUILD_H
 #define SUBMIT_GENESIS_BUILD_H
 
@@ -12,18 +12,18 @@
 #include "note/trust.h"
 #include "record/genesis.h"
 
-/* Read the file's meaning and the public keys that it names; every fault goes to `config` with
- * its place.
- *   stolen_keys  node keys that verifiers must tolerate
- *   *ret_policy  the name of the policy whose roles the principals have; NULL: of none
- * Errors: TALLY_E_MALFORMED (config_faults says what), TALLY_E_INVALID (the diag does),
+/* Interprets the YAML and loads the public keys that it names. Every error in the YAML is added
+ * to `config` with its position.
+ *   stolen_keys  the number of compromised node keys that verification must tolerate
+ *   *ret_policy  the name of the policy if it must still be published, otherwise NULL
+ * Errors: TALLY_E_MALFORMED (see config_faults()), TALLY_E_INVALID (see the diag),
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err genesis_build(struct config *config, uint32_t stolen_keys,
                                              uint64_t time_ms, struct arena *arena,
                                              struct bytes *ret_file, const char **ret_policy,
                                              struct tally_diag *diag);
 
-/* What verifiers get of a genesis that every root key has signed; lives in the arena. */
+/* The trust data for a fully signed genesis. It is allocated in the arena. */
 struct genesis_trust {
     struct tally_hash ledger_id;
     const struct trust *trust;

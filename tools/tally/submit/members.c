@@ -8,11 +8,12 @@
 
 enum {
     PAUSE_MS = 200,
-    ONE_MS = 2000,     /* for one node to answer */
-    UNHEARD_MS = 5000, /* so long nobody wonders why a learner is not heard of */
+    ONE_MS = 2000,     /* timeout for one node */
+    UNHEARD_MS = 5000, /* warn after this long without contact with a learner */
 };
 
-#define WHY_UNHEARD "does it run, and do the `ca` files of all members have its certificate?"
+#define WHY_UNHEARD                                                                            \
+    "check that it is running and that every member's `ca` file has its certificate"
 
 enum tally_err members_ask(struct submit *submit, struct members *ret_members)
 {
@@ -37,7 +38,7 @@ void members_free(struct members *members)
     members->status = NULL;
 }
 
-/* Wait for the next look; the nodes are asked so rarely that they do not notice. */
+/* Sleeps between polls, long enough to put no noticeable load on the nodes. */
 void members_pause(void)
 {
     (void)poll(NULL, 0, PAUSE_MS);
@@ -54,7 +55,9 @@ enum tally_err members_find(struct submit *submit, struct members *members,
         *ret_member = &members->config.members[found - members->config.members];
         return TALLY_OK;
     }
-    tally_diag_set(&diag, "the ledger has no member named %s", name);
+    tally_diag_set(
+        &diag, "the ledger has no member named '%s'; 'tally cluster status' lists the members",
+        name);
     return cli_fail(submit->cli, TALLY_E_NOT_FOUND, &diag);
 }
 
@@ -81,19 +84,20 @@ enum tally_err members_wait_config(struct submit *submit, uint64_t version)
         members_pause();
     }
     tally_diag_set(&diag,
-                   "the change is recorded; it is not in force after %llu s: look at "
-                   "`tally cluster status`",
+                   "the membership change was recorded but has not taken effect after %llu s; "
+                   "check 'tally cluster status'",
                    (unsigned long long)patience_s(submit));
     return cli_fail(submit->cli, TALLY_E_TIMEOUT, &diag);
 }
 
-/* Blocks that the member lags behind, as the leader knows; UINT64_MAX: nobody can say. */
+/* Returns the member's lag in blocks according to the leader, or UINT64_MAX if it is
+ * unknown. */
 static uint64_t behind(const struct tally_status_result *status, uint32_t id)
 {
     if (strcmp(status->role, "leader") != 0) return UINT64_MAX;
     for (size_t i = 0; i < status->members_count; i++) {
         if (status->members[i].id != id) continue;
-        if (status->members[i].match == 0) break; /* it was not heard of so far */
+        if (status->members[i].match == 0) break; /* no contact yet */
         return status->blocks_last > status->members[i].match
                    ? status->blocks_last - status->members[i].match
                    : 0;
@@ -114,7 +118,7 @@ static bool ask_lag(void *context, struct tally_client *client)
     if (tally_client_status(client, &status, NULL) != TALLY_OK) return true;
     lag->blocks = behind(status, lag->id);
     tally_client_result_free(status);
-    return lag->blocks == UINT64_MAX; /* only the leader knows how far the others are */
+    return lag->blocks == UINT64_MAX; /* only the leader tracks the members' progress */
 }
 
 enum tally_err members_wait_learner(struct submit *submit, const struct ledger_member *member)
@@ -135,7 +139,7 @@ enum tally_err members_wait_learner(struct submit *submit, const struct ledger_m
                     (unsigned long long)blocks);
         }
         if (blocks == UINT64_MAX && !wondered && cluster_now_ms() >= begin + UNHEARD_MS) {
-            fprintf(stderr, "no leader has heard of %s so far: %s\n", member->name,
+            fprintf(stderr, "the leader has had no contact with %s yet; %s\n", member->name,
                     WHY_UNHEARD);
             wondered = true;
         }
@@ -144,7 +148,8 @@ enum tally_err members_wait_learner(struct submit *submit, const struct ledger_m
         members_pause();
     }
     tally_diag_set(&diag,
-                   "%s has not caught up: a voter that lags would hold up every commit; %s",
+                   "%s has not caught up and was not promoted, because a lagging voter would "
+                   "delay commits; %s",
                    member->name, WHY_UNHEARD);
     return cli_fail(submit->cli, TALLY_E_TIMEOUT, &diag);
 }

@@ -1,6 +1,6 @@
-/* members - who the members of a ledger are, as its nodes say, and waiting for that to change.
+/* members - Fetches a ledger's membership from its nodes, and waits for membership changes.
  *
- * Errors are said through cli_fail. One thread. */
+ * Errors are reported through cli_fail. It is not thread-safe. */
 #ifndef SUBMIT_MEMBERS_H
 #define SUBMIT_MEMBERS_H
 
@@ -12,8 +12,8 @@
 #include "submit/submit.h"
 
 enum {
-    MEMBERS_BEHIND_MAX = 64,  /* blocks that a learner may lag when it is promoted */
-    MEMBERS_PATIENCE_S = 600, /* for it, or a change, without --timeout */
+    MEMBERS_BEHIND_MAX = 64,  /* maximum lag in blocks for promoting a learner */
+    MEMBERS_PATIENCE_S = 600, /* default --timeout for catching up and for a change */
 };
 
 struct members {
@@ -21,21 +21,21 @@ struct members {
     struct ledger_config config;
 };
 
-/* Ask the cluster. Errors: those of tally_client_status, TALLY_E_MALFORMED. */
+/* Fetches the membership. Errors: those of tally_client_status(), TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err members_ask(struct submit *submit, struct members *ret_members);
 void members_free(struct members *members);
 
-/* The member that the first argument of the command line names. Error: TALLY_E_NOT_FOUND. */
+/* Finds the member named by the command's first argument. Error: TALLY_E_NOT_FOUND. */
 TALLY_NODISCARD enum tally_err members_find(struct submit *submit, struct members *members,
                                             struct ledger_member **ret_member);
 
-/* Between two questions of a command that waits. */
+/* Sleeps for one polling interval. */
 void members_pause(void);
-/* Wait until the Config of `version` is in force, or --no-wait. Error: TALLY_E_TIMEOUT, after
- * --timeout. */
+/* Waits until the Config of `version` takes effect, or returns at once with --no-wait. Error:
+ * TALLY_E_TIMEOUT, after --timeout. */
 TALLY_NODISCARD enum tally_err members_wait_config(struct submit *submit, uint64_t version);
-/* Wait until a learner has caught up, and say on stderr how far it is. With --no-wait look
- * once. Error: TALLY_E_TIMEOUT, after --timeout. */
+/* Waits until a learner has caught up, and prints its progress on stderr. With --no-wait,
+ * checks only once. Error: TALLY_E_TIMEOUT, after --timeout. */
 TALLY_NODISCARD enum tally_err members_wait_learner(struct submit *submit,
                                                     const struct ledger_member *member);
 

@@ -7,7 +7,7 @@
 #include "event/draft.h"
 #include "event/event.h"
 
-/* One FILE or FILE:MEANING. A public key file will do; a secret one signs. */
+/* Opens one FILE or FILE:MEANING. A public key lists a signer; a secret key also signs. */
 static enum tally_err open_one(struct cli *cli, char *text, struct signer *signer)
 {
     char *colon = strrchr(text, ':');
@@ -42,14 +42,16 @@ static enum tally_err open_all(struct submit *submit, struct signers *signers)
     signers->submit = submit;
     while (err == TALLY_OK && text_part(&with, text, sizeof text)) {
         if (signers->count + 1 == LIMIT_EVENT_SIGNERS)
-            return cli_failf(submit->cli, TALLY_E_INVALID, "--with: at most %d others can sign",
-                             LIMIT_EVENT_SIGNERS - 1);
+            return cli_failf(
+                submit->cli, TALLY_E_INVALID,
+                "--with lists too many keys; an event can have at most %d additional signers",
+                LIMIT_EVENT_SIGNERS - 1);
         err = open_one(submit->cli, text, &signers->items[signers->count++]);
     }
     return err;
 }
 
-/* Those of --with, behind the one of --key. */
+/* Lists the signers in the event: the key of --key first, then those of --with. */
 static enum tally_err list_signers(struct submit *submit, enum event_type type, json_t *event,
                                    const struct signers *signers)
 {
@@ -58,7 +60,7 @@ static enum tally_err list_signers(struct submit *submit, enum event_type type, 
 
     if (!submit->has_key)
         return cli_failf(submit->cli, TALLY_E_INVALID,
-                         "--with needs --key, the key of the actor");
+                         "--with requires --key, the key of the event's actor");
     for (uint32_t i = 0; i < signers->count; i++) {
         list[i + 1].public_key = signers->items[i].public_key;
         list[i + 1].meaning = signers->items[i].meaning;
@@ -86,9 +88,10 @@ enum tally_err signers_open_listed(struct submit *submit, struct signers *ret_si
 
     for (uint32_t i = 0; err == TALLY_OK && i < ret_signers->count; i++)
         if (!ret_signers->items[i].signs_now || ret_signers->items[i].meaning != NULL)
-            return cli_failf(submit->cli, TALLY_E_INVALID,
-                             "--with: the event already lists its required_signers; name only "
-                             "their secret key files, or change that list");
+            return cli_failf(
+                submit->cli, TALLY_E_INVALID,
+                "the event already lists its required_signers, so --with accepts only their "
+                "secret key files, without :MEANING; to add a signer, change that list");
     return err;
 }
 

@@ -1,6 +1,6 @@
-/* signers - who signs an event beside the one who runs a command: the option --with.
+/* signers - Handles an event's additional signers, which the --with option names.
  *
- * Errors are said through cli_fail. One thread. */
+ * Errors are reported through cli_fail. It is not thread-safe. */
 #ifndef SUBMIT_SIGNERS_H
 #define SUBMIT_SIGNERS_H
 
@@ -15,21 +15,22 @@ struct json_t;
 #define SIGNERS_WITH                                                                           \
     {                                                                                          \
         .name = "with", .type = CLI_TEXT, .argument = "FILE[,FILE]",                           \
-        .text = "keys of others who sign, too: a secret key signs at once, FILE.pub later; "   \
-                "FILE:MEANING says as what (default approve)"                                  \
+        .text = "keys of additional signers: a secret key signs immediately, and the owner "   \
+                "of a FILE.pub signs later; FILE:MEANING sets the signature's meaning "        \
+                "(default approve)"                                                            \
     }
 
 #define SIGNERS_AS_ROOT                                                                        \
     {                                                                                          \
         .name = "as-root", .type = CLI_FLAG,                                                   \
-        .text = "the root keys say it, and no policy is asked: --key is one of them, --with "  \
-                "the others that must sign"                                                    \
+        .text = "sign with the root keys, which bypasses the policy; pass one root key in "    \
+                "--key and the other required ones in --with"                                  \
     }
 
-/* Somebody of --with. */
+/* One signer from --with. */
 struct signer {
-    const char *meaning; /* NULL: the usual one (event/draft.h) */
-    bool signs_now;      /* there is a secret key */
+    const char *meaning; /* NULL: the default meaning (event/draft.h) */
+    bool signs_now;      /* the secret key is available */
     uint8_t public_key[SIGN_PUBLIC_BYTES];
     struct user_key key; /* secret; wiped by signers_close() */
 };
@@ -39,24 +40,24 @@ struct signers {
     struct signer items[LIMIT_EVENT_SIGNERS];
 };
 
-/* Read the keys of --with, and list in an event of this type all who sign it: the actor with
- * the meaning of the type, the others with approve unless the option says another one. With
- * --as-root the event gets no actor, and all sign with the meaning of the type. Errors: of key
- * files, TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
+/* Loads the keys of --with and lists all signers in the event. The actor signs with the meaning
+ * of the event type; the others sign with `approve` unless --with gives another meaning. With
+ * --as-root the event has no actor, and everyone signs with the meaning of the type. Errors:
+ * those of loading key files, TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err signers_open(struct submit *submit, enum event_type type,
                                             struct json_t *event, struct signers *ret_signers);
-/* The same for an event that already lists its signers: --with can only name their secret
- * keys. */
+/* Like signers_open(), for an event that already lists its signers. --with may then name only
+ * their secret keys. */
 TALLY_NODISCARD enum tally_err signers_open_listed(struct submit *submit,
                                                    struct signers *ret_signers);
-/* After submit_draft(): let those sign whose secret keys are here. Errors: as submit_sign. */
+/* Signs with every available secret key, after submit_draft(). Errors: as for submit_sign(). */
 TALLY_NODISCARD enum tally_err signers_sign(struct signers *signers);
-void signers_close(struct signers *signers); /* zeros, or any that were opened */
+void signers_close(struct signers *signers); /* also accepts a zeroed struct */
 
-/* Open the keys, call submit_draft() and sign. Errors: those of the parts. */
+/* Loads the keys, calls submit_draft() and signs. Errors: those of these steps. */
 TALLY_NODISCARD enum tally_err signers_draft(struct submit *submit, enum event_type type,
                                              struct json_t *event);
-/* The same, and the event is sent. */
+/* Calls signers_draft(), then sends the event. */
 TALLY_NODISCARD enum tally_err signers_append(struct submit *submit, enum event_type type,
                                               struct json_t *event);
 

@@ -30,8 +30,8 @@ static enum tally_err open_trust(struct submit *submit, const char *path)
     if (err != TALLY_OK) return cli_failf(submit->cli, err, "%s: %s", path, diag.text);
     if (!trust->has_ledger)
         return cli_failf(submit->cli, TALLY_E_MALFORMED,
-                         "%s: no line '# tally ledger <id>'; use the file that 'tally genesis "
-                         "seal' wrote",
+                         "trust file '%s' has no '# tally ledger <id>' line; use the file that "
+                         "'tally genesis seal' wrote",
                          path);
     submit->has_trust = true;
     submit->ledger_id = trust->ledger_id;
@@ -39,7 +39,7 @@ static enum tally_err open_trust(struct submit *submit, const char *path)
     return TALLY_OK;
 }
 
-/* `--ack` and `--out` go together. */
+/* Validates --out against --ack, and loads OUT.pending if it exists. */
 static enum tally_err open_output(struct submit *submit)
 {
     struct cli *cli = submit->cli;
@@ -47,20 +47,23 @@ static enum tally_err open_output(struct submit *submit)
 
     if (submit->ack == TALLY_ACK_COMMITTED) {
         if (submit->out == NULL) return TALLY_OK;
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--ack=committed gives no receipt: leave --out away");
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--out cannot be used with --ack=committed, which produces no receipt");
     }
     if (submit->out == NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "--out=FILE is missing (or --ack=committed)");
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--out=FILE is required unless --ack=committed is given");
     const int size =
         snprintf(submit->pending_path, sizeof submit->pending_path, "%s.pending", submit->out);
     if (size < 0 || (size_t)size + 8 > sizeof submit->pending_path)
-        return cli_failf(cli, TALLY_E_INVALID, "the path of --out is too long");
+        return cli_failf(cli, TALLY_E_INVALID, "the path given with --out is too long");
     if (!disk_exists(submit->pending_path)) {
         if (!disk_exists(submit->out)) return TALLY_OK;
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "%s exists; a receipt is never overwritten, choose another --out",
-                         submit->out);
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "'%s' already exists and a receipt is never overwritten; choose another --out",
+            submit->out);
     }
     const enum tally_err err =
         pending_read(submit->pending_path, submit->arena, &submit->pending, &diag);
@@ -106,7 +109,8 @@ enum tally_err submit_open(struct cli *cli, struct submit *ret_submit)
     if (ack != NULL && strcmp(ack, "committed") == 0)
         ret_submit->ack = TALLY_ACK_COMMITTED;
     else if (ack != NULL && strcmp(ack, "proof") != 0)
-        return cli_failf(cli, TALLY_E_INVALID, "--ack=%s: proof or committed", ack);
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--ack=%s is invalid; use 'proof' or 'committed'", ack);
 
     err = arena_open(ARENA_SIZE_MAX, &ret_submit->arena);
     if (err == TALLY_OK) err = sign_init();
@@ -144,19 +148,18 @@ enum tally_err submit_ledger(struct submit *submit)
 
 /* ---- the event ----------------------------------------------------------------------- */
 
-/* The event of this command may differ from the one in OUT.pending in nothing. */
+/* The command's event must be identical to the one in OUT.pending. */
 static enum tally_err same_event(struct submit *submit, struct bytes event)
 {
     if (bytes_equal(event, submit->pending.event.bytes)) return TALLY_OK;
-    return cli_failf(
-        submit->cli, TALLY_E_CONFLICT,
-        "%s holds another event, which may have been recorded: finish it with the "
-        "command that made it, choose another --out, or delete the file to give it "
-        "up",
-        submit->pending_path);
+    return cli_failf(submit->cli, TALLY_E_CONFLICT,
+                     "'%s' contains a different event, which may already have been recorded; "
+                     "rerun the command that created it, choose another --out, or delete the "
+                     "file to abandon that event",
+                     submit->pending_path);
 }
 
-/* Sign with a key (NULL: with none), and put the result on disk if anything changed. */
+/* Signs with `key` unless it is NULL, and writes OUT.pending if anything changed. */
 static enum tally_err sign_pending(struct submit *submit, const struct sign_key *key,
                                    bool changed)
 {
@@ -176,7 +179,7 @@ static enum tally_err sign_pending(struct submit *submit, const struct sign_key 
     return TALLY_OK;
 }
 
-/* Ask what would become of it, then sign with the key of --key. */
+/* Runs the precondition check, then signs with the key of --key. */
 static enum tally_err ask_and_sign(struct submit *submit, bool changed)
 {
     const enum tally_err err = submit_ask(submit);
@@ -220,8 +223,9 @@ enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
     err = pending_new(event, submit->arena, &submit->pending, &diag);
     if (err != TALLY_OK) return cli_fail(submit->cli, err, &diag);
     if (submit->has_trust && !hash_equal(&submit->ledger_id, &submit->pending.event.ledger_id))
-        return cli_failf(submit->cli, TALLY_E_WRONG_LEDGER,
-                         "the event's ledger_id is not that of --trust");
+        return cli_failf(
+            submit->cli, TALLY_E_WRONG_LEDGER,
+            "the event's ledger_id does not match the ledger in the trust file (--trust)");
     return ask_and_sign(submit, true);
 }
 
@@ -238,7 +242,8 @@ enum tally_err submit_file(struct submit *submit, struct bytes file)
     }
     if (submit->has_trust && !hash_equal(&submit->ledger_id, &pending.event.ledger_id))
         return cli_failf(submit->cli, TALLY_E_WRONG_LEDGER,
-                         "the event was made for another ledger than that of --trust");
+                         "the event was created for a different ledger than the one in the "
+                         "trust file (--trust)");
     submit->pending = pending;
     return ask_and_sign(submit, true);
 }
@@ -251,7 +256,7 @@ void submit_print_missing(struct cli *cli, const struct pending *pending)
     for (uint32_t i = 0; i < count; i++) {
         char hex[OUT_HEX_SIZE];
 
-        out_line(cli, "missing", "%s by the key with id %s",
+        out_line(cli, "missing", "'%s' signature by the key with id %s",
                  event_meaning_name(missing[i].meaning), out_hex(missing[i].key_id.bytes, hex));
     }
 }
@@ -272,7 +277,7 @@ struct json_t *submit_json_missing(const struct pending *pending)
 
 /* ---- sending ------------------------------------------------------------------------- */
 
-/* What to do after an append that failed. */
+/* Prints the error and the remedy after a failed append. */
 static enum tally_err send_failed(struct submit *submit, enum tally_err err,
                                   const struct tally_diag *diag)
 {
@@ -281,19 +286,20 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
     (void)cluster_fail(cli, err, diag);
     if (err == TALLY_E_SIGNERS && submit->has_key)
         cli_note(cli,
-                 "the key file has the name '%s': the key signs as principal/%s, and must "
-                 "be enrolled for it",
+                 "the key is named '%s', so it signs as principal/%s and must be enrolled for "
+                 "that principal",
                  submit->key.name, submit->key.name);
     if (submit->out == NULL) {
         if (err == TALLY_E_TIMEOUT)
-            cli_note(cli, "the outcome is unknown: it may be recorded or still become so");
+            cli_note(cli, "the outcome is unknown: the event may have been recorded, or may "
+                          "still be recorded later");
         return err;
     }
     if (err == TALLY_E_TIMEOUT)
-        cli_note(cli, "the outcome is unknown; run the same command again: it sends the same "
-                      "bytes, and at most one record comes of them");
+        cli_note(cli, "the outcome is unknown; run the same command again, which resends the "
+                      "identical event and cannot record it twice");
     else
-        cli_note(cli, "the signed event is kept in %s; delete that file to give it up",
+        cli_note(cli, "the signed event is kept in %s; delete that file to abandon the event",
                  submit->pending_path);
     return err;
 }
@@ -325,9 +331,11 @@ enum tally_err submit_send(struct submit *submit)
 
         if (said != TALLY_OK) return said;
         if (submit->out == NULL)
-            return cli_failf(cli, TALLY_E_SIGNERS, "not sent: signatures are missing");
+            return cli_failf(cli, TALLY_E_SIGNERS,
+                             "the event was not sent because signatures are missing");
         return cli_failf(cli, TALLY_E_SIGNERS,
-                         "not sent: signatures are missing; next: tally sign --key=FILE %s",
+                         "the event was not sent because signatures are missing; next: tally "
+                         "sign --key=FILE %s",
                          submit->pending_path);
     }
     if (submit->unheard) return send_failed(submit, TALLY_E_TIMEOUT, &submit->why);

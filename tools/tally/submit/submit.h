@@ -1,12 +1,15 @@
-/* submit - from a draft to a checked receipt on disk: what `append` and `register` share.
+/* submit - Signs and submits an event, and stores its verified receipt. The commands that
+ * append events share it.
  *
- * The signed event is on disk in OUT.pending before it is first sent; the receipt is on disk in
- * OUT before OUT.pending is removed. So whatever happens in between, the same command ends with
- * the one receipt of the one record. Errors are said through cli_fail. One thread.
+ * The signed event is written to OUT.pending before it is first sent, and the receipt is
+ * written to OUT before OUT.pending is removed. Submission is therefore idempotent: after any
+ * interruption, the same command produces one record and one receipt.
  *
- * Before the first signature a node is asked what would become of the event. One that would
- * fail only a precondition (governance/rules/rules.h) is neither signed nor sent; any other
- * denial is recorded. */
+ * Before the first signature, a node evaluates the event in a dry run. An event that would fail
+ * only a precondition (governance/rules/rules.h) is neither signed nor sent; any other denial
+ * is recorded.
+ *
+ * Errors are reported through cli_fail. It is not thread-safe. */
 #ifndef SUBMIT_SUBMIT_H
 #define SUBMIT_SUBMIT_H
 
@@ -26,23 +29,25 @@ struct json_t;
 #define SUBMIT_OUT                                                                             \
     {                                                                                          \
         .name = "out", .type = CLI_TEXT, .argument = "FILE",                                   \
-        .text = "the receipt (.tlog-proof); required unless --ack=committed"                   \
+        .text = "file to write the receipt to (.tlog-proof); required unless --ack=committed"  \
     }
-/* The same of those that give it a name: submit_name_receipt(). */
+/* --out for commands that choose a default name with submit_name_receipt(). */
 #define SUBMIT_RECEIPT                                                                         \
     {                                                                                          \
         .name = "out", .type = CLI_TEXT, .argument = "FILE",                                   \
-        .text = "the receipt (default: a new .tlog-proof file named after subject and event)"  \
+        .text = "file to write the receipt to (default: a new .tlog-proof file named after "   \
+                "the subject and event type)"                                                  \
     }
 #define SUBMIT_ACK                                                                             \
     {                                                                                          \
         .name = "ack", .type = CLI_TEXT, .argument = "proof|committed",                        \
-        .text = "wait for the receipt (default), or only until the event is recorded for good" \
+        .text =                                                                                \
+            "wait for the receipt (proof, the default), or only until the event is committed"  \
     }
 #define SUBMIT_TRUST                                                                           \
     {                                                                                          \
         .name = "trust", .type = CLI_TEXT, .argument = "FILE",                                 \
-        .text = "trust file; the receipt is checked against it before it is written",          \
+        .text = "trust file against which the receipt is verified before it is written",       \
         .variable = "TALLY_TRUST"                                                              \
     }
 
@@ -53,10 +58,11 @@ struct json_t;
                 "record nothing)"                                                              \
     }
 
-/* Of their exit statuses. */
+/* The exit status entry for a denied event. */
 #define SUBMIT_DENIED                                                                          \
     {                                                                                          \
-        TALLY_E_DENIED, "denied by the rules, which are named; recorded, unless it is a slip"  \
+        TALLY_E_DENIED, "the rules denied the event, and the output names them; the denial "   \
+                        "is recorded unless only a precondition failed"                        \
     }
 
 struct submit {
@@ -66,44 +72,45 @@ struct submit {
     bool has_key, has_trust, has_pending;
     struct user_key key;         /* secret; wiped by submit_close() */
     struct bytes trust;          /* contents of the trust file */
-    struct tally_hash ledger_id; /* of the trust file, else of the cluster, when asked for */
+    struct tally_hash ledger_id; /* from the trust file, or else fetched from a node */
     bool has_ledger_id;
     enum tally_ack ack;
-    const char *out;  /* NULL: with --ack=committed */
-    bool quiet;       /* set by a command that tells of success itself; after submit_open() */
-    const char *next; /* what comes next if it is allowed; NULL or "": nothing is said */
-    struct json_t *extra; /* members that --json adds to the answer, or NULL; the command's */
-    bool unheard;         /* no node answered before the deadline what would become of it ... */
-    struct tally_diag why; /* ... and this is what was heard */
-    struct bytes files;    /* what OUT.files shall hold (file_list.h); empty: no such file */
-    uint64_t index;        /* of the record, once submit_send() was OK */
+    const char *out;      /* NULL with --ack=committed */
+    bool quiet;           /* set after submit_open() by a command that prints its own success */
+    const char *next;     /* next step to print if the event is allowed; may be NULL or "" */
+    struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
+    bool unheard;         /* the dry run timed out */
+    struct tally_diag why; /* the dry run's error */
+    struct bytes files;    /* contents of OUT.files (file_list.h); empty: write no file */
+    uint64_t index;        /* of the record, after submit_send() succeeds */
     char pending_path[DISK_PATH_MAX];
-    struct pending pending; /* what OUT.pending held, then what is sent */
+    struct pending pending; /* the event loaded from OUT.pending, or to be sent */
 };
 
-/* When the command line wants a receipt and names no file for it: a new one named after subject
- * and event, or the one that an earlier try was about to write. Before submit_open(). */
+/* Sets a default for --out if a receipt is wanted: a new file named after the subject and event
+ * type, or the file that an earlier attempt was about to write. Call it before
+ * submit_open(). */
 void submit_name_receipt(struct cli *cli, const char *subject, enum event_type type,
                          char to[DISK_PATH_MAX]);
-/* Read the options cluster, ca, timeout, key, trust, ack and out of the command line, the files
- * they name, and OUT.pending if there is one; make the client. Nothing is sent yet. */
+/* Reads the options cluster, ca, timeout, key, trust, ack and out, the files that they name,
+ * and OUT.pending if it exists. Opens the client, but sends nothing. */
 TALLY_NODISCARD enum tally_err submit_open(struct cli *cli, struct submit *ret_submit);
-void submit_close(struct submit *submit); /* also of a half-open one */
+void submit_close(struct submit *submit); /* also after submit_open() failed */
 
-/* The ledger id: of the trust file, else asked from the cluster. */
+/* Sets submit->ledger_id, from the trust file or else from the cluster. */
 TALLY_NODISCARD enum tally_err submit_ledger(struct submit *submit);
 
-/* Fill in and sign a draft, or find it in OUT.pending; another event there is refused.
- * TALLY_E_DENIED: it would be denied for a slip, and there is no record. */
+/* Completes and signs a draft, or resumes it from OUT.pending. Fails if that file holds a
+ * different event. TALLY_E_DENIED: a precondition would fail, and nothing was recorded. */
 TALLY_NODISCARD enum tally_err submit_draft(struct submit *submit, struct json_t *draft);
-/* Take over an event that others may have signed. TALLY_E_DENIED: the same. */
+/* Like submit_draft(), for a pending event that others may already have signed. */
 TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes file);
-/* Have somebody sign, too, whose key is on this machine. */
+/* Adds a signature by another secret key. */
 TALLY_NODISCARD enum tally_err submit_sign(struct submit *submit, const struct sign_key *key);
-/* Send it and write the receipt. TALLY_E_DENIED: recorded, and denied. */
+/* Sends the event and writes the receipt. TALLY_E_DENIED: the event was recorded as denied. */
 TALLY_NODISCARD enum tally_err submit_send(struct submit *submit);
 
-/* Which required signers have not signed, one line for each; as a list of {key_id, meaning}. */
+/* Report the missing signatures, as one line each or as a JSON list of {key_id, meaning}. */
 void submit_print_missing(struct cli *cli, const struct pending *pending);
 struct json_t *submit_json_missing(const struct pending *pending);
 

@@ -20,13 +20,13 @@ static enum tally_err refuse(struct submit *submit, const struct tally_outcome *
                                       denial_json(submit->client, submit->arena, outcome)));
     if (err != TALLY_OK) return err;
     cli_note(
-        cli, "not recorded, as it would be %s",
+        cli, "the event was not recorded, because it would be %s",
         denial_decision(submit->client, submit->arena, outcome, decision, sizeof decision));
     denial_tell(cli, submit->client, submit->arena, outcome);
     if (submit->has_pending)
-        cli_note(cli, "the event is kept in %s; delete that file to give it up",
+        cli_note(cli, "the event is kept in %s; delete that file to abandon the event",
                  submit->pending_path);
-    cli_note(cli, "--record-denial puts the attempt on record");
+    cli_note(cli, "to record the denied attempt anyway, pass --record-denial");
     return TALLY_E_DENIED;
 }
 
@@ -39,7 +39,7 @@ enum tally_err submit_ask(struct submit *submit)
 
     if (cli_flag(submit->cli, "record-denial")) return TALLY_OK;
     err = cluster_calls->ask(submit->client, event.data, event.size, &result, &diag);
-    submit->unheard = err == TALLY_E_TIMEOUT; /* to send it would take as long again */
+    submit->unheard = err == TALLY_E_TIMEOUT; /* an append would time out too */
     submit->why = diag;
     if (err != TALLY_OK) return TALLY_OK;
     if (result->slip) err = refuse(submit, &result->outcome);

@@ -1,12 +1,13 @@
-/* submit_ask - before an event is signed: what would become of it? */
+/* submit_ask - Checks an event's preconditions with a dry run before it is signed. */
 #ifndef SUBMIT_SUBMIT_ASK_H
 #define SUBMIT_SUBMIT_ASK_H
 
 #include "submit/submit.h"
 
-/* Ask the cluster about submit->pending. TALLY_E_DENIED, said: it would be denied for a slip,
- * and --record-denial is not given. Nothing else holds an event back: a node of an older
- * version does not know the question, and what is wrong with the event the append says. */
+/* Asks the cluster to evaluate submit->pending. Prints and returns TALLY_E_DENIED if only a
+ * precondition would fail and --record-denial is not given. Every other outcome returns
+ * TALLY_OK, because an older node does not support the request and the append itself reports
+ * other problems. */
 TALLY_NODISCARD enum tally_err submit_ask(struct submit *submit);
 
 #endif

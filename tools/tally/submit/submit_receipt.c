@@ -13,7 +13,7 @@
 
 enum { WAIT_MS_MAX = 10 * 1000, TEXT_SIZE = 2048 };
 
-/* Verify once. `diag` has the reason. */
+/* Verifies the proof once. On failure, `diag` holds the reason. */
 static enum tally_err check_once(struct receipt_judge *judge, struct bytes proof,
                                  uint64_t index, const struct tally_hash *event_hash,
                                  struct tally_diag *diag)
@@ -24,19 +24,19 @@ static enum tally_err check_once(struct receipt_judge *judge, struct bytes proof
 
     if (err != TALLY_OK) return err;
     if (receipt->index != index) {
-        tally_diag_set(diag, "the node sent the proof of record %llu",
+        tally_diag_set(diag, "the node sent a proof for the wrong record (%llu)",
                        (unsigned long long)receipt->index);
         err = TALLY_E_PROOF;
     } else if (event_hash != NULL &&
                memcmp(receipt->event_hash, event_hash->bytes, TALLY_HASH_BYTES) != 0) {
-        tally_diag_set(diag, "the node sent the proof of another event");
+        tally_diag_set(diag, "the node sent a proof for a different event");
         err = TALLY_E_MISMATCH;
     }
     tally_receipt_free(receipt);
     return err;
 }
 
-/* Ask for a proof with one cosignature more. */
+/* Requests a proof with one more cosignature. */
 static enum tally_err ask_again(struct tally_client *client, uint64_t index, uint32_t cosigners,
                                 uint64_t left_ms, struct arena *arena, struct bytes *ret_proof,
                                 struct tally_diag *diag)
@@ -71,7 +71,7 @@ enum tally_err submit_check(struct cli *cli, struct tally_client *client, struct
         if (now_ms >= deadline_ms) break;
         const enum tally_err asked =
             ask_again(client, index, cosigners, deadline_ms - now_ms, arena, proof, &why);
-        if (asked == TALLY_E_QUORUM) continue; /* none came while the node waited */
+        if (asked == TALLY_E_QUORUM) continue; /* none arrived while the node waited */
         if (asked != TALLY_OK) {
             receipt_judge_close(judge);
             return cluster_fail(cli, asked, &why);
@@ -83,13 +83,13 @@ enum tally_err submit_check(struct cli *cli, struct tally_client *client, struct
     (void)cli_fail(cli, err, &diag);
     if (err == TALLY_E_QUORUM)
         cli_note(cli,
-                 "record %llu is final; the trust file asks for more cosignatures than "
-                 "came in time: run the same command again",
+                 "record %llu is committed, but the cosignatures that the trust file requires "
+                 "did not arrive in time; run the same command again",
                  (unsigned long long)index);
     return err;
 }
 
-/* ---- telling ------------------------------------------------------------------------- */
+/* ---- output -------------------------------------------------------------------------- */
 
 static bool has_next(const struct submit *submit, const struct tally_outcome *outcome)
 {
@@ -130,11 +130,10 @@ static enum tally_err tell(struct submit *submit, const struct tally_outcome *ou
     } else {
         (void)fprintf(cli->out, "record %llu at %s: %s%s\n", (unsigned long long)outcome->index,
                       out_time_ms(outcome->time_ms, time), decision,
-                      outcome->repeated ? " (was recorded before)" : "");
+                      outcome->repeated ? " (already recorded earlier)" : "");
         if (submit->out != NULL)
             (void)fprintf(cli->out, "receipt in %s%s\n", submit->out,
-                          submit->has_trust ? ", checked"
-                                            : ", not checked: there was no --trust");
+                          submit->has_trust ? ", verified" : ", not verified (no --trust)");
         if (has_next(submit, outcome)) out_line(cli, "next", "%s", submit->next);
     }
     if (err != TALLY_OK || outcome->allowed) return err;
@@ -143,7 +142,7 @@ static enum tally_err tell(struct submit *submit, const struct tally_outcome *ou
     return err;
 }
 
-/* The receipt is good without it. */
+/* Writes OUT.files. A failure is only a warning, because the receipt is valid without it. */
 static void write_files(struct submit *submit)
 {
     char path[DISK_PATH_MAX];
@@ -157,11 +156,11 @@ static void write_files(struct submit *submit)
     if (err == TALLY_E_CONFLICT &&
         disk_read(path, submit->files.size, submit->arena, &there, NULL) == TALLY_OK &&
         bytes_equal(there, submit->files))
-        return; /* of an earlier try */
+        return; /* written by an earlier attempt */
     if (err != TALLY_OK)
         cli_note(submit->cli,
-                 "the list of files, which helps when a folder does not verify, is "
-                 "not written: %s",
+                 "cannot write the file list that helps to diagnose a directory that fails "
+                 "verification (the receipt is still valid): %s",
                  diag.text);
 }
 
@@ -173,9 +172,9 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
     enum tally_err err = TALLY_OK;
 
     if (result->outcomes_count != 1 || (submit->out != NULL && result->proofs_count != 1))
-        return cli_failf(cli, TALLY_E_MALFORMED,
-                         "the node answered for another number of "
-                         "events than one");
+        return cli_failf(
+            cli, TALLY_E_MALFORMED,
+            "the node's response does not contain exactly one result for the submitted event");
     const struct tally_outcome *outcome = &result->outcomes[0];
     if (submit->out == NULL) return tell(submit, outcome);
 
@@ -185,8 +184,9 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
                            &submit->pending.event.hash, deadline_ms, submit->arena, &proof);
         if (err != TALLY_OK) {
             cli_note(cli,
-                     "the node says that it is record %llu, and %s; no receipt is written, and "
-                     "the signed event is kept in %s: the same command tries again",
+                     "the node reports that the event is record %llu and was %s, but this is "
+                     "unverified; no receipt was written and the signed event is kept in %s; "
+                     "run the same command to try again",
                      (unsigned long long)outcome->index,
                      outcome->allowed ? "allowed" : "denied", submit->pending_path);
             return err;

@@ -1,4 +1,5 @@
-/* submit_receipt - the end of a submission: check, wait for cosignatures, write, tell. */
+/* submit_receipt - Completes a submission: verifies the receipt, waits for cosignatures, writes
+ * the receipt and prints the result. */
 #ifndef SUBMIT_SUBMIT_RECEIPT_H
 #define SUBMIT_SUBMIT_RECEIPT_H
 
@@ -8,16 +9,17 @@
 
 #include "submit/submit.h"
 
-/* Finish what was answered: with --trust the receipt is checked first, and asked for again
- * until `deadline_ms` (cluster_now_ms) while it has too few cosignatures; then it is written,
- * and the pending file removed. Everything is printed. TALLY_E_DENIED: recorded, and denied. */
+/* Processes the response to an append. With --trust, verifies the receipt first, and requests
+ * it again until `deadline_ms` (see cluster_now_ms()) while it has too few cosignatures. Then
+ * writes the receipt and removes the pending file. Prints the result and any error.
+ * TALLY_E_DENIED: the event was recorded as denied. */
 TALLY_NODISCARD enum tally_err submit_receipt(struct submit *submit,
                                               const struct tally_append_result *result,
                                               uint64_t deadline_ms);
 
-/* Check a proof file; while its cosignatures do not satisfy the trust file, ask for a better
- * one until the deadline. *proof may be replaced by one that lives in the arena. `event_hash`
- * NULL: any record. Said through cli_fail. */
+/* Verifies a proof file. While it has too few cosignatures for the trust file, requests a new
+ * one until the deadline, so *proof may be replaced by one allocated in the arena. If
+ * `event_hash` is NULL, any event is accepted. Errors are reported through cli_fail. */
 TALLY_NODISCARD enum tally_err submit_check(struct cli *cli, struct tally_client *client,
                                             struct bytes trust, uint64_t index,
                                             const struct tally_hash *event_hash,

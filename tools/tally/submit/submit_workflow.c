@@ -6,7 +6,7 @@
 #include "explain/packs.h"
 #include "log/cluster.h"
 
-/* The library knows no YAML. */
+/* Compiles a policy for the library, which has no YAML parser. */
 static enum tally_err compile_policy(void *context, const char *file, const char *name,
                                      uint32_t level, struct arena *arena,
                                      struct bytes *ret_policy)
@@ -28,7 +28,9 @@ static void list_files(struct submit_workflow *made)
     if (made->run.manifest.files_count == 0) return;
     made->submit.files = file_list_of(&made->run.manifest, made->submit.arena);
     if (made->submit.files.size == 0)
-        cli_note(made->submit.cli, "too many files for a list beside the receipt");
+        cli_note(
+            made->submit.cli,
+            "the artifact has too many files, so no file list is written next to the receipt");
 }
 
 enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,

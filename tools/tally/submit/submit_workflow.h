@@ -1,4 +1,5 @@
-/* submit_workflow - the event that lib/workflow makes of a command line, on its way. */
+/* submit_workflow - Prepares the submission of an event that lib/workflow builds from a command
+ * line. */
 #ifndef SUBMIT_SUBMIT_WORKFLOW_H
 #define SUBMIT_SUBMIT_WORKFLOW_H
 
@@ -12,9 +13,9 @@ struct submit_workflow {
     char out[DISK_PATH_MAX]; /* the receipt, when --out is not given */
 };
 
-/* Open a submission, and make the event that it shall have: run.event. The files of a directory
- * are listed beside the receipt, when that is written. Errors are said: as of submit_open and
- * workflow_make. */
+/* Opens a submission and builds its event in run.event. For a directory, a list of its files is
+ * later written next to the receipt. Prints errors, which are those of submit_open() and
+ * workflow_make(). */
 TALLY_NODISCARD enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
                                                     struct submit_workflow *ret_made);
 void submit_workflow_close(struct submit_workflow *made); /* also after an error */

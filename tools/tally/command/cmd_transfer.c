@@ -1,0 +1,123 @@
+/* `tally cluster transfer`: hands leadership to another member. */
+#include <jansson.h>
+
+#include "cli/out.h"
+#include "command/commands.h"
+#include "crypto/keyfile.h"
+#include "log/cluster.h"
+#include "submit/members.h"
+
+enum { TRANSFER_S = 30, ONE_MS = 2000, TRANSFER_ARENA_SIZE = 1024 * 1024 };
+
+/* A leadership transfer request and its result. */
+struct order {
+    const uint8_t *seed; /* of the signing key: the first half of the secret key */
+    uint32_t id;
+    enum tally_err err; /* TALLY_OK if any node accepted the request */
+    struct tally_diag diag;
+};
+
+static bool give_order(void *context, struct tally_client *client)
+{
+    struct order *order = context;
+    struct tally_diag diag = {""};
+    const enum tally_err err = tally_client_transfer(client, order->id, order->seed, &diag);
+
+    if (err != TALLY_OK && order->err != TALLY_E_TIMEOUT) return true;
+    order->err = err;
+    order->diag = diag;
+    return true; /* send it to every node; only the leader acts on it */
+}
+
+static enum tally_err leads_now(struct cli *cli, const struct ledger_member *member)
+{
+    if (cli_flag(cli, "json")) {
+        return out_json(cli, json_pack("{s:s, s:i, s:s}", "member", member->name, "id",
+                                       (int)member->id, "is", "the leader"));
+    }
+    out_line(cli, "leader", "%s", member->name);
+    return TALLY_OK;
+}
+
+static enum tally_err hand_over(struct submit *submit, struct members *now)
+{
+    const uint64_t until = cluster_now_ms() + (uint64_t)TRANSFER_S * 1000;
+    struct ledger_member *member = NULL;
+    struct tally_diag diag = {""};
+    enum tally_err err = members_find(submit, now, &member);
+
+    while (err == TALLY_OK && cluster_now_ms() < until) {
+        const struct tally_status_result *status = NULL;
+        bool leads;
+
+        err = tally_client_status(submit->client, &status, &diag);
+        if (err != TALLY_OK) return cluster_fail(submit->cli, err, &diag);
+        leads = status->leader_id == member->id;
+        tally_client_result_free(status);
+        if (leads) return leads_now(submit->cli, member);
+        struct order order = {
+            .seed = submit->key.key.secret, .id = member->id, .err = TALLY_E_TIMEOUT};
+        cluster_each(submit->cli, ONE_MS, give_order, &order);
+        if (order.err != TALLY_OK) return cluster_fail(submit->cli, order.err, &order.diag);
+        members_pause();
+    }
+    if (err != TALLY_OK) return err;
+    tally_diag_set(&diag,
+                   "%s has not become the leader after %d s; check that it is a voter, is "
+                   "running and has caught up",
+                   member->name, TRANSFER_S);
+    return cli_fail(submit->cli, TALLY_E_TIMEOUT, &diag);
+}
+
+/* A transfer records no event, so only the client, key and arena of `submit` are used. */
+static enum tally_err run_transfer(struct cli *cli)
+{
+    struct submit submit = {.cli = cli};
+    struct tally_diag diag = {""};
+    struct members now;
+    enum tally_err err = arena_open(TRANSFER_ARENA_SIZE, &submit.arena);
+
+    if (err == TALLY_OK) err = keyfile_user_load(cli_text(cli, "key"), &submit.key, &diag);
+    if (err != TALLY_OK) {
+        submit_close(&submit);
+        return cli_fail(cli, err, &diag);
+    }
+    err = cluster_open(cli, true, &submit.client);
+    if (err == TALLY_OK) err = members_ask(&submit, &now);
+    if (err == TALLY_OK) {
+        err = hand_over(&submit, &now);
+        members_free(&now);
+    }
+    submit_close(&submit);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    CLI_CLUSTER, CLI_KEY("secret key of a principal with the admin role"), CLI_CA, CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_NOT_FOUND, "the ledger has no member with this name"},
+    {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},
+    SUBMIT_DENIED,
+    {TALLY_E_UNKNOWN_KEY, "the key is not enrolled"},
+    {TALLY_E_SIGNERS, "the key does not belong to an administrator"},
+};
+
+const struct cli_command command_cluster_transfer = {
+    .name = "cluster transfer",
+    .arguments = "NAME",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "transfer leadership to another member",
+    .description = "Sends a transfer request that is signed with --key and valid for one "
+                   "minute. The leader brings its successor up to date before handing over, so "
+                   "no acknowledged event is lost.",
+    .examples = "tally cluster transfer n3 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
+                "--key=admin",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run_transfer,
+};
