@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Goal: programs that link libtally record events by themselves, and load what is approved, nothing else. Method: the programs of
 tests/conformance, against real nodes whose trust file asks for more cosignatures than a first checkpoint needs. The example that
-docs/library.md shows runs twice: events that name their id and time are recorded once. Two others take a version from its folder to an
+docs/guides/c.md shows runs twice: events that name their id and time are recorded once. Two others take a version from its folder to an
 endpoint, and ask on the way whether it may be loaded."""
 import json
 import os
@@ -27,11 +27,11 @@ rules:
 
 def shown():
     """The code of the page is that of the program."""
-    with open(SOURCE + "/docs/library.md", encoding="utf-8") as page, \
+    with open(SOURCE + "/docs/guides/c.md", encoding="utf-8") as page, \
             open(SOURCE + "/tests/conformance/record_event.c", encoding="utf-8") as program:
         text = " ".join(program.read().split())
         block = re.search(r"^```c\n(.*?)^```", page.read(), re.M | re.S)
-        check(block and all(" ".join(part.split()) in text for part in block[1].split("...")), "docs/library.md shows another program")
+        check(block and all(" ".join(part.split()) in text for part in block[1].split("...")), "docs/guides/c.md shows another program")
 
 
 def recorded(cluster):

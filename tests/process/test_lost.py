@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Goal: what docs/operations.md says to do when something is lost brings the ledger back, as far as it promises. Method: the
+"""Goal: what docs/operations/setup.md says to do when something is lost brings the ledger back, as far as it promises. Method: the
 commands of the page, typed by machines.py, after a disk was lost, then a majority, then everything."""
 import signal
 
@@ -8,7 +8,7 @@ from support import check, until
 
 
 def type_all(machines: Machines, heading: str) -> None:
-    for name, command in commands("docs/operations.md", heading):
+    for name, command in commands("docs/operations/setup.md", heading):
         machines.type(name, command)
 
 

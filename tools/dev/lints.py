@@ -11,7 +11,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 TOP = {"CMakeLists.txt", "README.md", "cluster", "docs", "lib", "node", "proto", "tests", "tools"}
 FILE_LINES_MAX, FUNCTION_LINES_MAX, LINE_MAX = 500, 70, 96
 PROSE_MAX = 120  # columns of a page, but for tables and blocks of code, which cannot always be wrapped
-PROSE_WIDE = {"docs/testing.md"}  # has longer lines; a page that is wrapped leaves this list
+PROSE_WIDE = {"docs/internals/testing.md"}  # has longer lines; a page that is wrapped leaves this list
 
 LATER = re.compile(r"\b(TO" r"DO|FIX" r"ME|XX" r"X|HA" r"CK)\b")
 MACHINE = re.compile(r"(?<![\w.])/(work|root|home)/\w")

@@ -168,7 +168,8 @@ START_TEST(documented)
     uint8_t *page = NULL;
     size_t size = 0, n = 0;
 
-    (void)snprintf(path, sizeof path, "%s/docs/artifacts.md", source == NULL ? "." : source);
+    (void)snprintf(path, sizeof path, "%s/docs/reference/model-folders.md",
+                   source == NULL ? "." : source);
     ck_assert_int_eq(file_read(path, 1024 * 1024, &page, &size, NULL), TALLY_OK);
     for (; leftover_pattern(n) != NULL; n++) {
         (void)snprintf(word, sizeof word, "`%s`", leftover_pattern(n));

@@ -98,6 +98,8 @@ START_TEST(commands)
     if (source == NULL) source = ".";
     snprintf(pattern, sizeof pattern, "%s/docs/*.md", source);
     ck_assert_int_eq(glob(pattern, 0, NULL, &pages), 0);
+    snprintf(pattern, sizeof pattern, "%s/docs/*/*.md", source);
+    ck_assert_int_eq(glob(pattern, GLOB_APPEND, NULL, &pages), 0);
     for (size_t i = 0; i < pages.gl_pathc; i++) check_page(pages.gl_pathv[i]);
     globfree(&pages);
     snprintf(pattern, sizeof pattern, "%s/README.md", source);
