@@ -64,14 +64,14 @@ static void apply_conditions(struct inquiry *inquiry,
         bytes_hex(question->base_root->bytes, TALLY_HASH_BYTES, given);
         candidate->reason = REASON_OTHER_BASE;
         candidate->why =
-            inquiry_text(inquiry, "%s is approved on %s, and the given base %s is not that one",
+            inquiry_text(inquiry, "%s is approved on %s, which differs from the given base %s",
                          candidate->verdict.version, base == NULL ? "" : base->subject, given);
         candidate->warnings.count = 0;
     } else if (question->strict && candidate->warnings.count > 0) {
         candidate->reason = REASON_WARNING;
-        candidate->why =
-            inquiry_text(inquiry, "%s is approved, but a strict check accepts no warning",
-                         candidate->verdict.version);
+        candidate->why = inquiry_text(
+            inquiry, "%s is approved, but it has a warning, which fails a strict check",
+            candidate->verdict.version);
     }
 }
 
@@ -117,7 +117,8 @@ static enum tally_err judge(struct inquiry *inquiry,
     candidate->why = verdict_text(inquiry, verdict, candidate->reason);
     if (!candidate->fits && candidate->reason == REASON_NOT_APPROVED)
         candidate->why = inquiry_text(
-            inquiry, "not approved for this environment as %s; the artifact is %s",
+            inquiry,
+            "not approved for this environment as %s; the artifact is registered as %s",
             question->version != NULL ? question->version : question->model, version);
     if (candidate->reason != REASON_NONE) return TALLY_OK;
     warnings_of_findings(inquiry, verdict, &candidate->warnings);
@@ -209,9 +210,11 @@ static enum tally_err enrich_legacy(struct inquiry *inquiry,
     verdict->valid_until_ms = valid_until_ms;
     if (err != TALLY_OK || candidate->reason != REASON_NONE) return err;
     if (next.reason != REASON_NONE)
-        warnings_add(inquiry, &candidate->warnings, "next_level", 0,
-                     inquiry_text(inquiry, "at feature level %d the answer is no: %s",
-                                  LEVEL_ELIGIBILITY, next.why));
+        warnings_add(
+            inquiry, &candidate->warnings, "next_level", 0,
+            inquiry_text(inquiry,
+                         "after an upgrade to feature level %d the answer would be no: %s",
+                         LEVEL_ELIGIBILITY, next.why));
     err = warnings_of_history(inquiry, verdict, &candidate->warnings);
     if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
     apply_conditions(inquiry, question, candidate);
@@ -227,10 +230,11 @@ static enum tally_err choose_legacy(struct inquiry *inquiry,
     enum tally_err err;
 
     if (question->provable && (question->base_root != NULL || question->strict)) {
-        tally_diag_set(inquiry->entries->diag,
-                       "a status proof can answer for a base, or strictly, only from feature "
-                       "level %d on; upgrade the ledger, or ask a node without a proof",
-                       LEVEL_ELIGIBILITY);
+        tally_diag_set(
+            inquiry->entries->diag,
+            "a status proof for a strict check or a given base requires feature level %d; "
+            "upgrade the ledger, or query a node without requesting a proof",
+            LEVEL_ELIGIBILITY);
         return TALLY_E_LEVEL;
     }
     err = bridge_answer(inquiry->entries, question, &old);

@@ -273,11 +273,12 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
         return inquiry_text(inquiry, "the approval of %s expired at %s", version,
                             inquiry_date(inquiry, verdict->terms.expires_ms));
     case REASON_KEY_COMPROMISED:
-        return inquiry_text(inquiry, "the approval of %s rests on a compromised key", version);
+        return inquiry_text(inquiry, "the approval of %s depends on a compromised key",
+                            version);
     case REASON_EVIDENCE_RETRACTED:
         return inquiry_text(inquiry,
                             "a %s test that the approvers of %s relied on (record %" PRIu64
-                            ") was retracted, or rests on a compromised key",
+                            ") was retracted, or depends on a compromised key",
                             policy_word_text(POLICY_WORD_EVIDENCE, ground->kind), version,
                             ground->index);
     case REASON_MODEL_ARCHIVED:

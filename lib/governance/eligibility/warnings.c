@@ -51,15 +51,15 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
         text = concern_text(inquiry, &verdict->concerns, concern);
         if (concern->binding)
             warnings_add(inquiry, warnings, "data_withdrawal", index,
-                         inquiry_text(inquiry, "it may run only until %s: %s",
+                         inquiry_text(inquiry, "the artifact may run only until %s: %s",
                                       inquiry_date(inquiry, deadline_ms), text));
         else if (!concern_in_effect(concern, inquiry->time_ms))
             warnings_add(inquiry, warnings, "data_withdrawal", index, text);
         else
             warnings_add(inquiry, warnings, "outside_finding", index,
                          inquiry_text(inquiry,
-                                      "%s; that finding is not binding for this version, and "
-                                      "blocks only a new approval",
+                                      "%s; that finding is not binding for this version, so it "
+                                      "only blocks a new approval",
                                       text));
     }
 }
@@ -151,11 +151,11 @@ enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict
         add_report(inquiry, &environment.incidents.items[i], warnings);
     if (verdict->archived_index != 0)
         warnings_add(inquiry, warnings, "model_archived", verdict->archived_index,
-                     "its model is archived, and gets no new deployment");
+                     "the model is archived, so no new deployment of it is allowed");
     if (registration_untraced(&verdict->registration))
         warnings_add(inquiry, warnings, "untraced", verdict->registration.index,
-                     "it is a merge or a quantised copy that names no source version, so "
-                     "findings against its sources do not reach it");
+                     "the version is a merge or a quantised copy that names no source version, "
+                     "so findings against its sources cannot be traced to it");
     return TALLY_OK;
 }
 
@@ -175,7 +175,8 @@ static void add_tier(struct inquiry *inquiry, const struct verdict *verdict, uin
     }
     if (tier <= verdict->terms.tier) return;
     warnings_add(inquiry, warnings, "stricter_tier", index,
-                 inquiry_text(inquiry, "it was approved for the tier %s, and %s %s",
+                 inquiry_text(inquiry,
+                              "the version was approved at the risk tier %s, but %s %s",
                               policy_word_text(POLICY_WORD_TIER, verdict->terms.tier),
                               index == 0 ? "its model now has the tier"
                                          : "a risk assessment gives it the tier",
@@ -225,7 +226,7 @@ static const char *requirement_text(struct inquiry *inquiry,
     case POLICY_CLAUSE_DELAY:
         return "a longer waiting time";
     default:
-        return "a shorter lifetime";
+        return "a shorter approval lifetime";
     }
 }
 
@@ -257,11 +258,12 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
     if (err != TALLY_OK) return err;
     unmet = requirements_unmet(requirements, &verdict->terms.requirements);
     if (unmet != NULL)
-        warnings_add(inquiry, warnings, "stricter_policy", note.index,
-                     inquiry_text(inquiry,
-                                  "the policy in force (version %" PRIu64
-                                  ") requires %s of such an approval",
-                                  version, requirement_text(inquiry, unmet)));
+        warnings_add(
+            inquiry, warnings, "stricter_policy", note.index,
+            inquiry_text(inquiry,
+                         "the policy in force (version %" PRIu64
+                         ") is stricter than the terms of this approval: it requires %s",
+                         version, requirement_text(inquiry, unmet)));
     return TALLY_OK;
 }
 
@@ -288,8 +290,8 @@ static enum tally_err add_stale(struct inquiry *inquiry, const struct verdict *v
     }
     warnings_add(inquiry, warnings, "stale_evaluation", pass.index,
                  inquiry_text(inquiry,
-                              "its newest %s test passed at %s, and the policy asks for one "
-                              "that is at most %s old",
+                              "the newest passing %s test is from %s, but the policy requires "
+                              "one that is at most %s old",
                               policy_word_text(POLICY_WORD_EVIDENCE, pass.kind),
                               inquiry_date(inquiry, pass.time_ms),
                               duration_format(requirement->span_ms, limit)));

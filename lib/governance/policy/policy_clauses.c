@@ -180,7 +180,7 @@ static bool field_compares(const struct policy_field_need *need,
     case POLICY_OP_NONE_OF:
         return !among;
     }
-    UNREACHABLE("a comparison that no decode lets through");
+    UNREACHABLE("policy_decode() rejects unknown comparisons");
 }
 
 static bool field_holds(const struct policy_field_need *need, const struct policy_view *view,

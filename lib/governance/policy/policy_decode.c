@@ -24,7 +24,10 @@ SAME(POLICY_EVIDENCE_QUALITY, TALLY__CATEGORY__CATEGORY_QUALITY);
 SAME(POLICY_EVIDENCE_ROBUSTNESS, TALLY__CATEGORY__CATEGORY_ROBUSTNESS);
 #undef SAME
 
-/* What is decoded now, and where. */
+/* What event_segment_valid() accepts, for diagnostics. */
+#define SEGMENT "a path segment (1 to 64 characters from a-z, 0-9, '.', '_' and '-')"
+
+/* The state of one call of policy_decode(). */
 struct work {
     struct arena *arena;
     struct policy *policy;
@@ -87,16 +90,18 @@ static enum tally_err take_match(const struct work *work, const Tally__PolicyMat
 {
     if (from == NULL) return TALLY_OK;
     if (protobuf_c_message_get_packed_size(&from->base) == 0)
-        return malformed(work, "a match that says nothing must be absent");
+        return malformed(work, "an empty match must be omitted");
     if (from->n_subjects > POLICY_SUBJECTS_MAX)
-        return malformed(work, "at most 8 subject prefixes");
+        return malformed(work, "the match has more than 8 subject prefixes");
     if (from->events_high >> (POLICY_EVENTS_COUNT - 64) != 0)
-        return malformed(work, "an event type that is not known");
+        return malformed(work, "the match names an unknown event type");
     if (!names_known(from->environments, work->policy->environments_count) ||
         !bits_known(POLICY_WORD_KIND, from->kinds) ||
         !bits_known(POLICY_WORD_CLASS, from->data_classes) ||
         !bits_known(POLICY_WORD_ACTOR, from->actor_kinds))
-        return malformed(work, "a set has bits without a meaning");
+        return malformed(
+            work,
+            "the match names an unknown environment, version kind, data class or actor kind");
     if (from->tier_max > POLICY_TIER_HIGH || from->tier_min > from->tier_max ||
         (from->tier_min == 0) != (from->tier_max == 0))
         return malformed(work, "tier_min..tier_max must be within 1..3");
@@ -109,7 +114,7 @@ static enum tally_err take_match(const struct work *work, const Tally__PolicyMat
                                 .classes = from->data_classes,
                                 .actors = from->actor_kinds};
     return take_texts(work, from->subjects, from->n_subjects, event_scope_valid,
-                      "subject prefixes must be valid and ascending", &to->subjects);
+                      "subject prefixes must be valid, unique and sorted", &to->subjects);
 }
 
 /* ---- clauses ------------------------------------------------------------------------- */
@@ -118,17 +123,20 @@ static enum tally_err take_approvals(struct work *work, const Tally__PolicyAppro
                                      struct policy_approvals *to)
 {
     if (++work->approvals_count > POLICY_APPROVALS_MAX)
-        return malformed(work, "more than 256 approvals clauses in the policy");
+        return malformed(work, "the policy has more than 256 approvals clauses");
     if (from->roles == 0 || !names_known(from->roles, work->policy->roles_count))
-        return malformed(work, "approvals need known roles");
+        return malformed(
+            work, "an approvals clause must name at least one role, and only known roles");
     if (from->count == 0 || from->count > POLICY_COUNT_MAX)
-        return malformed(work, "approvals need a count of 1 to 16");
+        return malformed(work, "the count of an approvals clause must be 1 to 16");
     if (from->distinct == TALLY__POLICY_DISTINCT__POLICY_DISTINCT_UNSPECIFIED)
-        return malformed(work, "approvals must say what is distinct");
+        return malformed(work,
+                         "an approvals clause must set 'distinct' to person, org_unit or site");
     if (!bits_known(POLICY_WORD_EXCLUDE, from->exclude))
-        return malformed(work, "approvals exclude somebody unknown");
+        return malformed(work, "an approvals clause has an unknown value in 'exclude'");
     if (from->meanings == 0 || !bits_known(POLICY_WORD_MEANING, from->meanings))
-        return malformed(work, "approvals need known meanings");
+        return malformed(work, "an approvals clause must name at least one signature meaning, "
+                               "and only known ones");
     *to = (struct policy_approvals){.roles = from->roles,
                                     .count = from->count,
                                     .distinct = (enum policy_distinct)from->distinct,
@@ -143,15 +151,15 @@ static enum tally_err take_evidence(const struct work *work, const Tally__Policy
                                     struct policy_evidence_need *to)
 {
     if (!word_known(POLICY_WORD_EVIDENCE, from->kind))
-        return malformed(work, "evidence of an unknown kind");
+        return malformed(work, "an evidence clause names an unknown kind of evidence");
     if (from->suite[0] != '\0' && !event_segment_valid(from->suite))
-        return malformed(work, "the suite is no path segment");
+        return malformed(work, "the suite name must be " SEGMENT);
     if (!word_known(POLICY_WORD_VERDICT, from->at_least))
-        return malformed(work, "evidence needs a known verdict");
+        return malformed(work, "an evidence clause names an unknown verdict");
     if (from->count == 0 || from->count > POLICY_COUNT_MAX)
-        return malformed(work, "evidence needs a count of 1 to 16");
+        return malformed(work, "the count of an evidence clause must be 1 to 16");
     if (!names_known(from->by_roles, work->policy->roles_count))
-        return malformed(work, "evidence by an unknown role");
+        return malformed(work, "an evidence clause names an unknown role");
     *to = (struct policy_evidence_need){.kind = (enum policy_evidence_kind)from->kind,
                                         .suite = from->suite,
                                         .at_least = (enum policy_verdict)from->at_least,
@@ -169,27 +177,31 @@ static enum tally_err take_field(const struct work *work, const Tally__PolicyFie
                        from->op == TALLY__POLICY_OP__POLICY_OP_NONE_OF;
 
     if (!event_segment_valid(from->name))
-        return malformed(work, "a field's name is no path segment");
+        return malformed(work, "the name of a field must be " SEGMENT);
     if (from->op == TALLY__POLICY_OP__POLICY_OP_UNSPECIFIED)
-        return malformed(work, "a field without a comparison");
+        return malformed(work, "a field clause has no comparison");
     if (from->n_texts > POLICY_TEXTS_MAX || texts != (from->n_texts > 0) ||
         (texts && from->number != 0))
-        return malformed(work, "a field is compared with a number, or with 1 to 16 texts");
+        return malformed(work, "a field clause needs 1 to 16 strings for one_of and none_of, "
+                               "and a number for any other comparison");
     *to = (struct policy_field_need){.name = from->name,
                                      .op = (enum policy_op)from->op,
                                      .number = from->number,
                                      .texts_count = (uint32_t)from->n_texts};
-    return take_texts(work, from->texts, from->n_texts, text_valid,
-                      "a field's texts must have 1 to 64 characters and ascend", &to->texts);
+    return take_texts(
+        work, from->texts, from->n_texts, text_valid,
+        "the strings of a field clause must have 1 to 64 characters and be unique and sorted",
+        &to->texts);
 }
 
 static enum tally_err take_open(const struct work *work, const Tally__PolicyOpen *from,
                                 struct policy_clause *to)
 {
     if ((from->severity != 0) == (from->breakglass != 0))
-        return malformed(work, "open is about a severity or about break-glass");
+        return malformed(work, "an open clause must name either an incident severity or "
+                               "break-glass, but not both");
     if (from->severity != 0 && !word_known(POLICY_WORD_SEVERITY, from->severity))
-        return malformed(work, "an unknown severity");
+        return malformed(work, "an open clause names an unknown severity");
     to->open.severity = from->severity;
     to->open.negated = from->negated != 0;
     return TALLY_OK;
@@ -203,7 +215,8 @@ static enum tally_err take_clause(struct work *work, const Tally__PolicyClause *
     case TALLY__POLICY_CLAUSE__CLAUSE_ACTOR_ROLE:
         to->actor_roles = from->actor_role->roles;
         if (to->actor_roles == 0 || !names_known(to->actor_roles, work->policy->roles_count))
-            return malformed(work, "actor_role needs known roles");
+            return malformed(
+                work, "an actor_role clause must name at least one role, and only known roles");
         return TALLY_OK;
     case TALLY__POLICY_CLAUSE__CLAUSE_APPROVALS:
         return take_approvals(work, from->approvals, &to->approvals);
@@ -219,12 +232,13 @@ static enum tally_err take_clause(struct work *work, const Tally__PolicyClause *
         return take_field(work, from->field, &to->field);
     case TALLY__POLICY_CLAUSE__CLAUSE_DELAY:
         to->delay_ms = from->delay->delay_ms;
-        return to->delay_ms == 0 ? malformed(work, "a delay of nothing") : TALLY_OK;
+        return to->delay_ms == 0 ? malformed(work, "a delay must not be zero") : TALLY_OK;
     case TALLY__POLICY_CLAUSE__CLAUSE_STATE:
         to->state.states = from->state->states;
         to->state.negated = from->state->negated != 0;
         if (to->state.states == 0 || !bits_known(POLICY_WORD_STATE, to->state.states))
-            return malformed(work, "state needs known states");
+            return malformed(
+                work, "a state clause must name at least one state, and only known states");
         return TALLY_OK;
     case TALLY__POLICY_CLAUSE__CLAUSE_OPEN:
         return take_open(work, from->open, to);
@@ -235,7 +249,7 @@ static enum tally_err take_clause(struct work *work, const Tally__PolicyClause *
     case _TALLY__POLICY_CLAUSE__CLAUSE__CASE_IS_INT_SIZE:
         break;
     }
-    return malformed(work, "a clause that says nothing");
+    return malformed(work, "a clause is empty");
 }
 
 /* ---- rules --------------------------------------------------------------------------- */
@@ -246,13 +260,15 @@ static enum tally_err take_rule(struct work *work, const Tally__PolicyRule *from
     struct policy_clause *clauses = NULL;
 
     if (from->id < POLICY_RULE_ID_MIN || from->id > POLICY_RULE_ID_MAX)
-        return malformed(work, "the id of a rule is 1024 to 65535");
-    if (!event_segment_valid(from->name)) return malformed(work, "the name is no path segment");
+        return malformed(work, "the rule id must be 1024 to 65535");
+    if (!event_segment_valid(from->name))
+        return malformed(work, "the rule name must be " SEGMENT);
     if (from->effect == TALLY__POLICY_EFFECT__POLICY_EFFECT_UNSPECIFIED)
-        return malformed(work, "it must permit, require or forbid");
-    if (from->n_clauses > POLICY_CLAUSES_MAX) return malformed(work, "at most 8 clauses");
+        return malformed(work, "the effect must be permit, require or forbid");
+    if (from->n_clauses > POLICY_CLAUSES_MAX)
+        return malformed(work, "the rule has more than 8 clauses");
     if (from->n_clauses == 0 && from->effect == TALLY__POLICY_EFFECT__POLICY_EFFECT_REQUIRE)
-        return malformed(work, "a require without a clause asks for nothing");
+        return malformed(work, "a require rule must have at least one clause");
     clauses = arena_zalloc(work->arena, from->n_clauses, sizeof *clauses);
     if (clauses == NULL) return TALLY_E_NO_MEMORY;
     *to = (struct policy_rule){.id = (uint16_t)from->id,
@@ -264,10 +280,11 @@ static enum tally_err take_rule(struct work *work, const Tally__PolicyRule *from
     for (size_t i = 0; err == TALLY_OK && i < from->n_clauses; i++) {
         err = take_clause(work, from->clauses[i], &clauses[i]);
         if (err == TALLY_OK && !policy_clause_fits(to->effect, clauses[i].type))
-            err = malformed(work,
-                            clauses[i].type == POLICY_CLAUSE_VALID_FOR
-                                ? "only a require rule may have valid_for"
-                                : "a forbid looks at roles, fields, states and open matters");
+            err = malformed(
+                work,
+                clauses[i].type == POLICY_CLAUSE_VALID_FOR
+                    ? "only a require rule may have valid_for"
+                    : "a forbid rule may have only actor_role, field, state and open clauses");
     }
     return err;
 }
@@ -282,10 +299,10 @@ static enum tally_err take_rules(struct work *work, const Tally__Policy *from)
         const enum tally_err err = take_rule(work, from->rules[i], &rules[i]);
         if (err != TALLY_OK) return err;
         if (i > 0 && rules[i - 1].id >= rules[i].id)
-            return malformed(work, "rules must ascend by id");
+            return malformed(work, "rule ids must be unique and in ascending order");
         for (size_t k = 0; k < i; k++)
             if (strcmp(rules[k].name, rules[i].name) == 0)
-                return malformed(work, "two rules of one name");
+                return malformed(work, "another rule has the same name");
     }
     work->policy->rules = rules;
     work->policy->rules_count = (uint32_t)from->n_rules;
@@ -300,26 +317,29 @@ enum tally_err policy_decode(struct bytes bytes, struct arena *arena, struct pol
     ProtobufCMessage *message = NULL;
 
     if (bytes.size > POLICY_SIZE_MAX) {
-        tally_diag_set(diag, "the policy has %zu bytes, %d at most", bytes.size,
+        tally_diag_set(diag, "the policy has %zu bytes, but the limit is %d", bytes.size,
                        POLICY_SIZE_MAX);
         return TALLY_E_TOO_LARGE;
     }
     enum tally_err err = canon_unpack(&tally__policy__descriptor, bytes, arena, &message, diag);
     if (err != TALLY_OK) return err;
     const Tally__Policy *from = (const Tally__Policy *)message;
-    if (!event_segment_valid(from->name)) return malformed(&work, "name is no path segment");
+    if (!event_segment_valid(from->name)) return malformed(&work, "name must be " SEGMENT);
     if (from->n_roles > POLICY_NAMES_MAX || from->n_environments > POLICY_NAMES_MAX)
-        return malformed(&work, "roles and environments are at most 64 each");
-    if (from->n_rules > POLICY_RULES_MAX) return malformed(&work, "rules are at most 256");
+        return malformed(&work, "lists of roles and environments are limited to 64 names each");
+    if (from->n_rules > POLICY_RULES_MAX)
+        return malformed(&work, "list of rules is limited to 256 rules");
     policy.name = from->name;
     policy.keep_withdrawn_ms = from->keep_withdrawn_ms;
     policy.roles_count = (uint32_t)from->n_roles;
     policy.environments_count = (uint32_t)from->n_environments;
-    err = take_texts(&work, from->roles, from->n_roles, event_segment_valid,
-                     "roles must be path segments and ascend", &policy.roles);
+    err =
+        take_texts(&work, from->roles, from->n_roles, event_segment_valid,
+                   "roles must be unique and sorted, and each must be " SEGMENT, &policy.roles);
     if (err == TALLY_OK)
         err = take_texts(&work, from->environments, from->n_environments, event_segment_valid,
-                         "environments must be path segments and ascend", &policy.environments);
+                         "environments must be unique and sorted, and each must be " SEGMENT,
+                         &policy.environments);
     if (err == TALLY_OK) err = take_rules(&work, from);
     if (err == TALLY_OK) *ret_policy = policy;
     return err;

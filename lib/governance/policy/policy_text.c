@@ -40,15 +40,16 @@ static void put_age(struct text *text, uint64_t max_age_ms)
 static void put_approvals(struct text *text, const struct policy *policy,
                           const struct policy_approvals *clause)
 {
-    text_put(text, "%u approval%s (", clause->count, clause->count == 1 ? "" : "s");
+    text_put(text, "%u approval%s (signature meaning: ", clause->count,
+             clause->count == 1 ? "" : "s");
     put_words(text, POLICY_WORD_MEANING, clause->meanings);
     text_put(text, ") by %s with role ", clause->human_only ? "people" : "principals");
     put_names(text, clause->roles, policy->roles, policy->roles_count);
     if (clause->distinct != POLICY_DISTINCT_PERSON)
-        text_put(text, ", each of another %s",
+        text_put(text, ", each from a different %s",
                  policy_word_text(POLICY_WORD_DISTINCT, clause->distinct));
     if (clause->exclude != 0) {
-        text_put(text, ", who are not ");
+        text_put(text, ", excluding any ");
         put_words(text, POLICY_WORD_EXCLUDE, clause->exclude);
     }
     put_age(text, clause->max_age_ms);
@@ -57,23 +58,28 @@ static void put_approvals(struct text *text, const struct policy *policy,
 static void put_evidence(struct text *text, const struct policy *policy,
                          const struct policy_evidence_need *clause)
 {
-    text_put(text, "the newest %s result",
-             policy_word_text(POLICY_WORD_EVIDENCE, clause->kind));
-    if (clause->suite[0] != '\0') text_put(text, " of suite %s", clause->suite);
-    if (clause->count > 1) text_put(text, " of %u suites", clause->count);
-    text_put(text, " to be %s%s", policy_word_text(POLICY_WORD_VERDICT, clause->at_least),
+    text_put(text, "%s evidence", policy_word_text(POLICY_WORD_EVIDENCE, clause->kind));
+    if (clause->suite[0] != '\0') text_put(text, " from suite %s", clause->suite);
+    if (clause->count > 1) text_put(text, " from %u suites", clause->count);
+    text_put(text, " whose newest result is %s%s",
+             policy_word_text(POLICY_WORD_VERDICT, clause->at_least),
              clause->at_least == POLICY_VERDICT_PASSED ? "" : " or better");
     put_age(text, clause->max_age_ms);
     if (clause->by_roles != 0) {
-        text_put(text, ", by somebody with role ");
+        text_put(text, ", recorded by a principal with role ");
         put_names(text, clause->by_roles, policy->roles, policy->roles_count);
     }
-    if (clause->exclude_author) text_put(text, ", not by an author");
+    if (clause->exclude_author) text_put(text, ", not recorded by an author");
 }
 
 static void put_field(struct text *text, const struct policy_field_need *clause)
 {
-    text_put(text, "field %s %s", clause->name, policy_word_text(POLICY_WORD_OP, clause->op));
+    static const char *const comparisons[] = {
+        [POLICY_OP_IS] = "equal to",       [POLICY_OP_IS_NOT] = "not equal to",
+        [POLICY_OP_AT_LEAST] = "at least", [POLICY_OP_AT_MOST] = "at most",
+        [POLICY_OP_ONE_OF] = "one of",     [POLICY_OP_NONE_OF] = "none of"};
+
+    text_put(text, "a value of the field %s that is %s", clause->name, comparisons[clause->op]);
     if (clause->texts_count == 0) text_put(text, " %llu", (unsigned long long)clause->number);
     for (uint32_t i = 0; i < clause->texts_count; i++)
         text_put(text, "%s %s", i == 0 ? "" : ",", clause->texts[i]);
@@ -90,7 +96,7 @@ static void put_state(struct text *text, const struct policy_clause *clause)
     const uint32_t listed = excludes_untraced(clause) ? others : clause->state.states;
 
     if (listed != 0) {
-        text_put(text, "the subject to be %s", clause->state.negated ? "neither " : "");
+        text_put(text, "a subject that is %s", clause->state.negated ? "not " : "");
         put_words(text, POLICY_WORD_STATE, listed);
     }
     if (excludes_untraced(clause))
@@ -117,18 +123,19 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
         put_evidence(&text, policy, &clause->evidence);
         break;
     case POLICY_CLAUSE_BASE_OK:
-        text_put(&text, "every base registered, pinned and fine%s",
-                 clause->input_needed ? ", and at least one" : "");
+        text_put(&text, "every base to be registered, pinned and usable%s",
+                 clause->input_needed ? ", and at least one to be named" : "");
         break;
     case POLICY_CLAUSE_DATA_OK:
-        text_put(&text, "every data set registered, pinned and fine%s",
-                 clause->input_needed ? ", and at least one" : "");
+        text_put(&text, "every data set to be registered, pinned and usable%s",
+                 clause->input_needed ? ", and at least one to be named" : "");
         break;
     case POLICY_CLAUSE_FIELD:
         put_field(&text, &clause->field);
         break;
     case POLICY_CLAUSE_DELAY:
-        text_put(&text, "%s since the request", duration_format(clause->delay_ms, span));
+        text_put(&text, "a wait of %s after the request",
+                 duration_format(clause->delay_ms, span));
         break;
     case POLICY_CLAUSE_STATE:
         put_state(&text, clause);
@@ -136,9 +143,9 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
     case POLICY_CLAUSE_OPEN:
         text_put(&text, "%s ", clause->open.negated ? "no" : "an");
         if (clause->open.severity == 0)
-            text_put(&text, "unreviewed break-glass");
+            text_put(&text, "unreviewed break-glass emergency");
         else
-            text_put(&text, "open incident that is %s or worse",
+            text_put(&text, "open incident of severity %s or higher",
                      policy_word_text(POLICY_WORD_SEVERITY, clause->open.severity));
         break;
     case POLICY_CLAUSE_VALID_FOR:
@@ -163,9 +170,9 @@ static void put_field_value(struct text *text, const struct policy_clause *claus
     for (uint32_t i = 0; i < view->fields_count; i++) {
         if (strcmp(view->fields[i].name, clause->field.name) != 0) continue;
         if (view->fields[i].text != NULL)
-            text_put(text, "it is '%s'", view->fields[i].text);
+            text_put(text, "the value is '%s'", view->fields[i].text);
         else
-            text_put(text, "it is %llu", (unsigned long long)view->fields[i].number);
+            text_put(text, "the value is %llu", (unsigned long long)view->fields[i].number);
     }
 }
 
@@ -181,44 +188,45 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
     case POLICY_LACK_NONE:
         break;
     case POLICY_LACK_ROLE:
-        text_put(&text, "the actor %s has no such role%s", view->persons[view->actor].id,
+        text_put(&text, "the actor %s does not have the role%s", view->persons[view->actor].id,
                  view->persons[view->actor].active ? "" : ", and is suspended");
         break;
     case POLICY_LACK_APPROVALS:
         put_count(&text, miss, "found");
         break;
     case POLICY_LACK_SHARED:
-        text_put(&text, "enough, but the same people are needed for another rule too, and one "
-                        "person counts once");
+        text_put(&text, "there are enough approvals for this clause alone, but another clause "
+                        "needs the same people, and each person counts only once");
         break;
     case POLICY_LACK_EVIDENCE:
         put_count(&text, miss, "found");
         break;
     case POLICY_LACK_FAILURE:
-        text_put(&text, "a newer result does not reach it");
+        text_put(&text, "the newest result is worse than the required verdict");
         break;
     case POLICY_LACK_INPUT_NONE:
-        text_put(&text, "none is named");
+        text_put(&text, "no such input is named");
         break;
     case POLICY_LACK_INPUT:
-        text_put(&text, "one is %s", policy_word_text(POLICY_WORD_INPUT, input));
+        text_put(&text, "one input has the status %s",
+                 policy_word_text(POLICY_WORD_INPUT, input));
         break;
     case POLICY_LACK_FIELD_NONE:
-        text_put(&text, "the event has no such field of this type");
+        text_put(&text, "the event has no field with this name and type");
         break;
     case POLICY_LACK_FIELD:
         put_field_value(&text, clause, view);
         break;
     case POLICY_LACK_REQUEST:
-        text_put(&text, "there is no request");
+        text_put(&text, "there is no approval request");
         break;
     case POLICY_LACK_DELAY:
-        text_put(&text, "%s more", duration_format(miss->need - miss->have, span));
+        text_put(&text, "the wait ends in %s", duration_format(miss->need - miss->have, span));
         break;
     case POLICY_LACK_STATE:
-        text_put(&text, "it is ");
+        text_put(&text, "the subject is ");
         put_words(&text, POLICY_WORD_STATE, view->states);
-        if (view->states == 0) text_put(&text, "none of the known states");
+        if (view->states == 0) text_put(&text, "in none of the known states");
         if (excludes_untraced(clause) && (view->states >> POLICY_STATE_UNTRACED & 1) != 0)
             text_put(&text, "; register the artifact as a new version with --merges");
         break;
@@ -243,34 +251,38 @@ const char *policy_text_approval(const struct policy_approvals *clause,
              person->unit[0] == '\0' ? "" : ", ", person->unit);
     switch (policy_approval_void(clause, view, approval)) {
     case POLICY_VOID_NONE:
-        text_put(&text, "counts");
+        text_put(&text, "the approval counts");
         break;
     case POLICY_VOID_STALE:
-        text_put(&text, "stale: what it was given for has changed");
+        text_put(
+            &text,
+            "the approval is stale, because the evidence, key or role behind it has changed");
         break;
     case POLICY_VOID_MEANING:
-        text_put(&text, "given in another meaning");
+        text_put(&text, "the signature does not have the required meaning");
         break;
     case POLICY_VOID_INACTIVE:
-        text_put(&text, "suspended");
+        text_put(&text, "the approver is suspended");
         break;
     case POLICY_VOID_ROLE:
-        text_put(&text, "has no such role now");
+        text_put(&text, "the approver does not have the required role");
         break;
     case POLICY_VOID_NOT_HUMAN:
-        text_put(&text, "a %s is no person", policy_word_text(POLICY_WORD_ACTOR, person->kind));
+        text_put(&text, "the approver is a %s, but the policy requires a person",
+                 policy_word_text(POLICY_WORD_ACTOR, person->kind));
         break;
     case POLICY_VOID_EXCLUDED:
-        text_put(&text, "is excluded for the own part in the change");
+        text_put(&text, "the approver is excluded for having taken part in the change");
         break;
     case POLICY_VOID_OLD:
-        text_put(&text, "too old: %s",
-                 approval->time_ms > view->now_ms
-                     ? "or from the future"
-                     : duration_format(view->now_ms - approval->time_ms, span));
+        if (approval->time_ms > view->now_ms)
+            text_put(&text, "the approval is dated in the future");
+        else
+            text_put(&text, "the approval is too old (%s)",
+                     duration_format(view->now_ms - approval->time_ms, span));
         break;
     case POLICY_VOID_GROUP:
-        text_put(&text, "the unit or site is not known");
+        text_put(&text, "the approver's unit or site is not recorded");
         break;
     }
     return to;

@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 
-_Static_assert(POLICY_EVENTS_COUNT < 128, "a rule has a bit for each type");
+_Static_assert(POLICY_EVENTS_COUNT < 128, "a rule needs one bit for each event type");
 
 #define WORD(value, name, word)  word,
 #define VALUE(value, name, word) value,
@@ -73,7 +73,7 @@ const struct event_type_info *policy_event(uint32_t number)
 
         if (info->policy == number) return info;
     }
-    UNREACHABLE("each number is that of one type");
+    UNREACHABLE("every number belongs to an event type");
 }
 
 uint32_t policy_event_facts(uint32_t number)

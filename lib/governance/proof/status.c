@@ -80,17 +80,22 @@ static enum tally_err note(struct status_notes *notes, const struct entry_key *k
     enum tally_err err;
 
     if (notes->from == NULL) {
-        tally_diag_set(diag, "an entry that the answer needs is not in the proof");
+        tally_diag_set(diag, "the status proof lacks a state entry that the answer depends on");
         return TALLY_E_PROOF;
     }
     if (notes->count == PROOF_EXTRA_SHOWN_MAX) {
-        tally_diag_set(diag, "the answer rests on more than %d entries", PROOF_EXTRA_SHOWN_MAX);
+        tally_diag_set(diag,
+                       "the answer depends on more than %d state entries, which is the limit "
+                       "for a status proof",
+                       PROOF_EXTRA_SHOWN_MAX);
         return TALLY_E_TOO_LARGE;
     }
     entry->key = arena_copy(arena, bytes_of(key->data, key->size));
     if (entry->key.data == NULL) return TALLY_E_NO_MEMORY;
     if (key->family != ENTRY_STATE || !shown(entry->key)) {
-        tally_diag_set(diag, "the answer asks for an entry that no proof shows: '%c'",
+        tally_diag_set(diag,
+                       "the answer depends on a state entry of type '%c', which a status proof "
+                       "cannot contain",
                        key->data[0]);
         return TALLY_E_INVALID;
     }

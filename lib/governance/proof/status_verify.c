@@ -37,7 +37,7 @@ void tally_status_free(struct tally_status *status)
 static enum tally_err check_name(const char *name, size_t size_max, struct tally_diag *diag)
 {
     if (name == NULL || strlen(name) <= size_max) return TALLY_OK;
-    tally_diag_set(diag, "%.32s...: a name of more than %zu characters", name, size_max);
+    tally_diag_set(diag, "the name '%.32s...' is longer than %zu characters", name, size_max);
     return TALLY_E_INVALID;
 }
 
@@ -47,7 +47,8 @@ static enum tally_err check_query(const struct tally_check_query *query,
     enum tally_err err;
 
     if (query->manifest_root == NULL || query->environment == NULL || query->endpoint != NULL) {
-        tally_diag_set(diag, "name the bytes and an environment");
+        tally_diag_set(
+            diag, "the query must give a manifest root and an environment, and no endpoint");
         return TALLY_E_INVALID;
     }
     err = check_name(query->environment, LIMIT_NAME_SIZE, diag);
@@ -68,12 +69,14 @@ static enum tally_err find_map(const struct checked *checked, struct tally_hash 
                         diag);
     if (err != TALLY_OK) return err;
     if (record->kind != RECORD_STATE || receipt_extra(receipt)->shown_count == 0) {
-        tally_diag_set(diag, "it is a receipt, which shows the past: 'tally check --out' makes "
-                             "a proof of today");
+        tally_diag_set(diag, "the file is a receipt for a past event, not a status proof; "
+                             "create a status proof with 'tally check --out'");
         return TALLY_E_PROOF;
     }
     if (receipt->index != receipt->size - 1) {
-        tally_diag_set(diag, "record %llu is not the newest of %llu",
+        tally_diag_set(diag,
+                       "the status proof is based on record %llu, which is not the newest of "
+                       "the %llu records in its checkpoint",
                        (unsigned long long)receipt->index, (unsigned long long)receipt->size);
         return TALLY_E_PROOF;
     }
@@ -93,7 +96,10 @@ static enum tally_err check_entries(struct checked *checked, const struct tally_
         const struct shown_entry *entry = &extra->shown[i];
 
         if (!shown(entry->key)) {
-            tally_diag_set(diag, "entry %u of the proof is none of a ledger", (unsigned)i);
+            tally_diag_set(
+                diag,
+                "entry %u of the status proof has a key that the state tree cannot contain",
+                (unsigned)i);
             return TALLY_E_MALFORMED;
         }
         notes->items[notes->count++] = *entry;
@@ -101,7 +107,9 @@ static enum tally_err check_entries(struct checked *checked, const struct tally_
     leaves = status_leaves(notes, checked->arena);
     if (leaves == NULL) return TALLY_E_NO_MEMORY;
     if (map_verify(root, leaves, notes->count, extra->map_proof)) return TALLY_OK;
-    tally_diag_set(diag, "its entries are not those that the ledger had");
+    tally_diag_set(
+        diag,
+        "the entries in the status proof do not match the root of the ledger's state tree");
     return TALLY_E_PROOF;
 }
 
@@ -117,10 +125,11 @@ static enum tally_err check_members(const struct checked *checked, uint64_t vers
         return TALLY_E_STALE;
     }
     if (trust->config_version == 0 || trust->config_version >= version) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the members are those of Config %llu, the trust file knows Config %llu: "
-                   "'tally trust update' brings it to today",
-                   (unsigned long long)version, (unsigned long long)trust->config_version);
+    tally_diag_set(
+        diag,
+        "the trust file is out of date: the cluster's members changed in configuration %llu, "
+        "but the file describes configuration %llu; run 'tally trust update'",
+        (unsigned long long)version, (unsigned long long)trust->config_version);
     return TALLY_E_STALE;
 }
 
@@ -141,8 +150,8 @@ static enum tally_err check_not_ended(const struct entries *entries,
         if (err != TALLY_OK && err != TALLY_E_PROOF) return err;
         if (err == TALLY_OK && now.eligibility.answer.check.answer == TALLY_OK) return TALLY_OK;
     }
-    tally_diag_set(entries->diag, "the yes in this proof has ended since the proof was made; "
-                                  "'tally check --out' makes a new one");
+    tally_diag_set(entries->diag, "the 'yes' in this status proof has expired; create a new "
+                                  "proof with 'tally check --out'");
     return TALLY_E_STALE;
 }
 
@@ -158,8 +167,8 @@ static enum tally_err answer(struct checked *checked, const struct tally_questio
     question.time_ms = checked->receipt->time_ms;
     if (err == TALLY_OK) err = status_find(&entries, &question, found);
     if (err == TALLY_E_PROOF) {
-        tally_diag_set(diag, "the proof was made for another question: other bytes, or another "
-                             "environment, model or version");
+        tally_diag_set(diag, "the status proof was made for a different artifact, environment, "
+                             "model or version");
         return TALLY_E_MISMATCH;
     }
     if (err == TALLY_OK) err = check_members(checked, found->members_version, diag);

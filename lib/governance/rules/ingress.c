@@ -25,12 +25,15 @@ static enum tally_err event_authentic(const struct entries *entries, const struc
         if (strcmp(keys[i].principal, event->on_behalf_of) == 0) by_other++;
     }
     if (by_actor != 1) {
-        tally_diag_set(entries->diag, "%s must sign once, by its own key, with meaning %s",
+        tally_diag_set(entries->diag,
+                       "the actor %s must sign exactly once, with one of its own keys and the "
+                       "meaning '%s'",
                        event->actor, event_meaning_name(meaning));
         return TALLY_E_SIGNERS;
     }
     if (event->on_behalf_of[0] != '\0' && by_other == 0) {
-        tally_diag_set(entries->diag, "%s, on whose behalf it is, has not signed",
+        tally_diag_set(entries->diag,
+                       "the event is on behalf of %s, but that principal has not signed it",
                        event->on_behalf_of);
         return TALLY_E_SIGNERS;
     }
@@ -44,8 +47,9 @@ static enum tally_err all_by_roots(const struct entries *entries, const struct b
 
     for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
         if (batch->events[i].actor[0] != '\0') {
-            tally_diag_set(entries->diag,
-                           "some events of the batch have an actor, and others none");
+            tally_diag_set(
+                entries->diag,
+                "the batch mixes events that have an actor with events that have none");
             return TALLY_E_SIGNERS;
         }
         err = roots_authentic(entries, &batch->events[i], batch);
@@ -85,7 +89,9 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
     if (level_knows(0, begins)) return TALLY_OK;
     err = governance_get(entries, &governance);
     if (err != TALLY_OK || level_knows(governance.level, begins)) return err;
-    tally_diag_set(entries->diag, "such events begin with feature level %u; the ledger has %u",
+    tally_diag_set(entries->diag,
+                   "the event requires feature level %u, but the ledger is at level %u; see "
+                   "'tally cluster upgrade'",
                    (unsigned)begins, (unsigned)governance.level);
     return TALLY_E_MALFORMED;
 }
@@ -176,10 +182,10 @@ enum tally_err ingress_known(const struct entries *entries, const struct batch *
     if (same == batch->events_count && !twins) *ret_known = INGRESS_KNOWN;
     if (*ret_known == INGRESS_CONFLICT) {
         tally_diag_set(entries->diag,
-                       "%u of the batch's %u event ids are used, %u of them by the same "
-                       "bytes%s",
+                       "%u of the batch's %u event ids are already in use, %u of them by "
+                       "identical events%s",
                        (unsigned)used, (unsigned)batch->events_count, (unsigned)same,
-                       twins ? "; and one id is in it twice" : "");
+                       twins ? "; the batch also contains an id twice" : "");
     }
     return TALLY_OK;
 }

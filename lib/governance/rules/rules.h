@@ -141,8 +141,8 @@ struct rule_info {
     uint16_t number;
     const char *name; /* "key_revoked": for people and JSON */
     enum rule_kind kind;
-    const char *text;   /* an event is denied because ...; programs read it in JSON: it stays */
-    const char *when;   /* the same exactly, in the words of docs/rules.md; NULL: as the text */
+    const char *text;   /* completes the sentence "the event is denied because ..." */
+    const char *when;   /* NULL in every row; `text` is the only description of a rule */
     const char *remedy; /* what to do about it; NULL: that depends */
     uint32_t since;     /* the feature level from which on it is asked; 0: always */
     uint16_t unless[3]; /* when one of these fails, it is not asked; 0 ends them */

@@ -23,7 +23,8 @@ static enum tally_err get(const struct entries *entries, char letter, uint64_t i
 
     ret_basis->count = 0;
     entry_key_numbered(letter, NULL, 0, index, 8, &key);
-    return entry_read(entries, &key, "basis of a record", decode_basis, ret_basis, NULL);
+    return entry_read(entries, &key, "authorisation chain of a record", decode_basis, ret_basis,
+                      NULL);
 }
 
 static enum tally_err put(const struct entries *entries, char letter, uint64_t index,
@@ -74,7 +75,8 @@ enum tally_err theft_get(const struct entries *entries, uint32_t line, uint64_t 
 
     *ret_since = UINT64_MAX;
     entry_key_numbered('y', NULL, 0, line, 4, &key);
-    return entry_read(entries, &key, "theft of a key", entry_decode_number, ret_since, NULL);
+    return entry_read(entries, &key, "report of a key compromise", entry_decode_number,
+                      ret_since, NULL);
 }
 
 enum tally_err theft_put(const struct entries *entries, uint32_t line, uint64_t since)

@@ -52,7 +52,7 @@ enum tally_err content_get(const struct entries *entries, const struct tally_has
 
     *ret_content = (struct content){.first = ""};
     entry_key_make('W', key->bytes, sizeof key->bytes, &name);
-    return value_get(entries, &name, "findings about some weights", decode_content,
+    return value_get(entries, &name, "list of findings about a set of weights", decode_content,
                      ret_content);
 }
 
@@ -140,7 +140,8 @@ enum tally_err passes_get(const struct entries *entries, const struct tally_hash
 
     *ret_passes = (struct passes){.count = 0};
     key_of_test(root, test, &key);
-    return value_get(entries, &key, "passes of a test", decode_passes, ret_passes);
+    return value_get(entries, &key, "list of passing results of a test", decode_passes,
+                     ret_passes);
 }
 
 enum tally_err passes_put(const struct entries *entries, const struct tally_hash *root,

@@ -78,8 +78,8 @@ enum tally_err watch_get(const struct entries *entries, const char *environment,
 
     ret_watch->count = 0;
     entry_key_make('h', environment, strlen(environment) + 1, &key);
-    return entry_read(entries, &key, "watch over an environment", decode_watch, ret_watch,
-                      NULL);
+    return entry_read(entries, &key, "list of unreviewed emergencies of an environment",
+                      decode_watch, ret_watch, NULL);
 }
 
 enum tally_err watch_put(const struct entries *entries, const char *environment,
@@ -120,8 +120,9 @@ enum tally_err commitments_get(const struct entries *entries, const struct tally
         (*ret_items)[i].erased = erased == 1;
         if (erased > 1) reader.bad = true;
     }
-    return bytes_reader_done(&reader) ? TALLY_OK
-                                      : entry_damaged(entries, "commitments of an event");
+    return bytes_reader_done(&reader)
+               ? TALLY_OK
+               : entry_damaged(entries, "list of commitments of an event");
 }
 
 enum tally_err commitments_put(const struct entries *entries, const struct tally_hash *event,

@@ -58,7 +58,7 @@ enum tally_err entry_put(const struct entries *entries, const struct entry_key *
 
 enum tally_err entry_damaged(const struct entries *entries, const char *what)
 {
-    tally_diag_set(entries->diag, "the stored %s does not decode", what);
+    tally_diag_set(entries->diag, "the stored %s is corrupt and cannot be decoded", what);
     return TALLY_E_CORRUPT;
 }
 

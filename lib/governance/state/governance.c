@@ -41,9 +41,10 @@ enum tally_err governance_get(const struct entries *entries, struct governance *
     enum tally_err err;
 
     entry_key_make('g', NULL, 0, &key);
-    err = entry_read(entries, &key, "state of governance", decode_governance, ret_governance,
-                     &found);
-    return err != TALLY_OK || found ? err : entry_damaged(entries, "state of governance");
+    err = entry_read(entries, &key, "ledger-wide governance state", decode_governance,
+                     ret_governance, &found);
+    return err != TALLY_OK || found ? err
+                                    : entry_damaged(entries, "ledger-wide governance state");
 }
 
 enum tally_err governance_put(const struct entries *entries,
@@ -137,6 +138,6 @@ enum tally_err policy_note_get(const struct entries *entries, uint64_t version,
     enum tally_err err;
 
     key_of_note(version, &key);
-    err = entry_read(entries, &key, "note of a policy", decode_note, ret_note, &found);
-    return err != TALLY_OK || found ? err : entry_damaged(entries, "note of a policy");
+    err = entry_read(entries, &key, "summary of a policy", decode_note, ret_note, &found);
+    return err != TALLY_OK || found ? err : entry_damaged(entries, "summary of a policy");
 }

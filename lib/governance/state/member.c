@@ -77,7 +77,7 @@ enum tally_err pending_config_get(const struct entries *entries, struct bytes *r
     if (bytes_get_u8(&reader) == 0) return TALLY_OK;
     *ret_index = bytes_get_u64(&reader);
     if (reader.bad || value.size == PENDING_HEAD)
-        return entry_damaged(entries, "Config that waits");
+        return entry_damaged(entries, "pending cluster configuration");
     *ret_config = bytes_of(value.data + PENDING_HEAD, value.size - PENDING_HEAD);
     return TALLY_OK;
 }
@@ -148,8 +148,8 @@ enum tally_err root_keys_get(const struct entries *entries, struct root_keys *re
     enum tally_err err;
 
     entry_key_meta("root", &key);
-    err = entry_read(entries, &key, "root keys", decode_root, ret_root, &found);
-    return err != TALLY_OK || found ? err : entry_damaged(entries, "root keys");
+    err = entry_read(entries, &key, "set of root keys", decode_root, ret_root, &found);
+    return err != TALLY_OK || found ? err : entry_damaged(entries, "set of root keys");
 }
 
 enum tally_err root_keys_put(const struct entries *entries, const struct root_keys *root)

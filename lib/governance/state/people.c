@@ -125,7 +125,7 @@ enum tally_err role_since_get(const struct entries *entries, struct bytes princi
 
     *ret_index = 0;
     key_of_role(principal, role, &key);
-    return entry_read(entries, &key, "beginning of a role", entry_decode_number, ret_index,
+    return entry_read(entries, &key, "start of a role grant", entry_decode_number, ret_index,
                       NULL);
 }
 

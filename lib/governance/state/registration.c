@@ -110,7 +110,8 @@ static enum tally_err get_setting(const struct entries *entries, struct bytes pa
 
     *ret_setting = (struct setting){.grade = 0};
     entry_key_make('N', path.data, path.size, &key);
-    return value_get(entries, &key, "model or environment", decode_setting, ret_setting);
+    return value_get(entries, &key, "state of a model or an environment", decode_setting,
+                     ret_setting);
 }
 
 enum tally_err setting_get(const struct entries *entries, const char *path,
@@ -173,7 +174,7 @@ enum tally_err incident_links_get(const struct entries *entries, const char *pat
 
     *ret_links = (struct incident_links){.setting = ""};
     entry_key_make('I', path, strlen(path), &key);
-    return value_get(entries, &key, "links of an incident", decode_links, ret_links);
+    return value_get(entries, &key, "list of links of an incident", decode_links, ret_links);
 }
 
 enum tally_err incident_links_put(const struct entries *entries, const char *path,

@@ -51,8 +51,8 @@ enum tally_err result_get(const struct entries *entries, const struct tally_hash
 
     entry_key_numbered('v', root->bytes, sizeof root->bytes, number, 2, &key);
     err =
-        entry_read(entries, &key, "result about some bytes", decode_result, ret_result, &found);
-    return err != TALLY_OK || found ? err : entry_damaged(entries, "result about some bytes");
+        entry_read(entries, &key, "result for an artifact", decode_result, ret_result, &found);
+    return err != TALLY_OK || found ? err : entry_damaged(entries, "result for an artifact");
 }
 
 enum tally_err result_put(const struct entries *entries, const struct tally_hash *root,

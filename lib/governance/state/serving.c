@@ -165,7 +165,8 @@ enum tally_err service_get(const struct entries *entries, const struct tally_has
 
     *ret_service = (struct service){.index = 0};
     key_of_service(root, environment, &key);
-    return value_get(entries, &key, "service of an artifact", decode_service, ret_service);
+    return value_get(entries, &key, "serving history of an artifact", decode_service,
+                     ret_service);
 }
 
 enum tally_err service_put(const struct entries *entries, const struct tally_hash *root,

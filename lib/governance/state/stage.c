@@ -4,7 +4,7 @@
 
 enum { REQUEST_VERSION = 1, APPROVAL_VERSION = 1, STAGE_VERSION = 2, CONSENT_VERSION = 1 };
 _Static_assert(sizeof(struct tally_hash) == 32, "a list of hashes is read in place");
-_Static_assert(_Alignof(struct tally_hash) == 1, "at any place");
+_Static_assert(_Alignof(struct tally_hash) == 1, "a hash can be read at any address");
 
 /* ---- requests and approvals ---- */
 
@@ -242,7 +242,8 @@ enum tally_err consent_get(const struct entries *entries, const char *version,
 
     ret_consent->votes_count = ret_consent->evidence_count = 0;
     key_there('V', text_bytes(version), environment, &key);
-    return entry_read(entries, &key, "consent to a version", decode_consent, ret_consent, NULL);
+    return entry_read(entries, &key, "list of votes and evidence of an approval",
+                      decode_consent, ret_consent, NULL);
 }
 
 enum tally_err consent_put(const struct entries *entries, const char *version,

@@ -186,7 +186,7 @@ enum tally_err about_get(const struct entries *entries, const char *path, size_t
 
     *ret_about = (struct about){0};
     entry_key_make('w', path, size, &key);
-    return entry_read(entries, &key, "facts of a subject", decode_about, ret_about, NULL);
+    return entry_read(entries, &key, "description of a subject", decode_about, ret_about, NULL);
 }
 
 enum tally_err about_put(const struct entries *entries, const char *path,
@@ -236,7 +236,8 @@ enum tally_err event_place_get(const struct entries *entries, const struct tally
     struct entry_key key;
 
     entry_key_make('e', event->bytes, sizeof event->bytes, &key);
-    return entry_read(entries, &key, "event's place", decode_place, ret_place, ret_found);
+    return entry_read(entries, &key, "location of an event", decode_place, ret_place,
+                      ret_found);
 }
 
 enum tally_err event_place_put(const struct entries *entries, const struct tally_hash *event,
@@ -262,8 +263,8 @@ enum tally_err retracted_get(const struct entries *entries, const struct tally_h
     struct entry_key key;
 
     entry_key_make('r', event->bytes, sizeof event->bytes, &key);
-    const enum tally_err err = entry_read(entries, &key, "end of an event", entry_decode_number,
-                                          &index, ret_retracted);
+    const enum tally_err err = entry_read(entries, &key, "retraction of an event",
+                                          entry_decode_number, &index, ret_retracted);
 
     if (ret_index != NULL) *ret_index = index;
     return err;

@@ -79,7 +79,8 @@ enum tally_err terms_get(const struct entries *entries, const char *version,
 
     *ret_terms = (struct terms){.changed_index = 0};
     key_of(version, environment, &key);
-    return value_get(entries, &key, "terms of an approval", decode_terms, ret_terms);
+    return value_get(entries, &key, "entry with the terms of an approval", decode_terms,
+                     ret_terms);
 }
 
 enum tally_err terms_put(const struct entries *entries, const char *version,

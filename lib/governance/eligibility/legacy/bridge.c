@@ -53,9 +53,9 @@ static enum tally_err find_revocation(const struct entries *entries,
     if (err == TALLY_OK) err = inputs_of(entries, root, reach, 0, inputs);
     if (err != TALLY_OK) return err;
     if (about.mark.status == MARK_REVOKED)
-        *ret_text = "the bytes are revoked";
+        *ret_text = "the artifact is revoked";
     else if (inputs_tainted(inputs))
-        *ret_text = "it is built on something that is revoked";
+        *ret_text = "the artifact is built from an input that is revoked";
     return TALLY_OK;
 }
 

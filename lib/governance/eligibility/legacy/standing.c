@@ -301,8 +301,8 @@ static void warn_of_end(struct standing *standing)
 
     (void)gmtime_r(&end, &date);
     (void)snprintf(standing->warning, sizeof standing->warning,
-                   "until %04d-%02d-%02d only: data that they learned from are withdrawn or in "
-                   "quarantine",
+                   "the artifact may run only until %04d-%02d-%02d: its training data are "
+                   "withdrawn or in quarantine",
                    date.tm_year + 1900, date.tm_mon + 1, date.tm_mday);
 }
 

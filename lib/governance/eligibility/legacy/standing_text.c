@@ -30,19 +30,19 @@ void standing_text(const struct standing *standing, char ret_text[STANDING_TEXT_
         PUT("approved as %s", version);
         return;
     case STANDING_UNKNOWN:
-        PUT("these bytes were never registered as a version");
+        PUT("this artifact was never registered as a version");
         return;
     case STANDING_REVOKED:
-        PUT("these bytes are revoked");
+        PUT("this artifact is revoked");
         return;
     case STANDING_QUARANTINED:
-        PUT("these bytes are in quarantine");
+        PUT("this artifact is in quarantine");
         return;
     case STANDING_TAINTED:
-        PUT("built on bytes that are revoked: %s", cause);
+        PUT("this artifact is built from a revoked input: %s", cause);
         return;
     case STANDING_DATA:
-        PUT("learned from data that are withdrawn or in quarantine: %s", cause);
+        PUT("this artifact was trained on data that are withdrawn or in quarantine: %s", cause);
         return;
     case STANDING_FAILED:
         PUT("the newest %s test failed%s%.*s",
@@ -51,7 +51,7 @@ void standing_text(const struct standing *standing, char ret_text[STANDING_TEXT_
             (const char *)standing->result.suite.data);
         return;
     case STANDING_RETRACTED:
-        PUT("a %s test that its approvers relied on was taken back",
+        PUT("a %s test that the approvers relied on was retracted",
             policy_word_text(POLICY_WORD_EVIDENCE, standing->result.kind));
         return;
     case STANDING_ENDED:
@@ -61,7 +61,7 @@ void standing_text(const struct standing *standing, char ret_text[STANDING_TEXT_
         PUT("not approved for this environment%s%s", version[0] == '\0' ? "" : " as ", version);
         return;
     case STANDING_IN_DOUBT:
-        PUT("a vote for %s was signed with a stolen key", version);
+        PUT("a vote for %s was signed with a compromised key", version);
         return;
     case STANDING_ANSWERS:
         break;

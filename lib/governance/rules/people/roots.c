@@ -79,14 +79,15 @@ enum tally_err roots_authentic(const struct entries *entries, const struct event
     if (err != TALLY_OK) return err;
     if (governance.level < LEVEL_ROOT_KEYS) {
         tally_diag_set(entries->diag,
-                       "it has no actor; root keys speak from feature level %d on",
+                       "the event has no actor; root keys can sign such events only at feature "
+                       "level %d or higher",
                        LEVEL_ROOT_KEYS);
         return TALLY_E_SIGNERS;
     }
     if (signed_by_roots(event, batch, &root)) return TALLY_OK;
     tally_diag_set(entries->diag,
-                   "it has no actor: %u of the %u root keys must sign it, and nobody else, "
-                   "with the meaning of its type",
+                   "an event without an actor must be signed by %u of the %u root keys and by "
+                   "no other key, with the signature meaning that its type requires",
                    (unsigned)root.threshold, (unsigned)root.count);
     return TALLY_E_SIGNERS;
 }

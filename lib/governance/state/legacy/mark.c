@@ -52,7 +52,7 @@ enum tally_err mark_get(const struct entries *entries, const struct tally_hash *
 
     *ret_mark = (struct mark){.status = MARK_NONE};
     entry_key_make('a', root->bytes, sizeof root->bytes, &key);
-    return entry_read(entries, &key, "mark of some bytes", decode_mark, ret_mark, NULL);
+    return entry_read(entries, &key, "status of an artifact", decode_mark, ret_mark, NULL);
 }
 
 enum tally_err mark_put(const struct entries *entries, const struct tally_hash *root,
@@ -86,7 +86,8 @@ enum tally_err said_get(const struct entries *entries, const struct tally_hash *
 
     *ret_said = (struct said){.status = MARK_NONE};
     entry_key_numbered('a', root->bytes, sizeof root->bytes, list, 8, &key);
-    return entry_read(entries, &key, "word about some bytes", decode_said, ret_said, NULL);
+    return entry_read(entries, &key, "status assertion about an artifact", decode_said,
+                      ret_said, NULL);
 }
 
 enum tally_err said_put(const struct entries *entries, const struct tally_hash *root,
@@ -145,10 +146,11 @@ enum tally_err asides_get(const struct entries *entries, const struct tally_hash
     reader = bytes_reader(value.data, value.size);
     for (uint32_t i = 0; i < *ret_count; i++) {
         if (!decode_aside(&reader, &(*ret_asides)[i]))
-            return entry_damaged(entries, "answers about some weights");
+            return entry_damaged(entries, "list of overrides for a set of weights");
     }
-    return bytes_reader_done(&reader) ? TALLY_OK
-                                      : entry_damaged(entries, "answers about some weights");
+    return bytes_reader_done(&reader)
+               ? TALLY_OK
+               : entry_damaged(entries, "list of overrides for a set of weights");
 }
 
 enum tally_err asides_put(const struct entries *entries, const struct tally_hash *weights,
@@ -214,8 +216,8 @@ enum tally_err registered_get(const struct entries *entries, const struct tally_
     struct entry_key key;
 
     entry_key_make('b', event->bytes, sizeof event->bytes, &key);
-    return entry_read(entries, &key, "bytes of an event", decode_ancestor, ret_ancestor,
-                      ret_found);
+    return entry_read(entries, &key, "artifact of a registration event", decode_ancestor,
+                      ret_ancestor, ret_found);
 }
 
 enum tally_err registered_put(const struct entries *entries, const struct tally_hash *event,
@@ -250,12 +252,13 @@ static enum tally_err add_stored(const struct entries *entries, const struct ent
     const enum tally_err err = entry_get(entries, key, &value);
 
     if (err != TALLY_OK) return err;
-    if (value.size % ANCESTOR_SIZE != 0) return entry_damaged(entries, "lineage of some bytes");
+    if (value.size % ANCESTOR_SIZE != 0)
+        return entry_damaged(entries, "lineage of an artifact");
     for (size_t at = 0; at < value.size; at += ANCESTOR_SIZE) {
         struct ancestor ancestor;
 
         if (!decode_ancestor(bytes_of(value.data + at, ANCESTOR_SIZE), &ancestor))
-            return entry_damaged(entries, "lineage of some bytes");
+            return entry_damaged(entries, "lineage of an artifact");
         lineage_add(lineage, &ancestor, ret_full);
     }
     return TALLY_OK;

@@ -22,8 +22,8 @@ enum tally_err weights_in(const struct entries *entries, const struct tally_hash
 
     *ret_weights = *root;
     entry_key_make('f', root->bytes, sizeof root->bytes, &key);
-    return entry_read(entries, &key, "weights in some bytes", entry_decode_hash, ret_weights,
-                      NULL);
+    return entry_read(entries, &key, "weight digest of an artifact", entry_decode_hash,
+                      ret_weights, NULL);
 }
 
 enum tally_err weights_in_put(const struct entries *entries, const struct tally_hash *root,
@@ -58,8 +58,8 @@ enum tally_err weights_get(const struct entries *entries, const struct tally_has
 
     *ret_weights = (struct weights){.tier = 0};
     key_of(weights, &key);
-    return entry_read(entries, &key, "facts of some weights", decode_weights, ret_weights,
-                      ret_found);
+    return entry_read(entries, &key, "description of a set of weights", decode_weights,
+                      ret_weights, ret_found);
 }
 
 enum tally_err weights_put(const struct entries *entries, const struct tally_hash *name,
@@ -110,8 +110,9 @@ enum tally_err home_get(const struct entries *entries, const struct tally_hash *
 
     *ret_home = (struct home){.withdrawn_ms = 0};
     entry_key_numbered('f', weights->bytes, sizeof weights->bytes, house, 8, &key);
-    return entry_read(entries, &key, "what was said of some weights", decode_home, ret_home,
-                      NULL);
+    return entry_read(entries, &key,
+                      "status that an owning subject asserts for a set of weights", decode_home,
+                      ret_home, NULL);
 }
 
 enum tally_err home_put(const struct entries *entries, const struct tally_hash *weights,
