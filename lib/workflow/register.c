@@ -13,6 +13,7 @@
 #include "workflow/adapter_text.h"
 #include "workflow/history.h"
 #include "workflow/out_values.h"
+#include "workflow/register_names.h"
 #include "workflow/workflow_find.h"
 #include "workflow/workflow_folder.h"
 
@@ -20,7 +21,8 @@
  */
 static enum tally_err add_base(struct workflow_run *run, json_t *refs)
 {
-    const char *base = talk_text(run->talk, "base");
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    const char *base = register_base(run->talk, subject);
     const struct tally_subject_result *result = NULL;
     const struct event_ref *earlier =
         run->before != NULL ? event_ref(run->before, REL_BASE) : NULL;
@@ -84,21 +86,16 @@ static enum tally_err add_inputs(struct workflow_run *run, const struct inputs *
     return TALLY_OK;
 }
 
-/* The names must be path segments, and a quantised copy has one source. */
+/* Check the names, and that a quantised copy has only one source. */
 static enum tally_err check_names(const struct talk *talk)
 {
-    const char *const names[] = {"model", "version"};
+    const char *source = talk_text(talk, "quantises");
+    const enum tally_err err = register_names_check(talk);
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (!event_segment_valid(talk_text(talk, names[i])))
-            return talk_failf(talk, TALLY_E_INVALID,
-                              "--%s=%s: use a-z 0-9 . _ - (at most %d characters)", names[i],
-                              talk_text(talk, names[i]), LIMIT_NAME_SIZE);
-    if (talk_text(talk, "quantises") != NULL &&
-        strchr(talk_text(talk, "quantises"), ',') != NULL)
-        return talk_failf(talk, TALLY_E_INVALID,
-                          "--quantises names one version; name further sources with --merges");
-    return TALLY_OK;
+    if (err != TALLY_OK || source == NULL || strchr(source, ',') == NULL) return err;
+    return talk_failf(
+        talk, TALLY_E_INVALID,
+        "--quantises accepts only one version; name further sources with --merges");
 }
 
 /* What the configuration calls the base, before all files are hashed; "" if nothing does. It
@@ -134,7 +131,7 @@ static enum tally_err check_base(const struct talk *talk, struct arena *arena)
     struct adapter_view view;
     char hint[512] = "", subject[LIMIT_SUBJECT_SIZE + 1];
 
-    if (base != NULL && event_subject_kind(base, NULL) == SUBJECT_BASE) return TALLY_OK;
+    if (register_base(talk, subject) != NULL) return TALLY_OK;
     find_hint(talk, arena, &view);
     if (view.base_name[0] != '\0')
         (void)snprintf(hint, sizeof hint, "; %s calls it '%.200s', which is only %s", view.file,
@@ -157,7 +154,8 @@ static enum tally_err check_base(const struct talk *talk, struct arena *arena)
 /* What the configuration calls the base, beside the one that was chosen. */
 static void tell_base(const struct talk *talk, const struct adapter_view *view)
 {
-    const char *base = talk_text(talk, "base");
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    const char *base = register_base(talk, subject);
 
     if (view->base_name[0] == '\0') return;
     if (adapter_base_differs(base, view->base_name))
@@ -279,12 +277,11 @@ static void tell(const struct talk *talk, const struct adapter *adapter,
 static bool ask_about_run(struct workflow_run *run,
                           const struct tally_subject_result **ret_result)
 {
-    const char *maker = talk_text(run->talk, "run");
+    const struct register_names names = register_names(run->talk);
     char subject[3 * LIMIT_SUBJECT_SIZE];
 
-    if (maker == NULL) return false;
-    (void)snprintf(subject, sizeof subject, "model/%s/run/%.256s",
-                   talk_text(run->talk, "model"), maker);
+    if (names.run == NULL) return false;
+    (void)snprintf(subject, sizeof subject, "model/%s/run/%.256s", names.model, names.run);
     return run->cluster.calls->subject(run->cluster.client, subject, ret_result, NULL) ==
            TALLY_OK;
 }
@@ -352,13 +349,13 @@ static enum tally_err set_payload(struct workflow_run *run, const struct adapter
 {
     static const char *const kinds[] = {"UNSPECIFIED", "ADAPTER",   "FULL",
                                         "MERGE",       "QUANTISED", "DISTILLED"};
-    const char *maker = talk_text(run->talk, "run");
-    char name[32];
+    const char *maker = register_names(run->talk).run;
+    char name[32], base[LIMIT_SUBJECT_SIZE + 1];
 
     (void)snprintf(name, sizeof name, "VERSION_KIND_%s", kinds[kind]);
     enum tally_err err = workflow_set(run, "kind", json_string(name));
     if (err == TALLY_OK)
-        err = workflow_set(run, "base_model", json_string(talk_text(run->talk, "base")));
+        err = workflow_set(run, "base_model", json_string(register_base(run->talk, base)));
     if (err == TALLY_OK && adapter->config.found)
         err =
             workflow_set(run, "config", adapter_json_config(&adapter->config, LIMIT_REPEATED));
@@ -386,11 +383,12 @@ static enum tally_err set_refs(struct workflow_run *run)
 enum tally_err register_subject(struct workflow_run *run)
 {
     const struct talk *talk = run->talk;
+    const struct register_names names = register_names(talk);
     const enum tally_err err = check_names(talk);
 
     if (err == TALLY_OK)
-        (void)snprintf(run->subject, sizeof run->subject, "model/%s/version/%s",
-                       talk_text(talk, "model"), talk_text(talk, "version"));
+        (void)snprintf(run->subject, sizeof run->subject, "model/%s/version/%s", names.model,
+                       names.version);
     return err;
 }
 

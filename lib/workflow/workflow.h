@@ -42,7 +42,8 @@ struct workflow_option {
 
 /* Lists of names are words between single spaces. */
 struct workflow {
-    const char *name; /* of the command: "dataset quarantine" */
+    const char *name;     /* of the command: "dataset quarantine" */
+    const char *alias_of; /* the documented name, if `name` is only an alias; or NULL */
     enum event_type type;
     const char *found;  /* payload fields that the command finds; they have no option */
     const char *filled; /* those that it finds when their option is not given */
@@ -131,6 +132,11 @@ bool workflow_ends(const char *text, const char *ending);
 TALLY_NODISCARD enum tally_err workflow_subject(const struct talk *talk, const char *option,
                                                 enum event_subject_kind kind, const char *text,
                                                 char ret_subject[LIMIT_SUBJECT_SIZE + 1]);
+/* Return the last segment of `text` if it is a subject of this kind ("production" for
+ * environment/production), and otherwise `text` itself, which may be NULL. */
+const char *workflow_bare_name(enum event_subject_kind kind, const char *text);
+/* Return the bare name that --environment gives, or NULL if the option is absent. */
+const char *workflow_environment(const struct talk *talk);
 /* The value of a field from the text of its option. Errors are said: TALLY_E_INVALID, of files,
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err workflow_value(struct workflow_run *run,

@@ -100,7 +100,7 @@ enum tally_err find_previous_segment(struct workflow_run *run)
 
 static bool same_alias(const struct workflow_run *run, const struct event *event)
 {
-    const char *environment = talk_text(run->talk, "environment");
+    const char *environment = workflow_environment(run->talk);
 
     return strcmp(event->alias.alias, talk_text(run->talk, "alias")) == 0 &&
            strcmp(event->environment, environment == NULL ? "" : environment) == 0;

@@ -1,4 +1,4 @@
-/* workflow_find: the finding that `tally set aside` overrides, and the kind of the override. */
+/* workflow_find: the finding that `tally override` overrides, and the kind of the override. */
 #include <jansson.h>
 #include <string.h>
 

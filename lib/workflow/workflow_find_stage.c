@@ -119,7 +119,7 @@ static enum tally_err set_results(struct workflow_run *run)
 
 enum tally_err find_request(struct workflow_run *run)
 {
-    const char *environment = talk_text(run->talk, "environment");
+    const char *environment = workflow_environment(run->talk);
     enum tally_err err = check_end(run);
 
     if (err == TALLY_OK) err = ask(run, run->subject, environment);
@@ -194,7 +194,7 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
     char version[LIMIT_SUBJECT_SIZE + 1], nothing[512];
     const struct history_event *found = NULL;
     struct find_choice choice = {0};
-    enum tally_err err = ask(run, run->subject, talk_text(run->talk, "environment"));
+    enum tally_err err = ask(run, run->subject, workflow_environment(run->talk));
 
     if (err == TALLY_OK) err = list_open(run, ends, &choice, ret_row);
     if (err != TALLY_OK) return err;
@@ -257,7 +257,7 @@ static enum tally_err add_given(struct workflow_run *run, const struct tally_app
 /* The transition that approved the version in the environment. */
 static enum tally_err find_approval(struct workflow_run *run)
 {
-    const char *environment = talk_text(run->talk, "environment");
+    const char *environment = workflow_environment(run->talk);
 
     if (environment == NULL || workflow_has(run, "withdrawn"))
         return talk_failf(run->talk, TALLY_E_INVALID,
@@ -280,7 +280,7 @@ enum tally_err find_withdrawn(struct workflow_run *run)
 
     if (talk_flag(run->talk, "approval")) return find_approval(run);
     if (workflow_has(run, "withdrawn")) return TALLY_OK;
-    enum tally_err err = ask(run, run->subject, talk_text(run->talk, "environment"));
+    enum tally_err err = ask(run, run->subject, workflow_environment(run->talk));
     for (size_t i = 0; err == TALLY_OK && i < run->approvals->approvals_count; i++)
         if (is_open(run, &run->approvals->approvals[i], true))
             err = add_given(run, &run->approvals->approvals[i], &choice);
@@ -323,7 +323,7 @@ enum tally_err find_promoted(struct workflow_run *run)
     const struct tally_approval *row = NULL;
     struct find_choice choice = {0};
     const struct history_event *found = NULL;
-    enum tally_err err = ask(run, run->subject, talk_text(run->talk, "environment"));
+    enum tally_err err = ask(run, run->subject, workflow_environment(run->talk));
 
     if (err == TALLY_OK && is_none(run->approvals->policy_digest))
         err = talk_failf(run->talk, TALLY_E_NOT_FOUND,

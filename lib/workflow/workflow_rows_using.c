@@ -55,6 +55,12 @@ static const struct workflow_option objection[] = {
     {.name = ""},
 };
 
+/* The members that `override` and its alias share. */
+#define OVERRIDE                                                                               \
+    .type = EVENT_CORRECTION_RECORDED, .found = "field", .more = objection,                    \
+    .take = take_override, .find = find_objection,                                             \
+    .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"
+
 const struct workflow workflow_rows_using[] = {
     /* ---- approval ---- */
     {.name = "request",
@@ -234,7 +240,7 @@ const struct workflow workflow_rows_using[] = {
      .found = "manifest_root",
      .summary = "forbid the use of a version's weights",
      .text = "Two people must sign: --with=FILE.pub. The version stays retired for good. "
-             "Only an override ('tally set aside') lets its weights be used again.",
+             "Only an override ('tally override') lets its weights be used again.",
      .example = "--version=credit-scorer/7 --cause=safety --with=bob.pub"},
     {.name = "deprecate",
      .type = EVENT_VERSION_DEPRECATED,
@@ -324,24 +330,25 @@ const struct workflow workflow_rows_using[] = {
      .summary = "end a hold",
      .text = "",
      .example = "--hold=2026-1 --order=order.pdf"},
-    {.name = "set aside",
-     .type = EVENT_CORRECTION_RECORDED,
-     .found = "field",
-     .more = objection,
-     .take = take_override,
-     .find = find_objection,
+    {.name = "override",
+     OVERRIDE,
      .summary = "override a finding, so that it no longer applies",
-     .text =
-         "A finding is a revocation, a quarantine, a failed evaluation or a withdrawal of "
-         "data. --subject is the subject under which it was recorded. Two people must sign who "
-         "may revoke versions of every model. Overrides need feature level 3, and everything "
-         "below needs level 4.\n\nA plain override of a withdrawal only lets the artifacts "
-         "that had already served keep running: nothing new is trained, approved or deployed "
-         "on the data. --entirely ends a withdrawal that was a mistake. --for exempts one "
-         "version from a finding, which still applies to everything else.\n\nA rejection, a "
-         "risk assessment or a deprecation can be overridden as well. While a finding is open "
-         "under the same subject, name it with --event.",
-     .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"},
+     .text = "A finding is a revocation, a quarantine, a failed evaluation or a withdrawal of "
+             "data. --subject is the subject under which it was recorded. Two people must "
+             "sign, and both must be allowed to revoke versions of every model. Overrides need "
+             "feature level 3, and the variants below need level 4.\n\nA plain override of a "
+             "withdrawal only lets the artifacts that had already served keep running: nothing "
+             "new is trained, approved or deployed on the data. --entirely ends a withdrawal "
+             "that was a mistake. --for exempts one version from a finding, which still "
+             "applies to everything else.\n\nA rejection, a risk assessment or a deprecation "
+             "can be overridden as well. If a finding is open under the same subject, select "
+             "the event to override with --event."},
+    {.name = "set aside",
+     .alias_of = "override",
+     OVERRIDE,
+     .summary = "run 'tally override' under another name",
+     .text = "This command is an alias of 'tally override' and has the same options; see "
+             "'tally help override'."},
     {.name = "annotate",
      .type = EVENT_ANNOTATION_ADDED,
      .summary = "commit to a note about a subject",

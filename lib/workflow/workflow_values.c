@@ -51,6 +51,17 @@ enum tally_err workflow_subject(const struct talk *talk, const char *option,
     return TALLY_OK;
 }
 
+const char *workflow_bare_name(enum event_subject_kind kind, const char *text)
+{
+    return text != NULL && event_subject_kind(text, NULL) == kind ? strrchr(text, '/') + 1
+                                                                  : text;
+}
+
+const char *workflow_environment(const struct talk *talk)
+{
+    return workflow_bare_name(SUBJECT_ENVIRONMENT, talk_text(talk, "environment"));
+}
+
 static enum tally_err subject_value(struct workflow_run *run, const struct event_field *field,
                                     const char *option, const char *text, json_t **ret_value)
 {
@@ -350,6 +361,9 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
                    ? metrics_parse(run, option, text, ret_value)
                    : record_value(run, field, option, text, ret_value);
     case FORM_SEGMENT:
+        if (strcmp(field->name, "environment") == 0)
+            text = workflow_bare_name(SUBJECT_ENVIRONMENT, text);
+        break;
     case FORM_TEXT:
     case FORM_SCOPE:
     case FORM_BYTES:
