@@ -148,8 +148,8 @@ void adapter_warn_calls(const struct talk *talk, const char *file,
                         const struct adapter_call *calls, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        talk_note(talk, "warning: %s: who loads it %s: %.100s = %.200s", file, calls[i].what,
-                  calls[i].name, calls[i].value);
+        talk_note(talk, "warning: %s: a program that loads it %s: %.100s = %.200s", file,
+                  calls[i].what, calls[i].name, calls[i].value);
 }
 
 void adapter_warn(const struct talk *talk, const struct adapter *adapter)
@@ -168,10 +168,10 @@ void adapter_warn(const struct talk *talk, const struct adapter *adapter)
                 talk_note(talk, "%s: %s", weights->path, safetensors_oddity(1u << bit));
     }
     if (config->found && strcmp(config->schema, "unknown") == 0)
-        talk_note(talk, "%s: not a configuration of PEFT, MLX-LM or AdapterHub", config->file);
+        talk_note(talk, "%s is not a PEFT, MLX-LM or AdapterHub configuration", config->file);
     adapter_warn_calls(talk, config->file, config->calls, config->calls_count);
     if (config->configs > 1)
-        talk_note(talk, "%u files look like a configuration; %s is taken", config->configs,
+        talk_note(talk, "%u files look like a configuration; using %s", config->configs,
                   config->file);
 }
 

@@ -4,8 +4,8 @@
 static enum tally_err unheard(enum tally_err err, struct tally_diag *diag)
 {
     if (err != TALLY_E_MALFORMED) return err;
-    tally_diag_set(diag, "that is the node's tallyd, which does not know this question yet; "
-                         "its own version of tally works until it is upgraded");
+    tally_diag_set(diag, "the node runs an older tallyd that does not support this query; "
+                         "upgrade the node, or use the tally of the same release");
     return TALLY_E_LEVEL;
 }
 
@@ -65,10 +65,12 @@ enum tally_err cluster_refused(const struct talk *talk, enum tally_err err,
 {
     (void)talk_fail(talk, err, diag);
     if (err == TALLY_E_UNKNOWN_KEY)
-        talk_note(talk,
-                  "the key must be enrolled first: in genesis, or by a key.enrolled event");
+        talk_note(talk, "the key must be enrolled first, either in the genesis event or with "
+                        "'tally key enrol'");
     if (err == TALLY_E_WRONG_LEDGER)
-        talk_note(talk, "--cluster and --trust (or ledger_id in the event) are of two ledgers");
+        talk_note(
+            talk,
+            "--cluster and --trust (or ledger_id in the event) refer to different ledgers");
     if (err == TALLY_E_BUSY) talk_note(talk, "nothing was recorded; try again");
     return err;
 }

@@ -35,7 +35,8 @@ static enum tally_err read_salt(const char *path, uint8_t ret_salt[SALT_SIZE],
     const enum tally_err err = file_read(path, SALT_FILE_MAX, &data, &size, diag);
 
     if (err != TALLY_OK) return err;
-    struct tally_diag fault = {"no salt: 64 lower-case hex digits and a newline"};
+    struct tally_diag fault = {
+        "the salt file must contain 64 lower-case hex digits and a newline"};
     size_t tidy = size;
     const bool good = lines_tidy(data, &tidy, true, &fault) == TALLY_OK && tidy > 0 &&
                       bytes_unhex((const char *)data, tidy - 1, ret_salt, SALT_SIZE);
@@ -66,7 +67,7 @@ static enum tally_err hash_file(const char *path, const uint8_t salt[SALT_SIZE],
     (void)fclose(file);
     secret_wipe(data, sizeof data);
     if (bad) {
-        tally_diag_set(diag, "%s: cannot be read", path);
+        tally_diag_set(diag, "cannot read %s", path);
         return TALLY_E_IO;
     }
     hash_finish(&state, ret_hash);

@@ -204,12 +204,11 @@ static void compare_totals(const struct event_artifact *artifact,
     if (artifact->file_count == 0)
         text_put(text, "the registration does not describe its files");
     else
-        text_put(
-            text,
-            "the registration does not list its files; it counts %llu with %llu bytes, and "
-            "this folder has %zu with %llu bytes",
-            (unsigned long long)artifact->file_count, (unsigned long long)artifact->size,
-            manifest->files_count, (unsigned long long)manifest->size);
+        text_put(text,
+                 "the registration does not list its files; it has %llu files with %llu bytes, "
+                 "and this folder has %zu with %llu bytes",
+                 (unsigned long long)artifact->file_count, (unsigned long long)artifact->size,
+                 manifest->files_count, (unsigned long long)manifest->size);
 }
 
 static enum tally_err describe(const struct event *event, const char *directory,

@@ -42,12 +42,12 @@ void folder_tell(const struct talk *talk, const struct tally_manifest *manifest)
     char list[LIST_SIZE];
 
     if (list_leftovers(manifest, list) == 0) return;
-    talk_note(talk, "left out, since other programs left it there: %s", list);
+    talk_note(talk, "ignoring files that other programs left in the folder: %s", list);
     for (size_t i = 0; i < manifest->ignored_count; i++) {
         if (!leftover_runs(manifest->ignored[i])) continue;
         talk_note(
             talk,
-            "warning: Python may run %.200s in the place of the files beside it: remove it",
+            "warning: Python may run %.200s instead of the source files beside it; remove it",
             manifest->ignored[i]);
         return;
     }
@@ -74,7 +74,10 @@ const struct tally_manifest *folder_recorded(const struct talk *talk, const char
         memcmp(ret_whole->root.bytes, recorded, TALLY_HASH_BYTES) != 0)
         return NULL;
     (void)list_leftovers(manifest, list);
-    talk_note(talk, "it was recorded by an older program, which counted these, too: %s", list);
+    talk_note(talk,
+              "an older release recorded this artifact and included these files, so they are "
+              "included here too: %s",
+              list);
     return ret_whole;
 }
 
@@ -104,7 +107,8 @@ enum tally_err folder_check(const struct talk *talk, const char *directory,
         else if (told++ < SHOWN_MAX)
             talk_note(talk, "%.400s: %s", fault->path, fault->why);
     }
-    if (told > SHOWN_MAX) talk_note(talk, "and more files: these are the first %d", SHOWN_MAX);
+    if (told > SHOWN_MAX)
+        talk_note(talk, "more files have problems; only the first %d are shown", SHOWN_MAX);
     arena_close(arena);
     return err == TALLY_OK ? refused : talk_fail(talk, err, &diag);
 }

@@ -47,7 +47,7 @@ static enum tally_err decode(const struct tally_bytes *leaf, struct arena *arena
     enum tally_err err = record_decode(bytes, arena, record, diag);
     if (err != TALLY_OK) return err;
     if (record->kind != RECORD_EVENT || !record->event.decision.allowed) {
-        tally_diag_set(diag, "record %llu is no allowed event",
+        tally_diag_set(diag, "record %llu is not an allowed event",
                        (unsigned long long)record->index);
         return TALLY_E_NOT_FOUND;
     }

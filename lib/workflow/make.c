@@ -78,7 +78,8 @@ static enum tally_err check_option(const struct talk *talk, const struct workflo
     if (option.max > 0 &&
         (!decimal_parse(given->value, strlen(given->value), option.max, &number) ||
          number < option.min))
-        return talk_failf(talk, TALLY_E_INVALID, "--%s=%s: a whole number from %llu to %llu",
+        return talk_failf(talk, TALLY_E_INVALID,
+                          "--%s=%s: the value must be a whole number from %llu to %llu",
                           given->name, given->value, (unsigned long long)option.min,
                           (unsigned long long)option.max);
     return TALLY_OK;
@@ -138,11 +139,13 @@ enum tally_err tally_workflow_make(struct tally_client *client,
                                .signer = workflow->signers};
 
     if (run.row == NULL)
-        return talk_failf(&talk, TALLY_E_INVALID, "no command '%s' makes an event",
+        return talk_failf(&talk, TALLY_E_INVALID, "'%s' is not a command that records an event",
                           workflow->command);
     if (workflow->signers_count == 0 || run.signer->name == NULL ||
         run.signer->public_key == NULL)
-        return talk_failf(&talk, TALLY_E_INVALID, "there is no signer with a name and a key");
+        return talk_failf(
+            &talk, TALLY_E_INVALID,
+            "no signer was given; the first signer needs a name and a public key");
     enum tally_err err = check(&talk, run.row);
     if (err == TALLY_OK) err = sign_init();
     if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &run.arena);

@@ -102,9 +102,10 @@ static enum tally_err add_metric(const struct talk *talk, const char *option, co
 
     /* In acc=0,93,f1=1 the second name would be "93,f1". */
     if (equals == NULL || equals == text || text[leading] == ',')
-        return talk_failf(talk, TALLY_E_INVALID,
-                          "--%s=%.200s: write NAME=VALUE[,...], such as accuracy=0.93", option,
-                          talk_text(talk, option));
+        return talk_failf(
+            talk, TALLY_E_INVALID,
+            "--%s=%.200s: the value must be NAME=VALUE[,...], such as accuracy=0.93", option,
+            talk_text(talk, option));
     if (!copy_trimmed(text, (size_t)(equals - text), name, sizeof name) ||
         !event_text_printable(name))
         return talk_failf(
@@ -121,11 +122,10 @@ static enum tally_err add_metric(const struct talk *talk, const char *option, co
             "--%s: %s is %s, and only finite numbers can be recorded; leave this metric out",
             option, name, number);
     if (value == NULL)
-        return talk_failf(
-            talk, TALLY_E_INVALID,
-            "--%s: %s=%s: write NAME=VALUE with a number of at most %d significant "
-            "digits, such as accuracy=0.93 or loss=1.5e-05",
-            option, name, number, DIGITS_MAX);
+        return talk_failf(talk, TALLY_E_INVALID,
+                          "--%s: %s=%s: the value must be a number of at most %d significant "
+                          "digits, such as accuracy=0.93 or loss=1.5e-05",
+                          option, name, number, DIGITS_MAX);
     *at = equals + 1 + size + (equals[1 + size] == ',' ? 1 : 0);
     return json_array_append_new(list, json_pack("{s:s, s:o}", "name", name, "value", value)) ==
                    0

@@ -37,7 +37,8 @@ static enum tally_err add_base(struct workflow_run *run, json_t *refs)
     if (err == TALLY_E_NOT_FOUND)
         return talk_failf(
             run->talk, err,
-            "the base model '%s' is not registered; 'tally base register' does it", base);
+            "the base model '%s' is not registered; register it with 'tally base register'",
+            base);
     if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
     (void)json_array_append_new(refs, find_ref("REL_BASE", result->registered));
     run->cluster.calls->free_result(result);
@@ -77,7 +78,8 @@ static enum tally_err add_inputs(struct workflow_run *run, const struct inputs *
         if (err != TALLY_OK) return err;
         err = run->cluster.calls->subject(run->cluster.client, subject, &result, &diag);
         if (err == TALLY_E_NOT_FOUND)
-            return talk_failf(run->talk, err, "the %s '%s' is not registered; '%s' does it",
+            return talk_failf(run->talk, err,
+                              "the %s '%s' is not registered; register it with '%s'",
                               inputs->what, subject, inputs->command);
         if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
         add_once(refs, find_ref(inputs->rel, result->registered));
@@ -139,16 +141,16 @@ static enum tally_err check_base(const struct talk *talk, struct arena *arena)
     if (!adapter_base_subject(base != NULL ? base : view.base_name, subject, sizeof subject))
         (void)snprintf(subject, sizeof subject, "base/<name>");
     if (base == NULL)
-        return talk_failf(
-            talk, TALLY_E_INVALID,
-            "--base=base/<name> is missing: which bytes was it trained on?%s. "
-            "Register them with 'tally base register', if that is not done, and say "
-            "--base=%s",
-            hint, subject);
-    return talk_failf(talk, TALLY_E_INVALID,
-                      "--base=%.200s is %s and says not which bytes%s. Register them with "
-                      "'tally base register', if that is not done, and say --base=%s",
-                      base, kinds[adapter_base_kind(base)], hint, subject);
+        return talk_failf(talk, TALLY_E_INVALID,
+                          "--base is missing: it must name the registered base model that this "
+                          "version was trained on%s. Register the base with 'tally base "
+                          "register' if necessary, and give --base=%s",
+                          hint, subject);
+    return talk_failf(
+        talk, TALLY_E_INVALID,
+        "--base=%.200s is %s that does not identify a registered base model%s. Register the "
+        "model with 'tally base register' if necessary, and give --base=%s",
+        base, kinds[adapter_base_kind(base)], hint, subject);
 }
 
 /* What the configuration calls the base, beside the one that was chosen. */
@@ -160,10 +162,10 @@ static void tell_base(const struct talk *talk, const struct adapter_view *view)
     if (view->base_name[0] == '\0') return;
     if (adapter_base_differs(base, view->base_name))
         talk_note(talk,
-                  "warning: %s calls the base '%s', and --base=%s looks like another model",
+                  "warning: %s calls the base '%s', but --base=%s looks like a different model",
                   view->file, view->base_name, base);
     else
-        talk_note(talk, "base %s; %s calls it '%s'", base, view->file, view->base_name);
+        talk_note(talk, "the base is %s; %s calls it '%s'", base, view->file, view->base_name);
 }
 
 /* What an adapter must have. --any-files takes others, too: the record is for good. */
@@ -176,19 +178,19 @@ static enum tally_err check_adapter(const struct talk *talk, const struct adapte
         adapter->weights_count + adapter->pickles_count > 0 || kind->gguf != NULL;
 
     if (broken != NULL)
-        return talk_failf(talk, broken->err, "%s: %s: write the file anew", broken->path,
-                          broken->fault);
+        return talk_failf(talk, broken->err, "%s: %s; save or copy the file again",
+                          broken->path, broken->fault);
     if (kind->whole != NULL || talk_flag(talk, "any-files")) return TALLY_OK;
     if (!weights)
         return talk_failf(
             talk, TALLY_E_INVALID,
-            "%s has %s no weights that are known: is it the adapter's directory, and "
-            "all of it? --any-files registers it all the same",
-            talk->directory, config->found ? "a configuration and" : "no configuration and");
+            "%s has %s no recognised weight files; check that it is the adapter's complete "
+            "directory, or use --any-files to register it anyway",
+            talk->directory, config->found ? "a configuration but" : "no configuration and");
     if (strchr(config->file, '/') != NULL && config->other != NULL)
         return talk_failf(talk, TALLY_E_INVALID,
-                          "%s and %s are of two adapters: register the folder of each, or say "
-                          "--any-files",
+                          "%s and %s belong to two different adapters; register each folder "
+                          "separately, or use --any-files",
                           config->file, config->other);
     return TALLY_OK;
 }
@@ -203,10 +205,10 @@ static enum kind implied_kind(const struct talk *talk, const struct kind_view *v
     if (talk_text(talk, "merges") != NULL)
         return kind_of(view) == KIND_QUANTISED ? KIND_QUANTISED : KIND_MERGE;
     if (!quantises) return KIND_UNKNOWN;
-    talk_note(
-        talk,
-        "kind %s, since no file shows a quantised model; --quantises still records the source",
-        kind_word(kind_of(view)));
+    talk_note(talk,
+              "using kind %s, because no file indicates a quantised model; --quantises still "
+              "records the source",
+              kind_word(kind_of(view)));
     return kind_of(view);
 }
 
@@ -222,13 +224,14 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
 
     *ret_kind = said;
     if (word != NULL && said == KIND_UNKNOWN)
-        return talk_failf(talk, TALLY_E_INVALID,
-                          "--kind=%.60s: use adapter, full, merge, quantised or distilled",
-                          word);
+        return talk_failf(
+            talk, TALLY_E_INVALID,
+            "--kind=%.60s: the value must be adapter, full, merge, quantised or distilled",
+            word);
     if (denied != NULL)
         return talk_failf(talk, TALLY_E_INVALID,
-                          "--kind=%s: %s shows that it is of the kind %s", word, denied,
-                          kind_word(shown));
+                          "--kind=%s contradicts the files: %s indicates the kind %s", word,
+                          denied, kind_word(shown));
     if (said != KIND_UNKNOWN) return TALLY_OK;
     *ret_kind = implied_kind(talk, view);
     if (*ret_kind != KIND_UNKNOWN) return TALLY_OK;
@@ -238,22 +241,22 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
     else if (view->adapter != NULL && view->whole != NULL)
         return talk_failf(
             talk, TALLY_E_INVALID,
-            "there are an adapter (%s) and a whole model (%s): register them apart, "
-            "or say which one it is: --kind=adapter or --kind=full",
+            "the folder contains both an adapter (%s) and a whole model (%s); register them "
+            "separately, or choose one with --kind=adapter or --kind=full",
             view->adapter, view->whole);
     else if (shown == KIND_UNKNOWN)
         *ret_kind = KIND_ADAPTER;
     if (*ret_kind != KIND_ADAPTER)
-        talk_note(talk, "kind %s, as %s shows%s", kind_word(*ret_kind),
+        talk_note(talk, "using kind %s, as %s indicates%s", kind_word(*ret_kind),
                   shown == KIND_QUANTISED ? view->quantised
                   : shown == KIND_MERGE   ? view->merged
                                           : view->whole,
                   *ret_kind == KIND_FULL ? "; if an adapter or another version was merged into "
-                                           "it, say --merges=MODEL/VERSION"
+                                           "it, give --merges=MODEL/VERSION"
                                          : "");
     else if (shown == KIND_UNKNOWN)
-        talk_note(talk,
-                  "no file shows its kind: recorded as an adapter, unless --kind says another");
+        talk_note(talk, "no file indicates the kind, so the version is registered as an "
+                        "adapter; use --kind to choose another kind");
     return TALLY_OK;
 }
 
@@ -269,7 +272,9 @@ static void tell(const struct talk *talk, const struct adapter *adapter,
     if (strchr(config->file, '/') != NULL)
         talk_note(talk, "the configuration is %s", config->file);
     if (config->target_modules.count > LIMIT_REPEATED)
-        talk_note(talk, "%u target modules, more than the %d that an event holds: left out",
+        talk_note(talk,
+                  "the configuration has %u target modules, but an event holds at most %d, so "
+                  "the list is not recorded",
                   config->target_modules.count, LIMIT_REPEATED);
 }
 

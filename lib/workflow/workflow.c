@@ -162,7 +162,7 @@ static enum tally_err find_answered(struct workflow_run *run)
     for (uint32_t i = 0; i < history.count; i++)
         if (is_waiting(run, &history, &history.events[i].event))
             find_add(&choice, &history.events[i]);
-    (void)snprintf(nothing, sizeof nothing, "no %s waits for this",
+    (void)snprintf(nothing, sizeof nothing, "there is no open %s event",
                    event_type_info(run->row->answers)->name);
     err = find_choose(run, &choice, workflow_option(field, option), nothing, &found);
     return err == TALLY_OK ? workflow_set_hash(run, field, found->event.hash.bytes) : err;

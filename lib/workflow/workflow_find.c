@@ -60,7 +60,8 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
                   place[0] == '\0' ? "" : " for ", place, out_actor(event->actor),
                   out_time_ms(choice->items[i]->time_ms, time));
     }
-    (void)talk_failf(run->talk, TALLY_E_INVALID, "%u could be meant: choose one of them",
+    (void)talk_failf(run->talk, TALLY_E_INVALID,
+                     "%u events match; select one with one of the options listed above",
                      choice->count);
     return TALLY_E_INVALID;
 }
@@ -100,7 +101,7 @@ enum tally_err find_since(struct workflow_run *run, uint64_t time_ms, uint64_t *
         history_since(run->cluster, time_ms, run->arena, ret_index, &diag);
 
     if (err == TALLY_E_NOT_FOUND)
-        return talk_failf(run->talk, err, "there is no record since %s",
+        return talk_failf(run->talk, err, "the ledger has no record at or after %s",
                           out_time_ms(time_ms, time));
     return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
 }
@@ -124,8 +125,8 @@ enum tally_err find_require_level(struct workflow_run *run, uint32_t level, cons
 
     if (err != TALLY_OK || now >= level) return err;
     return talk_failf(run->talk, TALLY_E_LEVEL,
-                      "%s needs feature level %u, but the ledger is at level %u: an admin "
-                      "raises it with 'tally cluster upgrade'",
+                      "%s needs feature level %u, but the ledger is at level %u; an admin can "
+                      "raise the level with 'tally cluster upgrade'",
                       option, level, now);
 }
 
@@ -213,7 +214,8 @@ enum tally_err find_root_keys(struct workflow_run *run)
     set_by = history_newest(&history, EVENT_ROOT_ROTATED);
     if (set_by == NULL) set_by = history_newest(&history, EVENT_LEDGER_GENESIS);
     if (set_by == NULL)
-        return talk_failf(run->talk, TALLY_E_NOT_FOUND, "%s is not this ledger", run->subject);
+        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
+                          "%s is not the name of this ledger; check --ledger", run->subject);
     return workflow_set_hash(run, "previous", set_by->event.hash.bytes);
 }
 
@@ -306,7 +308,9 @@ enum tally_err find_retracted(struct workflow_run *run)
     for (uint32_t i = 0; i < history.count; i++)
         if (may_be_meant(run, &history, &history.events[i].event))
             find_add(&choice, &history.events[i]);
-    err = find_choose(run, &choice, "event", "there is no such evaluation", &found);
+    err = find_choose(run, &choice, "event",
+                      "no matching evaluation exists that has not already been retracted",
+                      &found);
     if (err != TALLY_OK) return err;
     return find_set_refs(run, TALLY_OK,
                          json_pack("[o]", find_ref("REL_CORRECTS", found->event.hash.bytes)));
@@ -336,11 +340,12 @@ enum tally_err find_effort(struct workflow_run *run)
 
     if (compute == NULL)
         return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--flop=%s: write a number, such as 1.2e21", flop);
+                          "--flop=%s: the value must be a number, such as 1.2e21", flop);
     if (duration != NULL && !duration_parse(duration, &duration_ms)) {
         json_decref(compute);
         return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--duration=%s: write a span of time: 3h20m", duration);
+                          "--duration=%s: the value must be a duration, such as 3h20m",
+                          duration);
     }
     return workflow_set(run, "effort",
                         json_pack("{s:o, s:o, s:o}", "compute_flop", compute, "energy_wh",
@@ -377,8 +382,10 @@ enum tally_err find_committed(struct workflow_run *run)
             find_add(&choice, &history.events[i]);
     }
     if (err == TALLY_OK)
-        err =
-            find_choose(run, &choice, "target", "no such event committed to anything", &found);
+        err = find_choose(run, &choice, "target",
+                          "no matching event has commitments (which --commit records), so "
+                          "there is nothing to erase",
+                          &found);
     if (err == TALLY_OK) err = workflow_set_hash(run, "target", found->event.hash.bytes);
     return err != TALLY_OK || workflow_has(run, "commitments")
                ? err
@@ -400,7 +407,8 @@ enum tally_err find_requested(struct workflow_run *run)
         found = history_find(&history, &hash);
     if (found == NULL || found->event.type != EVENT_ERASURE_REQUESTED)
         return talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                          "--request names no erasure.requested of %s", run->subject);
+                          "--request is not the hash of an erasure.requested event of %s",
+                          run->subject);
     const uint32_t count = found->event.erasure.commitments_count;
     for (uint32_t i = 0; i < count; i++) hashes[i] = &found->event.erasure.commitments[i];
     return find_set_hashes(run, "commitments", hashes, count);

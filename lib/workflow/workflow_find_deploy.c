@@ -29,7 +29,9 @@ static enum tally_err name_deployment(struct workflow_run *run)
     if (workflow_has(run, "deployment")) return TALLY_OK;
     if (gmtime_r(&time, &parts) == NULL ||
         strftime(name, sizeof name, "d-%Y%m%dt%H%M%S", &parts) == 0)
-        return talk_failf(run->talk, TALLY_E_INVALID, "the clock is wrong: say --deployment");
+        return talk_failf(
+            run->talk, TALLY_E_INVALID,
+            "cannot derive a deployment name from the system clock; give --deployment=NAME");
     return workflow_set(run, "deployment", json_string(name));
 }
 
@@ -47,8 +49,10 @@ enum tally_err find_set_deployment(struct workflow_run *run, const char *deploym
     enum tally_err err = TALLY_OK;
 
     if (deployment[0] == '\0')
-        return talk_failf(run->talk, TALLY_E_NOT_FOUND, "there is no such deployment at %s",
-                          run->subject);
+        return talk_failf(
+            run->talk, TALLY_E_NOT_FOUND,
+            "no deployment is in progress at %s; start one with 'tally deploy start'",
+            run->subject);
     if (!workflow_has(run, "deployment"))
         err = workflow_set(run, "deployment", json_string(deployment));
     if (err == TALLY_OK && !workflow_has(run, field))

@@ -27,9 +27,10 @@ enum tally_err find_emergency(struct workflow_run *run)
             opening = &history.events[i];
     }
     if (opening == NULL)
-        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                          "%s: you opened no emergency for it: 'tally breakglass open'",
-                          incident);
+        return talk_failf(
+            run->talk, TALLY_E_NOT_FOUND,
+            "you have not opened an emergency for %s; open one with 'tally breakglass open'",
+            incident);
     return find_set_refs(
         run, TALLY_OK, json_pack("[o]", find_ref("REL_CAUSED_BY", opening->event.hash.bytes)));
 }

@@ -67,9 +67,10 @@ static enum tally_err choose(struct workflow_run *run, const char *field, const 
 
 static enum tally_err fail_not_live(struct workflow_run *run)
 {
-    return talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                      "there is no such deployment at %s; 'tally status' lists what is serving",
-                      run->subject);
+    return talk_failf(
+        run->talk, TALLY_E_NOT_FOUND,
+        "no matching deployment is live at %s; 'tally status' lists what is serving",
+        run->subject);
 }
 
 enum tally_err take_version(struct workflow_run *run)
@@ -130,9 +131,11 @@ enum tally_err find_rolled_back(struct workflow_run *run)
     err = rollback_target_find(run->cluster, item, run->arena, &target, &diag);
     if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
     if (!target.found)
-        return talk_failf(
-            run->talk, TALLY_E_NOT_FOUND, "%s was live at %s before: say --to=MODEL/VERSION",
-            target.same_model ? "no suitable version of this model" : "nothing", run->subject);
+        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
+                          "cannot find a rollback target: %s was live at %s before; name the "
+                          "target with --to=MODEL/VERSION",
+                          target.same_model ? "no suitable version of this model" : "nothing",
+                          run->subject);
     return workflow_set_hash(run, "to_root", target.manifest_root.bytes);
 }
 
@@ -145,8 +148,9 @@ enum tally_err find_monitored(struct workflow_run *run)
     err = choose(run, "manifest_root", "version", &item);
     if (err != TALLY_OK) return err;
     if (item == NULL)
-        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                          "no deployment is live at %s: say --root=DIR with what is served",
-                          run->subject);
+        return talk_failf(
+            run->talk, TALLY_E_NOT_FOUND,
+            "no deployment is live at %s; name the served artifact with --root=DIR",
+            run->subject);
     return workflow_set_hash(run, "manifest_root", item->manifest_root);
 }

@@ -17,8 +17,9 @@ static enum tally_err read_compiled(struct workflow_run *run, const char *path,
     struct tally_diag diag = {""};
 
     if (path == NULL)
-        return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--file=POLICY is missing, which 'tally policy compile' writes");
+        return talk_failf(
+            run->talk, TALLY_E_INVALID,
+            "--file=POLICY is missing; give a file that 'tally policy compile' wrote");
     const enum tally_err err = disk_read(path, POLICY_SIZE_MAX, run->arena, ret_policy, &diag);
     return err == TALLY_OK ? TALLY_OK : talk_fail(run->talk, err, &diag);
 }
@@ -71,7 +72,8 @@ static enum tally_err find_unchanged(struct workflow_run *run, uint64_t version)
     if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
     if (now.version == version)
         (void)snprintf(run->unchanged, sizeof run->unchanged,
-                       "this policy is in force, as version %llu", (unsigned long long)version);
+                       "this policy is already in force as version %llu",
+                       (unsigned long long)version);
     return TALLY_OK;
 }
 

@@ -84,15 +84,14 @@ static void tell_missing(struct workflow_run *run, const char *environment, uint
     (void)find_short_version(run->subject, version);
     if (missing == 0)
         (void)snprintf(run->next, sizeof run->next,
-                       "tally promote --version=%s --environment=%s, when all else that the "
-                       "policy asks for is there",
+                       "tally promote --version=%s --environment=%s, once the policy's other "
+                       "requirements are met",
                        version, environment);
     else
-        (void)snprintf(
-            run->next, sizeof run->next,
-            "%u approval%s missing; an approver sees the facts in 'tally pending' and "
-            "runs: tally approve --version=%s --environment=%s",
-            missing, missing == 1 ? " is" : "s are", version, environment);
+        (void)snprintf(run->next, sizeof run->next,
+                       "%u approval%s missing; an approver can review the request with 'tally "
+                       "pending' and then run: tally approve --version=%s --environment=%s",
+                       missing, missing == 1 ? " is" : "s are", version, environment);
 }
 
 /* A request that ended before it was made would be recorded, and nobody could answer it. */
@@ -101,9 +100,10 @@ static enum tally_err check_end(struct workflow_run *run)
     const json_int_t end_ms = json_integer_value(json_object_get(run->payload, "expires_ms"));
 
     if (end_ms == 0 || (uint64_t)end_ms > run->now_ms) return TALLY_OK;
-    return talk_failf(run->talk, TALLY_E_INVALID,
-                      "--expires=%s is over already: give a later time, or a span as 14d",
-                      talk_text(run->talk, "expires"));
+    return talk_failf(
+        run->talk, TALLY_E_INVALID,
+        "--expires=%s is in the past; give a later time, or a duration such as 14d",
+        talk_text(run->talk, "expires"));
 }
 
 /* What approvers can judge by. */
@@ -285,11 +285,10 @@ enum tally_err find_withdrawn(struct workflow_run *run)
         if (is_open(run, &run->approvals->approvals[i], true))
             err = add_given(run, &run->approvals->approvals[i], &choice);
     if (err == TALLY_OK)
-        err = find_choose(
-            run, &choice, "event",
-            "no open request is yours, and none has an approval of yours; to end an "
-            "approval that is in force, add --approval --environment=NAME",
-            &found);
+        err = find_choose(run, &choice, "event",
+                          "you have neither made nor approved an open request; to end an "
+                          "approval that is in force, add --approval --environment=NAME",
+                          &found);
     return err == TALLY_OK ? workflow_set_hash(run, "withdrawn", found->event.hash.bytes) : err;
 }
 
@@ -312,8 +311,8 @@ static enum tally_err promote_unasked(struct workflow_run *run)
 
     if (row->votes_needed > 0)
         talk_note(run->talk,
-                  "no request is open for it, and the policy asks for %u approvals: "
-                  "'tally request' opens one",
+                  "no request is open for this version, but the policy requires %u approvals; "
+                  "open one with 'tally request'",
                   row->votes_needed);
     return set_bound(run, row->manifest_root, run->approvals->policy_digest);
 }
@@ -327,8 +326,8 @@ enum tally_err find_promoted(struct workflow_run *run)
 
     if (err == TALLY_OK && is_none(run->approvals->policy_digest))
         err = talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                         "no policy is in force that could say what it takes: 'tally policy "
-                         "publish' brings one");
+                         "cannot promote a version while no policy is in force; publish one "
+                         "with 'tally policy publish'");
     if (err == TALLY_OK) err = list_open(run, false, &choice, &row);
     if (err != TALLY_OK) return err;
     if (choice.count == 0) return promote_unasked(run);
@@ -353,8 +352,8 @@ enum tally_err find_transition(struct workflow_run *run, const char *version)
         row = without_request(run);
         if (is_none(row->transition))
             err = talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                             "%s is not approved for %s, where %s is: 'tally request' asks for "
-                             "it",
+                             "%s is not approved for %s, the environment of %s; request "
+                             "approval with 'tally request'",
                              version, where->environment, run->subject);
         if (err == TALLY_OK) err = workflow_set_hash(run, "transition", row->transition);
         if (err == TALLY_OK) err = workflow_set_hash(run, "manifest_root", row->manifest_root);

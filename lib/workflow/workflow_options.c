@@ -117,7 +117,7 @@ static struct workflow_option option_of(const struct workflow *row,
     if (workflow_is_add(field)) {
         option.flag = true;
         option.field = NULL;
-        option.text = "add it to the others at the endpoint, instead of replacing them";
+        option.text = "add it to the other artifacts at the endpoint instead of replacing them";
     }
     if (is_count) {
         option.min = field->min;

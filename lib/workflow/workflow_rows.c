@@ -9,22 +9,24 @@
 static const struct workflow_option tested_on[] = {
     {.name = "tested-on",
      .argument = "DATASET[,...]",
-     .text = "registered data sets that it was tested on"},
+     .text = "registered data sets that the version was tested on"},
     {.name = ""},
 };
 
 static const struct workflow_option retracted[] = {
     {.name = "suite",
      .argument = "NAME",
-     .text = "the suite of the evaluation, when several could be meant"},
-    {.name = "event", .argument = "HASH", .text = "its event"},
+     .text = "the suite of the evaluation to retract, if the version has several"},
+    {.name = "event",
+     .argument = "HASH",
+     .text = "the hash of the event that recorded the evaluation"},
     {.name = ""},
 };
 
 static const struct workflow_option policy_file[] = {
     {.name = "file",
      .argument = "POLICY",
-     .text = "the policy (YAML); default: the one of this name that 'tally' brings"},
+     .text = "the policy file (YAML); default: the installed policy with this name"},
     {.name = ""},
 };
 
@@ -32,11 +34,12 @@ static const struct workflow_option run_inputs[] = {
     {.name = "base",
      .required = true,
      .argument = "NAME",
-     .text = "the registered base model that it starts from, or model/M/version/V"},
+     .text = "the registered base model that the run starts from, or a version as "
+             "model/M/version/V"},
     {.name = "trained-on",
      .argument = "DATASET[,...]",
-     .text = "registered data sets that it trains on"},
-    {.name = "code", .argument = "NAME", .text = "the registered code that it runs"},
+     .text = "registered data sets that the run trains on"},
+    {.name = "code", .argument = "NAME", .text = "the registered code that the run executes"},
     {.name = ""},
 };
 
@@ -44,12 +47,12 @@ static const struct workflow_option effort[] = {
     {.name = "flop",
      .required = true,
      .argument = "NUMBER",
-     .text = "floating-point operations that it took: 1.2e21"},
+     .text = "floating-point operations that the run used, such as 1.2e21"},
     {.name = "energy",
      .max = INT64_MAX,
      .argument = "WH",
      .text = "energy in watt-hours, if it was measured"},
-    {.name = "duration", .argument = "SPAN", .text = "how long it ran: 3h20m"},
+    {.name = "duration", .argument = "SPAN", .text = "how long the run took, such as 3h20m"},
     {.name = ""},
 };
 
@@ -59,29 +62,29 @@ const struct workflow workflow_rows_making[] = {
      .type = EVENT_ORGANISATION_REGISTERED,
      .found = "kind",
      .find = find_organisation_kind,
-     .summary = "make an organisation known, or a unit or site of one",
-     .text = "A unit is written acme/unit/credit, a site acme/site/oslo.",
+     .summary = "register an organisation, or one of its units or sites",
+     .text = "Write a unit as acme/unit/credit and a site as acme/site/oslo.",
      .example = "--organisation=acme/unit/credit"},
     {.name = "principal register",
      .type = EVENT_PRINCIPAL_REGISTERED,
      .next = "tally key enrol --principal={principal} --public-key=FILE.pub, and tally role "
              "grant --principal={principal} --role=ROLE",
-     .summary = "make a person, service or robot known",
-     .text = "The name stands in the ledger for ever: take a random id, not a person's name.",
+     .summary = "register a principal: a person, service or robot",
+     .text = "The name can never be removed from the ledger, so use a random id instead of a "
+             "person's name.",
      .example = "--principal=p7f3 --kind=human"},
     {.name = "principal update",
      .type = EVENT_PRINCIPAL_UPDATED,
      .filled = "unit site responsible",
      .find = find_principal_facts,
-     .summary = "say where a principal belongs and who answers for it",
-     .text =
-         "What is not given stays as it was; --unit=none, --site=none and --responsible=none "
-         "take it away.",
+     .summary = "change a principal's unit, site or responsible person",
+     .text = "An omitted option keeps its current value. --unit=none, --site=none and "
+             "--responsible=none clear the value.",
      .example = "--principal=p7f3 --unit=acme/unit/credit"},
     {.name = "principal suspend",
      .type = EVENT_PRINCIPAL_SUSPENDED,
-     .next = "tally principal reinstate --principal={principal} ends it",
-     .summary = "stop a principal until it is reinstated",
+     .next = "tally principal reinstate --principal={principal} ends the suspension",
+     .summary = "suspend a principal until it is reinstated",
      .text = "",
      .example = "--principal=p7f3 --cause=investigation"},
     {.name = "principal reinstate",
@@ -89,70 +92,71 @@ const struct workflow workflow_rows_making[] = {
      .filled = "suspension",
      .answers_field = "suspension",
      .answers = EVENT_PRINCIPAL_SUSPENDED,
-     .summary = "end a suspension",
+     .summary = "end the suspension of a principal",
      .text = "",
      .example = "--principal=p7f3"},
     {.name = "key enrol",
      .type = EVENT_KEY_ENROLLED,
-     .summary = "let a key speak for a principal",
-     .text = "'tally keygen' makes FILE and FILE.pub; the secret FILE stays with its owner.",
+     .summary = "enrol a key that signs for a principal",
+     .text = "'tally keygen' creates the secret key FILE and the public key FILE.pub. Only the "
+             "public key is needed here; the secret key stays with its owner.",
      .example = "--principal=p7f3 --public-key=p7f3.pub"},
     {.name = "key rotate",
      .type = EVENT_KEY_ROTATED,
      .filled = "old_key_id",
      .find = find_own_key,
-     .summary = "put a new key in the place of an old one",
-     .text = "The old key is that of --key unless --old-key-id says another one.",
+     .summary = "replace a principal's key with a new one",
+     .text = "The key that is replaced is the one of --key, unless --old-key-id names another.",
      .example = "--principal=p7f3 --public-key=new.pub"},
     {.name = "key revoke",
      .type = EVENT_KEY_REVOKED,
-     .summary = "let a key speak no longer",
-     .text =
-         "--compromised-since names the first record that somebody else may have signed: what "
-         "the key signed from there on counts no longer.",
+     .summary = "revoke a key, so that it cannot sign further events",
+     .text = "If the key was compromised, --compromised-since names the first record that an "
+             "attacker may have signed. The key's signatures on that record and on later ones "
+             "stop counting.",
      .example = "--principal=p7f3 --public-key=p7f3.pub"},
     {.name = "role grant",
      .type = EVENT_ROLE_GRANTED,
-     .summary = "give a principal a role",
+     .summary = "grant a role to a principal",
      .text = "",
      .example = "--principal=p7f3 --role=approver --scope=model/credit-scorer --expires=365d"},
     {.name = "role revoke",
      .type = EVENT_ROLE_REVOKED,
-     .summary = "take a role from a principal",
-     .text = "Name role and scope as they were granted.",
+     .summary = "revoke a role of a principal",
+     .text = "Give the role and the scope exactly as they were granted.",
      .example = "--principal=p7f3 --role=approver --scope=model/credit-scorer"},
     {.name = "root rotate",
      .type = EVENT_ROOT_ROTATED,
      .filled = "previous",
      .find = find_root_keys,
-     .summary = "put other root keys in the place of the present ones",
-     .text =
-         "The root keys are the last resort: --as-root lets them do what an admin may, and no "
-         "policy is asked. So many of the present ones as must sign together sign this, and so "
-         "many of the new ones as --threshold says. --keys names all of them from then on.",
+     .summary = "replace the ledger's root keys",
+     .text = "The root keys are the last resort: with --as-root they can do whatever an admin "
+             "may do, and the policy is not consulted. A rotation must be signed by the "
+             "current threshold of the current keys, and by --threshold of the new keys. "
+             "--keys lists the complete new set.",
      .example = "--ledger=acme --keys=r1.pub,r2.pub,r3.pub --threshold=2 --with=r1,r2"},
     {.name = "policy publish",
      .type = EVENT_POLICY_PUBLISHED,
      .found = "version previous_digest policy",
      .more = policy_file,
      .find = find_policy,
-     .summary = "put a policy in force, after a delay",
-     .text =
-         "--policy is the name that stands in the file. 'tally policy check' and 'tally policy "
-         "test' look at it first. The first one is signed by two admins, or by the only one; "
-         "later ones as the policy in force says. The one that is in force is not recorded "
-         "again. Without --file, an installed policy is published in the edition for the "
-         "ledger's feature level.",
+     .summary = "publish a policy, which takes effect after a delay",
+     .text = "--policy must be the name in the policy file. Validate the file first with "
+             "'tally policy check' and 'tally policy test'. The first policy must be signed by "
+             "two admins, or by the only admin; the policy in force decides who must sign "
+             "later ones. Publishing the policy that is already in force records nothing. "
+             "Without --file, the command publishes the installed policy of that name, in the "
+             "edition for the ledger's feature level.",
      .example = "--policy=default --file=default.yaml --delay=1d --with=bob.pub"},
     /* ---- where ---- */
     {.name = "environment register",
      .type = EVENT_ENVIRONMENT_REGISTERED,
-     .summary = "make an environment known, to which versions are approved",
+     .summary = "register an environment, for which versions can be approved",
      .text = "",
      .example = "--environment=production --kind=production"},
     {.name = "endpoint register",
      .type = EVENT_ENDPOINT_REGISTERED,
-     .summary = "make a place known that serves models",
+     .summary = "register an endpoint that serves models",
      .text = "",
      .example = "--endpoint=scoring-eu --environment=production --kind=online"},
     /* ---- from what ---- */
@@ -161,28 +165,28 @@ const struct workflow workflow_rows_making[] = {
      .filled = "name",
      .find = find_name,
      .next = "tally register --model=MODEL --version=VERSION --base={subject} ADAPTER_DIR",
-     .summary = "pin a base model to its bytes",
+     .summary = "register a base model by its manifest root",
      .text = "",
      .example = "--base=tiny-llama-1.1b --name=TinyLlama/TinyLlama-1.1B --licence=apache-2.0 "
                 "./tiny-llama"},
     {.name = "base status",
      .type = EVENT_BASE_MODEL_STATUS,
      .found = "manifest_root",
-     .summary = "say what is to be thought of a base model now",
+     .summary = "change the status of a base model, for example to revoke it",
      .text = "",
      .example = "--base=tiny-llama-1.1b --status=advisory --advisory=advisory.pdf"},
     {.name = "dataset register",
      .type = EVENT_DATASET_REGISTERED,
      .filled = "name",
      .find = find_name,
-     .summary = "pin a data set to its bytes",
+     .summary = "register a data set by its manifest root",
      .text = "",
      .example = "--dataset=loans-2025 --licence=cc-by-4.0 ./loans"},
     {.name = "dataset quarantine",
      .type = EVENT_DATASET_QUARANTINED,
      .found = "manifest_root",
-     .next = "tally dataset release --dataset={dataset} --report=FILE ends it",
-     .summary = "forbid the use of a data set until it is released",
+     .next = "tally dataset release --dataset={dataset} --report=FILE ends the quarantine",
+     .summary = "quarantine a data set until it is released",
      .text = "",
      .example = "--dataset=loans-2025 --cause=privacy"},
     {.name = "dataset release",
@@ -199,18 +203,18 @@ const struct workflow workflow_rows_making[] = {
      .found = "manifest_root",
      .filled = "effective_ms",
      .find = find_now,
-     .summary = "record that people no longer consent to the use of their data",
-     .text = "The withdrawal takes effect now, or at the past or future time of --effective. "
-             "From then on, no run starts on the data and no version that learned from them is "
-             "approved. Artifacts that had already served may run until the policy's grace "
-             "period ends.\n\nThe names of the people stay off the ledger: --commit records a "
-             "salted hash of the file that lists them.",
+     .summary = "record that people withdrew consent to the use of their data",
+     .text = "The withdrawal takes effect immediately, or at the past or future time of "
+             "--effective. From then on, no run can start on the data, and no version that was "
+             "trained on the data can be approved. Artifacts that had already served may run "
+             "until the policy's grace period ends.\n\nThe names of the people stay off the "
+             "ledger: --commit records a salted hash of the file that lists them.",
      .example = "--dataset=loans-2025 --scope=part --records-count=3 --commit=who.txt"},
     {.name = "code register",
      .type = EVENT_CODE_REGISTERED,
      .filled = "name",
      .find = find_name,
-     .summary = "pin code for training or evaluation to its bytes",
+     .summary = "register training or evaluation code by its manifest root",
      .text = "",
      .example = "--code=trainer-1.2 --revision=8b1f2c ./trainer"},
     /* ---- what ---- */
@@ -218,23 +222,23 @@ const struct workflow workflow_rows_making[] = {
      .type = EVENT_MODEL_CREATED,
      .filled = "name",
      .find = find_name,
-     .next = "tally register --model={model} --version=1 --base=base/NAME ADAPTER_DIR",
+     .next = "tally register --model={model} --version=1 --base=NAME ADAPTER_DIR",
      .summary = "create a model, with an owner and a risk tier",
      .text = "",
      .example = "--model=credit-scorer --owner=p7f3 --risk-tier=high"},
     {.name = "model update",
      .type = EVENT_MODEL_UPDATED,
      .summary = "change the owner or the risk tier of a model",
-     .text = "What is not given stays as it is.",
+     .text = "An omitted option keeps its current value.",
      .example = "--model=credit-scorer --owner=p9a1"},
     {.name = "model archive",
      .type = EVENT_MODEL_ARCHIVED,
-     .summary = "end a model: nothing new is registered below it",
-     .text = "There is no way back.",
+     .summary = "archive a model, so that nothing new can be registered under it",
+     .text = "This cannot be undone.",
      .example = "--model=credit-scorer --cause=replaced --successor=credit-scorer-2"},
     {.name = "change request",
      .type = EVENT_CHANGE_REQUESTED,
-     .summary = "ask for a change of a model",
+     .summary = "request a change to a model",
      .text = "The rationale stays off the ledger; its SHA-256 is recorded.",
      .example = "--request=2026-4 --model=credit-scorer --kind=new-data --rationale=why.md"},
     {.name = "run start",
@@ -242,7 +246,7 @@ const struct workflow workflow_rows_making[] = {
      .more = run_inputs,
      .find = find_run_inputs,
      .next = "tally run complete --run={run}, or tally run fail",
-     .summary = "record that a training run begins, from this base with these data",
+     .summary = "record the start of a training run, with its base and data sets",
      .text = "",
      .example = "--run=credit-scorer/r12 --base=tiny-llama-1.1b --trained-on=loans-2025 "
                 "--method=lora --hyper-parameters=config.yaml --seed=42"},
@@ -251,8 +255,8 @@ const struct workflow workflow_rows_making[] = {
      .found = "effort",
      .more = effort,
      .find = find_effort,
-     .next = "tally register names it with --run",
-     .summary = "record what came out of a training run, and what it took",
+     .next = "tally register --run={run} registers the output as a version",
+     .summary = "record the output of a training run and the compute that it used",
      .text = "",
      .example =
          "--run=credit-scorer/r12 --output-root=./adapter --flop=1.2e18 --duration=3h20m"},
@@ -262,7 +266,7 @@ const struct workflow workflow_rows_making[] = {
      .more = effort,
      .find = find_effort,
      .summary = "record that a training run ended without a result",
-     .text = "What it took counts all the same.",
+     .text = "The compute that the run used is still counted.",
      .example = "--run=credit-scorer/r12 --cause=diverged --flop=3e17"},
     {.name = "evaluate",
      .type = EVENT_EVALUATION_RECORDED,
@@ -270,8 +274,8 @@ const struct workflow workflow_rows_making[] = {
      .more = tested_on,
      .find = find_tested_on,
      .summary = "record the result of an evaluation of a version",
-     .text = "--tests is what was run, a file or a directory; its hash tells this suite from "
-             "another one of the same name.",
+     .text = "--tests is the file or directory of tests that were run. Its hash distinguishes "
+             "this suite from another one with the same name.",
      .example =
          "--version=credit-scorer/7 --category=fairness --suite=bias-1 --tests=bias.yaml "
          "--result=passed --metrics=parity=0.97"},
@@ -279,13 +283,13 @@ const struct workflow workflow_rows_making[] = {
      .type = EVENT_EVALUATION_RETRACTED,
      .more = retracted,
      .find = find_retracted,
-     .summary = "take the result of an evaluation back: it counts no longer",
+     .summary = "retract the result of an evaluation, so that it stops counting",
      .text = "",
      .example = "--version=credit-scorer/7 --suite=bias-1 --cause=contamination"},
     {.name = "assess",
      .type = EVENT_RISK_ASSESSED,
      .found = "manifest_root",
-     .summary = "record the risk of a version",
+     .summary = "record a risk assessment of a version",
      .text = "",
      .example = "--version=credit-scorer/7 --tier=high --substantial-modification=no "
                 "--report=risk.pdf"},

@@ -44,7 +44,8 @@ enum tally_err workflow_subject(const struct talk *talk, const char *option,
     else
         (void)snprintf(subject, sizeof subject, "%.*s/%s", (int)strcspn(form, "/"), form, text);
     if (!event_subject_fits(kind, event_subject_kind(subject, &why)))
-        return talk_failf(talk, TALLY_E_INVALID, "--%s=%.200s: it must be %s%s%s", option, text,
+        return talk_failf(talk, TALLY_E_INVALID, "--%s=%.200s: the value must be %s%s%s",
+                          option, text,
                           kind == SUBJECT_ANY ? "a subject, such as model/credit-scorer" : form,
                           why[0] == '\0' ? "" : ": ", why);
     memcpy(ret_subject, subject, strlen(subject) + 1); /* a subject fits */
@@ -107,8 +108,8 @@ static enum tally_err enum_value(struct workflow_run *run, const struct event_fi
         }
     if (json_array_size(list) != wanted || (wanted > 1 && !is_list)) {
         json_decref(list);
-        return talk_failf(run->talk, TALLY_E_INVALID, "--%s=%.200s: write %s %s", option, text,
-                          is_list ? "some of" : "one of",
+        return talk_failf(run->talk, TALLY_E_INVALID, "--%s=%.200s: the value must be %s %s",
+                          option, text, is_list ? "a comma-separated list of" : "one of",
                           workflow_words(run->fields, field, words));
     }
     *ret_value = is_list ? list : json_incref(json_array_get(list, 0));
@@ -129,10 +130,11 @@ static enum tally_err time_of(struct workflow_run *run, const char *option, cons
     if (moment_parse(text, ret_time_ms)) return TALLY_OK;
     if (!duration_parse(text + (back || text[0] == '+' ? 1 : 0), &span_ms) ||
         (back && span_ms >= run->now_ms))
-        return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--%s=%s: write a time, 2026-03-01T12:00Z or 2026-03-01T13:00+01:00, "
-                          "or a span from now on: 30d, 12h, -2h",
-                          option, text);
+        return talk_failf(
+            run->talk, TALLY_E_INVALID,
+            "--%s=%s: the value must be a time, such as 2026-03-01T12:00Z or "
+            "2026-03-01T13:00+01:00, or an offset from now, such as 30d, 12h or -2h",
+            option, text);
     *ret_time_ms = back ? run->now_ms - span_ms : run->now_ms + span_ms;
     return TALLY_OK;
 }
@@ -169,8 +171,9 @@ static enum tally_err span_value(struct workflow_run *run, const char *option, c
     uint64_t span_ms = 0;
 
     if (!duration_parse(text, &span_ms))
-        return talk_failf(run->talk, TALLY_E_INVALID, "--%s=%s: write a span of time: 30d, 12h",
-                          option, text);
+        return talk_failf(run->talk, TALLY_E_INVALID,
+                          "--%s=%s: the value must be a duration, such as 30d or 12h", option,
+                          text);
     *ret_value = out_json_number(span_ms);
     return TALLY_OK;
 }
@@ -192,7 +195,7 @@ static enum tally_err hash_file(const struct talk *talk, const char *path,
     while ((size = fread(data, 1, sizeof data, file)) > 0) hash_update(&state, data, size);
     const bool bad = ferror(file) != 0;
     (void)fclose(file);
-    if (bad) return talk_failf(talk, TALLY_E_IO, "%s: cannot be read", path);
+    if (bad) return talk_failf(talk, TALLY_E_IO, "cannot read %s", path);
     hash_finish(&state, ret_hash);
     return TALLY_OK;
 }
@@ -280,9 +283,10 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
     } else if (workflow_ends(field->name, "digest") || workflow_ends(field->name, "root")) {
         err = hash_path(run, text, &hash);
     } else {
-        err = talk_failf(run->talk, TALLY_E_INVALID,
-                         "--%s=%.200s: the hash of an event, 64 lower-case hex digits", option,
-                         text);
+        err = talk_failf(
+            run->talk, TALLY_E_INVALID,
+            "--%s=%.200s: the value must be the hash of an event (64 lower-case hex digits)",
+            option, text);
     }
     if (err == TALLY_OK) *ret_value = out_json_hex(hash.bytes, sizeof hash.bytes);
     return err;

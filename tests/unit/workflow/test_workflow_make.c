@@ -1,6 +1,6 @@
-/* Goal: tally_workflow_make() takes what `tally` takes, refuses the rest in the same words, and
- * what it makes can be signed. Method: rows that need no ledger; process/test_library has one.
- */
+/* Goal: tally_workflow_make() accepts the same options as `tally`, refuses others with the same
+ * messages, and makes events that can be signed. Method: commands that need no ledger;
+ * process/test_library covers those that need one. */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
@@ -56,7 +56,16 @@ static const struct {
      {{"principal", "p1"}, {"kind", "human"}, {"with", NULL}},
      TALLY_OK,
      "PRINCIPAL_KIND_HUMAN"},
-    {"fly", NULL, {{0}}, TALLY_E_INVALID, "no command 'fly' makes an event"},
+    {"endpoint register",
+     NULL,
+     {{"endpoint", "endpoint/e"},
+      {"environment", "environment/production"},
+      {"kind", "online"}},
+     TALLY_OK,
+     "\"environment\":\"production\""},
+    {"override", NULL, {{"subject", "base/b"}}, TALLY_E_INVALID, "--file is missing"},
+    {"set aside", NULL, {{"subject", "base/b"}}, TALLY_E_INVALID, "--file is missing"},
+    {"fly", NULL, {{0}}, TALLY_E_INVALID, "'fly' is not a command"},
     {"principal register", NULL, {{"principal", "p1"}}, TALLY_E_INVALID, "--kind is missing"},
     {"principal register",
      NULL,
@@ -77,7 +86,7 @@ static const struct {
      NULL,
      {{"principal", "p1"}, {"kind", "bird"}},
      TALLY_E_INVALID,
-     "--kind=bird: write one of human"},
+     "--kind=bird: the value must be one of human"},
     {"principal register",
      "adapter",
      {{"principal", "p1"}, {"kind", "human"}},
@@ -88,7 +97,7 @@ static const struct {
      NULL,
      {{"run", "m/1"}, {"cause", "diverged"}, {"flop", "1"}, {"energy", "-1"}},
      TALLY_E_INVALID,
-     "--energy=-1: a whole number from 0 to"},
+     "--energy=-1: the value must be a whole number from 0 to"},
     {"register",
      NULL,
      {{"model", "m"}, {"version", "1"}},
@@ -108,7 +117,12 @@ static const struct {
      "adapter",
      {{"model", "m/x"}, {"version", "1"}},
      TALLY_E_INVALID,
-     "--model=m/x: use a-z 0-9 . _ -"},
+     "--model=m/x is not a valid name"},
+    {"register",
+     "adapter",
+     {{"model", "model/m"}, {"version", "n/1"}},
+     TALLY_E_INVALID,
+     "--version=n/1 does not name a version of model/m"},
 };
 
 static enum tally_err make(const char *command, const char *directory,
@@ -143,7 +157,7 @@ START_TEST(one_row)
 }
 END_TEST
 
-/* Whoever has no room for all of it in a diag gets it as a note. */
+/* An error that is too long for a diag is also passed to the note callback in full. */
 START_TEST(long_error)
 {
     struct tally_option options[OPTIONS_MAX] = {{"model", "m"}, {"version", "1"}};
@@ -151,13 +165,13 @@ START_TEST(long_error)
     char base[300], *event = NULL;
 
     ck_assert_int_eq(make("register", "none", options, &alice, &event, &diag), TALLY_E_INVALID);
-    ck_assert_ptr_nonnull(strstr(diag.text, "--base=base/<name> is missing"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "--base is missing"));
     ck_assert_str_eq(notes, "");
     memset(base, 'b', sizeof base - 1);
     base[sizeof base - 1] = '\0';
     options[2] = (struct tally_option){"base", base};
     ck_assert_int_eq(make("register", "none", options, &alice, &event, &diag), TALLY_E_INVALID);
-    ck_assert_ptr_nonnull(strstr(notes, "and say --base=base/"));
+    ck_assert_ptr_nonnull(strstr(notes, "and give --base=base/"));
 }
 END_TEST
 
@@ -173,7 +187,7 @@ START_TEST(nobody)
 }
 END_TEST
 
-/* The key is asked to sign it: everything else is right. */
+/* Signing gets as far as calling the key, so the event itself is valid. */
 START_TEST(can_be_signed)
 {
     const char *trust = trust_text_ledger(LEDGER);

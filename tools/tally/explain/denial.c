@@ -32,7 +32,7 @@ static const char *rule_text(const struct policy *policy, const struct policy_ru
     char clause[POLICY_TEXT_SIZE];
     size_t at =
         (size_t)snprintf(to, POLICY_TEXT_SIZE, "the policy %s",
-                         rule->effect == POLICY_EFFECT_FORBID ? "forbids it" : "wants ");
+                         rule->effect == POLICY_EFFECT_FORBID ? "forbids it" : "requires ");
 
     for (uint32_t i = 0; i < rule->clauses_count && at < POLICY_TEXT_SIZE; i++)
         at += (size_t)snprintf(to + at, POLICY_TEXT_SIZE - at, "%s%s",
@@ -49,8 +49,8 @@ static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
     if (rule == NULL) return rule_info(id)->remedy;
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         if (rule->clauses[i].type == POLICY_CLAUSE_APPROVALS)
-            return "others approve with 'tally approve' what was requested, and by signing, "
-                   "too, what was not: --with=FILE.pub";
+            return "other people must approve: with 'tally approve' if there is a request, and "
+                   "otherwise by co-signing the event (--with=FILE.pub)";
     return NULL;
 }
 
@@ -125,7 +125,7 @@ void denial_tell(struct cli *cli, struct tally_client *client, struct arena *are
             cli_note(cli, "%s: %s", rule == NULL ? rule_name(id) : rule->name, remedy);
     }
     if (policy.is_any && outcome->index > 0)
-        cli_note(cli, "'tally policy explain --index=%llu' tells what was looked at",
+        cli_note(cli, "'tally policy explain --index=%llu' shows the facts behind the decision",
                  (unsigned long long)outcome->index);
 }
 

@@ -81,7 +81,7 @@ static void print_policy(struct cli *cli, const struct replay_decision *decision
     char hex[OUT_HEX_SIZE];
 
     if (decision->policy == NULL)
-        out_line(cli, "policy", "none was in force: roles decide");
+        out_line(cli, "policy", "no policy was in force, so roles alone decide");
     else
         out_line(cli, "policy", "%s, version %llu, %s", decision->policy->name,
                  (unsigned long long)decision->policy_version,
@@ -112,14 +112,14 @@ static void print_decision(struct explain *explain, const struct replay_decision
     print_policy(cli, decision);
     if (info == NULL)
         out_line(cli, "",
-                 "the log has no more of a large event that was denied: what was "
-                 "looked at is not known");
+                 "this denied event was too large to be stored in full, so the facts behind "
+                 "the decision are not available");
     for (uint32_t i = 0; i < verdict->failed_count; i++)
         if (verdict->failed[i] < RULES_OF_POLICY) print_rule(cli, decision, verdict->failed[i]);
     if (decision->facts->emergency.used) {
         out_line(cli, "emergency",
-                 "it was done under break-glass: no policy and no role is "
-                 "asked, others review it");
+                 "the action was taken in an emergency (break-glass): the policy and roles are "
+                 "not checked, and others review it afterwards");
     } else if (asks_policy(decision)) {
         const struct policy_why why = policy_part(explain, decision);
 
@@ -231,10 +231,11 @@ static enum tally_err print_checked(struct explain *explain, const struct source
     (void)fputs(explain->text, cli->out);
     out_line(cli, "checked", "%llu records replayed, %llu signatures verified%s",
              (unsigned long long)result->size, (unsigned long long)result->signatures,
-             result->whole ? "; their root is the checkpoint's"
-                           : "; that none is left out shows 'tally audit'");
+             result->whole ? "; their Merkle root matches the checkpoint"
+                           : "; run 'tally audit' to verify that no record is missing");
     if (source->trust == NULL)
-        out_line(cli, "", "whose ledger it is was not asked for (no --trust)");
+        out_line(cli, "",
+                 "the ledger's identity was not verified, because --trust was not given");
     return TALLY_OK;
 }
 
@@ -242,10 +243,11 @@ static enum tally_err nothing_decided(const struct explain *explain)
 {
     if (explain->asked == 0)
         return cli_failf(explain->cli, TALLY_E_NOT_FOUND,
-                         "record 0 is genesis: the root keys signed it, no rule decided");
+                         "record 0 is the genesis event, which the root keys signed; no rule "
+                         "was applied to it");
     return cli_failf(explain->cli, TALLY_E_NOT_FOUND,
-                     "record %llu is no event but the ledger's own statement (%s): nothing was "
-                     "decided",
+                     "record %llu is not an event but a record that the ledger wrote itself "
+                     "(%s), so there is no decision to explain",
                      (unsigned long long)explain->asked, record_kind_name(explain->kind));
 }
 
@@ -263,10 +265,11 @@ static enum tally_err replay(struct explain *explain, struct source *source,
     if (err != TALLY_OK && result.err == TALLY_OK)
         return cli_fail(explain->cli, err, &explain->diag);
     if (err != TALLY_OK && result.has_index)
-        return cli_failf(explain->cli, err, "the log has a fault: record %llu: %s",
+        return cli_failf(explain->cli, err, "the log failed verification at record %llu: %s",
                          (unsigned long long)result.index, result.diag.text);
     if (err != TALLY_OK)
-        return cli_failf(explain->cli, err, "the log has a fault: %s", result.diag.text);
+        return cli_failf(explain->cli, err, "the log failed verification: %s",
+                         result.diag.text);
     if (explain->text == NULL && explain->json == NULL) return nothing_decided(explain);
     return print_checked(explain, source, &result);
 }
@@ -286,7 +289,8 @@ static enum tally_err run(struct explain *explain, struct audit_sink sink)
     if (err == TALLY_OK && explain->misses == NULL)
         err = cli_fail(explain->cli, TALLY_E_NO_MEMORY, NULL);
     if (err == TALLY_OK && !is_draft(explain) && explain->asked >= size)
-        err = cli_failf(explain->cli, TALLY_E_NOT_FOUND, "the log has %llu records",
+        err = cli_failf(explain->cli, TALLY_E_NOT_FOUND,
+                        "there is no record with this index: the log has %llu records",
                         (unsigned long long)size);
     if (err == TALLY_OK) err = replay(explain, &source, &sink);
     source_close(&source);
@@ -351,7 +355,7 @@ static enum tally_err load_draft(struct explain *explain, const char *path)
     if (err != TALLY_OK || explain->key.name[0] != '\0' || has_actor(explain->draft))
         return err;
     tally_diag_set(&explain->diag,
-                   "the event names no actor principal/<id>, and there is no --key");
+                   "the event has no actor of the form principal/<id>; add one, or give --key");
     return TALLY_E_INVALID;
 }
 

@@ -46,7 +46,8 @@ enum tally_err packs_open(struct cli *cli, const char *name, uint32_t level,
     *load = (struct policy_load){0};
     if (text.data != NULL) return policy_load_text(cli, name, text, load);
     return cli_failf(cli, TALLY_E_NOT_FOUND,
-                     "this program brings no policy '%s': name its file with --file", name);
+                     "there is no installed policy named '%s'; give its file with --file",
+                     name);
 }
 
 /* ---- in what two editions differ ----------------------------------------------------- */

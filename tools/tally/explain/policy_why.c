@@ -114,7 +114,7 @@ static void print_forbid(struct cli *cli, const struct policy_why *why, uint32_t
     const struct policy_rule *rule = &why->policy->rules[number];
     char text[POLICY_TEXT_SIZE], place[PLACE_SIZE];
 
-    if (rule->clauses_count == 0) out_line(cli, "  because", "it matches");
+    if (rule->clauses_count == 0) out_line(cli, "  because", "the rule matches the event");
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         out_line(cli, "  because", "there is %s%s",
                  policy_text_clause(why->policy, &rule->clauses[i], text),
@@ -142,7 +142,7 @@ static void print_rule(struct cli *cli, const struct policy_why *why, uint32_t n
 void policy_why_print(struct cli *cli, const struct policy_why *why)
 {
     if (failed(why, POLICY_RULE_NO_PERMIT))
-        out_line(cli, "failed", "no rule of the policy permits such an event to anybody");
+        out_line(cli, "failed", "no rule of the policy permits this kind of event for anybody");
     for (uint32_t i = 0; i < why->policy->rules_count; i++) {
         const struct policy_rule *rule = &why->policy->rules[i];
 

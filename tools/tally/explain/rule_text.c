@@ -39,9 +39,9 @@ static void put_asked_roles(struct text *text, const struct replay_decision *why
         text_put(text, "%s%s", before, role_name((enum role)role));
         before = " or ";
     }
-    text_put(text, "%s may; ", before[0] == '\0' ? "nobody" : "");
+    text_put(text, "%s may record this event; ", before[0] == '\0' ? "nobody" : "");
     if (why->facts->root.speaks) {
-        text_put(text, "root keys do what an admin may");
+        text_put(text, "the root keys may do only what an admin may do");
         return;
     }
     put_roles(text, why->event->actor, why->facts->actor_roles, why->facts->actor_roles_count,
@@ -56,11 +56,11 @@ const char *rule_text_permit(const struct replay_decision *why, char to[POLICY_T
     if (why->event->type == 0) return to;
     if (facts->root.speaks) {
         if (why->event->type == EVENT_ROOT_ROTATED || role_may(ROLE_ADMIN, why->event->type))
-            text_put(&text, "root keys: no role and no policy is asked");
+            text_put(&text, "the root keys signed, so roles and the policy are not checked");
         return to;
     }
     if (role_may(ROLE_NONE, why->event->type)) {
-        text_put(&text, "no role is needed for it");
+        text_put(&text, "this event requires no role");
         return to;
     }
     for (uint32_t i = 0; i < facts->actor_roles_count; i++) {
@@ -92,9 +92,9 @@ static void put_head(struct text *text, const struct replay_decision *why)
 {
     const struct decide_subject *subject = &why->facts->subject;
 
-    put_hash(text, true, "it names", &why->event->expected_head);
-    if (!subject->has_head) text_put(text, "; the subject has no change yet");
-    put_hash(text, subject->has_head, "; the newest change is", &subject->head);
+    put_hash(text, true, "the event expects the head", &why->event->expected_head);
+    if (!subject->has_head) text_put(text, ", but the subject has no change yet");
+    put_hash(text, subject->has_head, ", but the subject's newest change is", &subject->head);
 }
 
 /* Each reference, with what it names. */
@@ -146,7 +146,7 @@ static void put_run(struct text *text, const struct replay_decision *why)
 
     if (!subject_run(why->event, path)) return;
     text_put(text, "%s %s", path,
-             !run->registered ? "is not known"
+             !run->registered ? "is not registered"
              : run->failed    ? "has failed"
                               : "is still open");
 }
@@ -162,13 +162,14 @@ static void put_numbers(struct text *text, const struct decide_facts *facts, uin
                  (unsigned long long)facts->index);
         return;
     case RULE_SIZE_RANGE:
-        text_put(text, "there were %llu", (unsigned long long)facts->index);
+        text_put(text, "the log had %llu records", (unsigned long long)facts->index);
         return;
     case RULE_POLICY_ADMINS:
-        text_put(text, "%u of %u signed", facts->publish.admins, admins < 2 ? admins : 2);
+        text_put(text, "%u of the %u required admins signed", facts->publish.admins,
+                 admins < 2 ? admins : 2);
         return;
     default: /* RULE_TWO_PERSONS */
-        text_put(text, "%u of them signed", facts->mark.persons);
+        text_put(text, "the number of authorised people who signed is %u", facts->mark.persons);
         return;
     }
 }
@@ -198,7 +199,8 @@ const char *rule_text_found(const struct replay_decision *why, uint16_t rule,
         put_refs(&text, why);
         break;
     case RULE_SUBJECT_EXISTS:
-        put_hash(&text, subject->registered, "by event", &subject->registration);
+        put_hash(&text, subject->registered, "it was registered by event",
+                 &subject->registration);
         break;
     case RULE_PRINCIPAL_ABSENT:
     case RULE_OWNER_ABSENT:
@@ -212,14 +214,16 @@ const char *rule_text_found(const struct replay_decision *why, uint16_t rule,
         put_missing(&text, why, rule);
         break;
     case RULE_BASE_REF:
-        put_hash(&text, facts->base.registered, "its registration is event",
+        put_hash(&text, facts->base.registered, "the base's registration is event",
                  &facts->base.registration);
         break;
     case RULE_VERSION_REF:
-        put_hash(&text, subject->registered, "that is event", &subject->registration);
+        put_hash(&text, subject->registered, "the version's registration is event",
+                 &subject->registration);
         break;
     case RULE_MANIFEST_MISMATCH:
-        put_hash(&text, subject->registered, "that is", &subject->manifest_root);
+        put_hash(&text, subject->registered, "the registered manifest root is",
+                 &subject->manifest_root);
         break;
     case RULE_ROLE_ABSENT:
     case RULE_ROLE_LIMIT:
@@ -230,7 +234,8 @@ const char *rule_text_found(const struct replay_decision *why, uint16_t rule,
         put_run(&text, why);
         break;
     case RULE_RUN_OUTPUT:
-        put_hash(&text, true, "that is", &facts->run.manifest_root);
+        put_hash(&text, true, "the manifest root of the run's output is",
+                 &facts->run.manifest_root);
         break;
     case RULE_SINCE_RANGE:
     case RULE_SIZE_RANGE:

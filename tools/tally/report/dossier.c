@@ -289,7 +289,7 @@ static enum tally_err read_version(struct work *work, const struct history *hist
     json_t *payload = NULL;
 
     if (artifact == NULL) {
-        tally_diag_set(work->diag, "it is no registered version");
+        tally_diag_set(work->diag, "the subject is not a registered version");
         return TALLY_E_NOT_FOUND;
     }
     payload = history_payload(&item->event, work->arena);

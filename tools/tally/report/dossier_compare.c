@@ -135,7 +135,8 @@ struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t
     json_t *changes = json_array();
 
     if (same_member(dossier, other, "manifest_root"))
-        (void)json_array_append_new(changes, json_string("nothing: they are the same bytes"));
+        (void)json_array_append_new(changes,
+                                    json_string("none: both versions have the same artifact"));
     add_change(changes, "base", json_object_get(json_object_get(other, "base"), "subject"),
                json_object_get(json_object_get(dossier, "base"), "subject"));
     add_inputs(changes, "trained on", data, old_data);

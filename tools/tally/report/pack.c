@@ -160,7 +160,7 @@ static void check_foreign(struct reader *reader, const char *folder, const char 
     (void)snprintf(path, sizeof path, "%s%s%s", folder, folder[0] == '\0' ? "" : "/", name);
     if (!leftover(name, false, 0))
         keep(reader, pack_fault(reader->faults, path, TALLY_E_MISMATCH,
-                                "it does not belong to the pack: take it away"));
+                                "the file does not belong to the pack; remove it"));
 }
 
 /* Find the receipts; `top` looks for what stands beside the page. */
@@ -225,8 +225,10 @@ static enum tally_err take(struct reader *reader, uint64_t number, struct bytes 
 
     if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
     if (receipt->index != number) {
-        tally_diag_set(diag, "it is the receipt of record %llu",
-                       (unsigned long long)receipt->index);
+        tally_diag_set(
+            diag,
+            "the file's name does not match its content, which is the receipt of record %llu",
+            (unsigned long long)receipt->index);
         return TALLY_E_MISMATCH;
     }
     pack->size = receipt->size;
@@ -236,7 +238,8 @@ static enum tally_err take(struct reader *reader, uint64_t number, struct bytes 
         return TALLY_OK;
     }
     if (number != receipt->size - 1) {
-        tally_diag_set(diag, "it is of no event, and does not belong to the pack");
+        tally_diag_set(diag,
+                       "the receipt is not for an event, so it does not belong to the pack");
         return TALLY_E_MISMATCH;
     }
     pack->time_ms = receipt->time_ms;
@@ -279,9 +282,10 @@ static void check_notes(struct reader *reader)
     reader->pack->checkpoint = reader->known[usual].note;
     for (uint32_t i = 0; i < reader->count; i++)
         if (reader->notes[i] != NOTES_MAX && reader->notes[i] != usual)
-            keep(reader, pack_fault(reader->faults, pack_path(reader->numbers[i], name),
-                                    TALLY_E_MISMATCH,
-                                    "its checkpoint is not that of the other receipts"));
+            keep(reader,
+                 pack_fault(
+                     reader->faults, pack_path(reader->numbers[i], name), TALLY_E_MISMATCH,
+                     "its checkpoint differs from the checkpoint of the other receipts"));
 }
 
 /* ---- what they are about ----------------------------------------------------------------- */
@@ -372,10 +376,10 @@ static enum tally_err learn(struct reader *reader, struct bytes trust)
 
     if (reader->count == 0)
         return pack_fault(reader->faults, PACK_RECEIPTS, TALLY_E_NOT_FOUND,
-                          "it has no receipt");
+                          "the folder contains no receipts");
     if (reader->newest.data == NULL)
         return pack_fault(reader->faults, pack_path(reader->pack->size - 1, name),
-                          TALLY_E_NOT_FOUND, "it is missing");
+                          TALLY_E_NOT_FOUND, "the file is missing");
     err = learn_subjects(reader);
     if (err == TALLY_OK) err = learn_complete(reader, trust, &diag);
     return err == TALLY_OK ? TALLY_OK

@@ -56,7 +56,7 @@ static enum tally_err take_question(struct check *check)
 
     if (!bytes_begin_with(check->page, bytes_of(begin, sizeof begin - 1)))
         return pack_fault(check->faults, PACK_PAGE, TALLY_E_MALFORMED,
-                          "it does not begin as the page of a pack");
+                          "the file does not start with the header of an evidence page");
     const struct bytes number = next_word(&at), subject = next_word(&at);
     const bool whole =
         decimal_parse((const char *)number.data, number.size, UINT32_MAX, &edition) &&
@@ -66,14 +66,16 @@ static enum tally_err take_question(struct check *check)
 
     if (whole && edition > PACK_EDITION)
         return pack_fault(check->faults, PACK_PAGE, TALLY_E_LEVEL,
-                          "a newer tally wrote it (edition %llu): check it with that one",
+                          "the page has edition %llu, which this release does not support; "
+                          "verify it with a newer tally",
                           (unsigned long long)edition);
     if (whole) memcpy(question->subject, subject.data, subject.size);
     check->pack.edition = (uint32_t)edition;
     if (whole && edition > 0 && event_subject_kind(question->subject, NULL) != SUBJECT_NONE)
         return TALLY_OK;
-    return pack_fault(check->faults, PACK_PAGE, TALLY_E_MALFORMED,
-                      "its second line does not say what was asked");
+    return pack_fault(
+        check->faults, PACK_PAGE, TALLY_E_MALFORMED,
+        "the second line of the page is not a valid header (edition, subject and interval)");
 }
 
 static enum tally_err read_page(struct check *check, struct arena *arena)
@@ -85,7 +87,8 @@ static enum tally_err read_page(struct check *check, struct arena *arena)
     const enum tally_err err = disk_read(path, PAGE_SIZE_MAX, arena, &check->page, &diag);
     if (err != TALLY_OK)
         return pack_fault(check->faults, PACK_PAGE, err, "%s",
-                          err == TALLY_E_NOT_FOUND ? "it is missing" : tally_err_text(err));
+                          err == TALLY_E_NOT_FOUND ? "the file is missing"
+                                                   : tally_err_text(err));
     return take_question(check);
 }
 
@@ -141,12 +144,13 @@ static enum tally_err compare_receipts(struct check *check)
         (void)snprintf(path, sizeof path, "%s/%s", check->directory,
                        pack_path(rows.items[i], name));
         if (has(&links, rows.items[i]) && !disk_exists(path))
-            err = pack_fault(check->faults, name, TALLY_E_NOT_FOUND, "it is missing");
+            err = pack_fault(check->faults, name, TALLY_E_NOT_FOUND, "the file is missing");
     }
     for (uint32_t i = 0; i < pack->count; i++)
         if (!has(&rows, pack->records[i].index) && !has(&links, pack->records[i].index))
-            err = pack_fault(check->faults, pack_path(pack->records[i].index, name),
-                             TALLY_E_MISMATCH, "the page does not know it: take it away");
+            err =
+                pack_fault(check->faults, pack_path(pack->records[i].index, name),
+                           TALLY_E_MISMATCH, "the page does not list this receipt; remove it");
     free(rows.items);
     free(links.items);
     return err;
@@ -180,7 +184,7 @@ static enum tally_err compare_page(struct check *check)
     free((void *)page.data);
     return same ? TALLY_OK
                 : pack_fault(check->faults, PACK_PAGE, TALLY_E_MISMATCH,
-                             "line %zu is not what the records say: '%s' should be '%s'", line,
+                             "line %zu does not match the records: '%s' should be '%s'", line,
                              says, should);
 }
 
@@ -214,8 +218,7 @@ static void print_text(const struct check *check)
              out_time_ms(pack->time_ms, time), (unsigned long long)pack->size);
     out_line(check->cli, "complete", "%s", pack_tell_complete(pack, complete));
     out_line(check->cli, "records", "%u, each proven by its receipt", pack->count);
-    (void)fprintf(check->cli->out, "no file was changed, and the page says what the records "
-                                   "say\n");
+    (void)fprintf(check->cli->out, "no file was changed, and the page matches the records\n");
 }
 
 static enum tally_err check_expiry(const struct check *check)

@@ -164,7 +164,7 @@ static enum tally_err begin_role(struct report *report, const char *principal, c
     char name[KEY_SIZE];
 
     role_key(principal, role, scope, name);
-    end_span(report, name, "granted anew"); /* a role that is held gets another expiry */
+    end_span(report, name, "granted again"); /* a role that is held gets another expiry */
     return begin_span(report, name,
                       json_pack("{s:s, s:s, s:s, s:s}", "what", "role", "principal", principal,
                                 "name", role, "scope", scope[0] == '\0' ? "everything" : scope),
@@ -272,9 +272,10 @@ static enum tally_err access_doubts(struct report *report, struct ledger_replay 
         bool in_doubt = false;
 
         err = replay_in_doubt(replay, index, &in_doubt, &diag);
-        if (in_doubt && json_object_set_new(span->row, "note",
-                                            json_sprintf("%s%srests on a stolen key", note,
-                                                         note[0] == '\0' ? "" : "; ")) != 0)
+        if (in_doubt &&
+            json_object_set_new(span->row, "note",
+                                json_sprintf("%s%sdepends on a compromised key", note,
+                                             note[0] == '\0' ? "" : "; ")) != 0)
             err = TALLY_E_NO_MEMORY;
     }
     return err;

@@ -112,15 +112,15 @@ static enum tally_err check_evaluations(struct report *report, const struct repo
         duty.event = &item->event.hash;
         duty.due_ms = item->time_ms + (passed ? report->max_age_ms : 0);
         duty.suite = item->event.judged.suite;
-        (void)snprintf(note, sizeof note, "the newest one of the suite '%s' did not pass",
-                       duty.suite);
-        duty.note = passed ? "the newest one is too old" : note;
+        (void)snprintf(note, sizeof note,
+                       "the newest evaluation of the suite '%s' did not pass", duty.suite);
+        duty.note = passed ? "the newest evaluation is too old" : note;
         if (!passed || report_moment(report) > duty.due_ms) err = add_duty(report, &duty);
     }
     const bool failed_elsewhere =
         all_passed && strcmp(answer->reason, "evaluation_failed") == 0;
     if (err != TALLY_OK || (duty.event != NULL && !failed_elsewhere)) return err;
-    duty.note = failed_elsewhere ? answer->check.why : "these bytes have none";
+    duty.note = failed_elsewhere ? answer->check.why : "this artifact has no evaluation";
     duty.due_ms = served->time_ms;
     duty.event = NULL;
     duty.suite = NULL;
@@ -152,7 +152,7 @@ static enum tally_err check_monitoring(struct report *report, const struct repor
     const struct history *all = report->state;
     struct duty duty = {.what = "monitoring",
                         .subject = place->endpoint,
-                        .note = "no report is about these bytes",
+                        .note = "this artifact has no monitoring report",
                         .due_ms = served->time_ms + report->max_age_ms,
                         .place = place,
                         .root = &served->manifest_root};
@@ -272,7 +272,7 @@ static enum tally_err check_erasure(struct report *report, const struct history 
     for (uint32_t i = 0; i < count; i++)
         left += is_erased(all, &request->erasure.commitments[i]) ? 0 : 1;
     if (left == 0 || report_moment(report) < duty.due_ms) return TALLY_OK;
-    (void)snprintf(note, sizeof note, "%u of %u are not destroyed", left, count);
+    (void)snprintf(note, sizeof note, "%u of %u files have not been destroyed", left, count);
     duty.note = note;
     return add_duty(report, &duty);
 }

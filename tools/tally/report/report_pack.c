@@ -75,8 +75,8 @@ enum tally_err pack_choose(struct pack_work *work, uint64_t index)
     if (is_chosen(work, index)) return TALLY_OK;
     if (work->count == PACK_RECORDS_MAX) {
         tally_diag_set(&work->report->refusal,
-                       "more than %d records: nobody could read them. Ask for a shorter time "
-                       "with --from and --to, or for one version with --subject",
+                       "the pack would have more than %d records; choose a shorter interval "
+                       "with --from and --to, or one version with --subject",
                        PACK_RECORDS_MAX);
         return TALLY_E_TOO_LARGE;
     }
@@ -291,7 +291,8 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
         const bool known = report->found || report->scopes[REPORT_ENVIRONMENT].found;
 
         if (!known) return TALLY_OK; /* the command says it */
-        tally_diag_set(&report->refusal, "there is no record of it in this time");
+        tally_diag_set(&report->refusal,
+                       "the subject has no records in this interval; check --from and --to");
         return TALLY_E_NOT_FOUND;
     }
     if (err == TALLY_OK) err = pack_choose_answers(work, replay);
@@ -315,10 +316,10 @@ static enum tally_err pack_begin(struct report *report)
         return cli_failf(cli, TALLY_E_INVALID, "give either --subject or --environment");
     if (cli_text(cli, "trust") == NULL)
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--trust=FILE is missing, and so is $TALLY_TRUST: without it nobody's "
-                         "signatures would be evidence");
+                         "a pack needs a trust file to verify the checkpoint's signatures; "
+                         "give --trust=FILE or set $TALLY_TRUST");
     if (!disk_exists(out)) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID, "--out=%s is there already: name a new folder", out);
+    return cli_failf(cli, TALLY_E_INVALID, "--out=%s already exists; name a new folder", out);
 }
 
 static enum tally_err make_folder(const char *path, struct tally_diag *diag)
@@ -429,8 +430,8 @@ static enum tally_err pack_end(struct report *report)
     pack_close(report);
     if (err == TALLY_OK) err = write_page(report, out);
     if (err == TALLY_OK)
-        cli_note(report->cli, "open %s/" PACK_PAGE "; 'tally verify %s' checks all of it", out,
-                 out);
+        cli_note(report->cli,
+                 "open %s/" PACK_PAGE "; 'tally verify %s' verifies the whole pack", out, out);
     return err;
 }
 

@@ -199,12 +199,13 @@ static const char *incomplete(const struct report *report, const struct source *
     char last[OUT_TIME_SIZE];
 
     if (source->trust == NULL)
-        return "no trust file (--trust) was given: nobody's signatures on the checkpoint were "
-               "asked for";
+        return "no trust file (--trust) was given, so the checkpoint's signatures were not "
+               "verified";
     if (!report->has_to || report->last_ms >= report->to_ms) return NULL;
-    (void)snprintf(to, REASON_SIZE,
-                   "the log ends at %s, before the end of the interval: more can come",
-                   out_time_ms(report->last_ms, last));
+    (void)snprintf(
+        to, REASON_SIZE,
+        "the log ends at %s, before the end of the interval, so more records may follow",
+        out_time_ms(report->last_ms, last));
     return to;
 }
 
@@ -216,7 +217,7 @@ static const char *proof_of(const struct report *report, const struct audit_resu
     char until[OUT_TIME_SIZE];
 
     (void)snprintf(to, REASON_SIZE,
-                   "every record %s %s: all %llu lead to the root that was signed",
+                   "every record %s %s is covered: all %llu records hash to the signed root",
                    report->has_to ? "before" : "until",
                    out_time_ms(report->has_to ? report->to_ms : report->last_ms, until),
                    (unsigned long long)result->size);
@@ -286,10 +287,11 @@ static void print_covers(const struct report *report, const struct source *sourc
                   "covers     from size 0 to size %llu: every record replayed, %llu "
                   "signatures verified\n",
                   (unsigned long long)result->size, (unsigned long long)result->signatures);
-    (void)fprintf(to, "root       %s, recomputed over every record: the checkpoint's\n",
+    (void)fprintf(to,
+                  "root       %s, recomputed from every record; it matches the checkpoint\n",
                   out_hex(result->root.bytes, hex));
     if (source->trust != NULL) {
-        (void)fprintf(to, "checkpoint signed as %s asks for; cosigned by",
+        (void)fprintf(to, "checkpoint signed as %s requires; cosigned by",
                       cli_text(report->cli, "trust"));
         for (uint32_t i = 0; i < source->trust->witnesses_count; i++) {
             if ((source->found.witnesses >> i & 1) != 0)

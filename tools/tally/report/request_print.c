@@ -40,10 +40,10 @@ static void print_facts(struct cli *cli, const json_t *facts)
     const json_t *config = json_object_get(facts, "config");
     size_t i = 0;
 
-    out_line(cli, "  bytes", "%s, %s%s%s%s", text_in(facts, "manifest_root"),
+    out_line(cli, "  artifact", "%s, %s%s%s%s", text_in(facts, "manifest_root"),
              text_in(facts, "kind"), config == NULL ? "" : " ", text_in(config, "method"),
              json_is_true(json_object_get(facts, "pickle"))
-                 ? "; some file can run code when it is loaded"
+                 ? "; a file can run code when it is loaded"
                  : "");
     out_line(cli, "  author", "%s at %s", text_in(facts, "registered_by"),
              text_in(facts, "registered"));
@@ -53,13 +53,13 @@ static void print_facts(struct cli *cli, const json_t *facts)
         out_line(cli, "  source", "%s, %s", text_in(item, "subject"), text_in(item, "state"));
     }
     if (json_array_size(json_object_get(facts, "data")) == 0)
-        out_line(cli, "  data", "no data set is named");
+        out_line(cli, "  data", "the version names no data set");
     json_array_foreach(json_object_get(facts, "data"), i, item)
     {
         out_line(cli, "  data", "%s, %s", text_in(item, "subject"), text_in(item, "state"));
     }
     if (json_array_size(json_object_get(facts, "results")) == 0)
-        out_line(cli, "  result", "there is none");
+        out_line(cli, "  result", "no result is recorded");
     json_array_foreach(json_object_get(facts, "results"), i, item)
     {
         print_result(cli, item);
@@ -132,19 +132,21 @@ void request_print(struct cli *cli, const json_t *row)
             out_line(cli, "  lost", "%s", text_in(item, "lost"));
     }
     if (text_in(row, "tier")[0] != '\0')
-        out_line(cli, "  tier", "%s: this risk tier chooses the gate", text_in(row, "tier"));
+        out_line(cli, "  tier", "%s: this risk tier selects the policy's requirements",
+                 text_in(row, "tier"));
     json_array_foreach(json_object_get(row, "policy_asks"), i, item)
     {
         const char *lacks =
             json_string_value(json_array_get(json_object_get(row, "policy_lacks"), i));
 
-        out_line(cli, "  policy", "asks for %s%s%s", json_string_value(item),
+        out_line(cli, "  policy", "requires %s%s%s", json_string_value(item),
                  lacks[0] == '\0' ? "" : ": ", lacks);
         lacks_more |= lacks[0] != '\0';
     }
     if (json_is_true(json_object_get(row, "ready")))
         out_line(cli, "  next", "no approval is missing%s: tally promote %s",
-                 lacks_more ? "; when the rest is there" : "", text_in(row, "options"));
+                 lacks_more ? "; once the other requirements are met" : "",
+                 text_in(row, "options"));
     if (text_in(row, "not_for_you")[0] != '\0') {
         out_line(cli, "  note", "%s", text_in(row, "not_for_you"));
         return;
@@ -156,10 +158,10 @@ void request_print(struct cli *cli, const json_t *row)
 void request_print_stuck(struct cli *cli, const json_t *row)
 {
     print_asked(cli, row);
-    out_line(cli, "  stuck", "%s: nothing can complete it any more", text_in(row, "why"));
+    out_line(cli, "  stuck", "%s; the request cannot be completed", text_in(row, "why"));
     if (json_is_true(json_object_get(row, "again")))
         out_line(cli, "  next", "request again: tally request %s", text_in(row, "options"));
     else
-        out_line(cli, "  next", "whoever asked can take it back: tally withdraw %s",
+        out_line(cli, "  next", "the requester can withdraw it: tally withdraw %s",
                  text_in(row, "options"));
 }
