@@ -1,11 +1,14 @@
-/* doubt - what does not count because a key was stolen.
+/* doubt - Determines whether a record depends on a signature by a compromised key.
  *
- * A key has a number, its *line*, which the key that takes its place by rotation keeps. The
- * basis of a record (basis.h) says for each line the newest record that it signed and on which
- * this one rests: the record itself for those who signed it, and whatever made their
- * registrations, keys and roles. So a lookup answers whether a record is in doubt: does a line
- * that was stolen stand in its basis with a record from the theft on? No record is ever visited
- * when a key is revoked. */
+ * Every key belongs to a key rotation chain, identified by a number (`line`) that the key's
+ * replacement inherits. Every record has an authorisation chain (state/basis.h). For each
+ * rotation chain, it holds the newest record that a key of the chain signed and that this
+ * record depends on: the record itself for its own signers, and otherwise the records that
+ * established the signers' registrations, keys and roles.
+ *
+ * A look-up therefore answers the question. A record depends on a compromised key if its
+ * authorisation chain has, for that key's rotation chain, a record at or after the start of the
+ * compromise. Revoking a key does not have to visit any record. */
 #ifndef STANDING_DOUBT_H
 #define STANDING_DOUBT_H
 
@@ -14,13 +17,13 @@
 #include "governance/state/people.h"
 #include "governance/state/results.h"
 
-/* What was signed by stolen keys. */
+/* The parameters for deciding whether a record depends on a compromised key. */
 struct doubts {
-    uint64_t from;               /* no record before this one is in doubt; 0: none is at all */
-    uint32_t line;               /* one more line, that is not kept as stolen yet, and ... */
-    uint64_t since;              /* ... since when it would be; line 0: none */
-    bool answers;                /* also what takes back a result: from feature level 3 on */
-    bool keeps_pass_retractions; /* but not what takes back a pass: from feature level 4 on */
+    uint64_t from;               /* the first record that can be affected; 0: none is */
+    uint32_t line;               /* a further rotation chain to treat as compromised; 0: none */
+    uint64_t since;              /* the record from which that chain counts as compromised */
+    bool answers;                /* retractions of results are checked too (level 3 and up) */
+    bool keeps_pass_retractions; /* retractions of passes always count (level 4 and up) */
 };
 
 static inline struct doubts doubts_of(const struct governance *governance)
@@ -30,7 +33,7 @@ static inline struct doubts doubts_of(const struct governance *governance)
                            .keeps_pass_retractions = governance->level >= LEVEL_ELIGIBILITY};
 }
 
-/* Does record `index` rest on a signature of a stolen key? */
+/* Does record `index` depend on a signature by a compromised key? */
 TALLY_NODISCARD enum tally_err doubt_record(const struct entries *entries,
                                             const struct doubts *doubts, uint64_t index,
                                             bool *ret_in_doubt);
@@ -38,17 +41,19 @@ TALLY_NODISCARD enum tally_err doubt_record(const struct entries *entries,
 TALLY_NODISCARD enum tally_err doubt_ending(const struct entries *entries,
                                             const struct doubts *doubts, uint64_t index,
                                             bool *ret_in_doubt);
-/* Take from a principal, which must not be put back then, what rests on one: roles, where it
- * belongs, the end of a suspension. *ret_known: its registration does not. */
+/* Remove from *principal everything that depends on a compromised key: roles, unit and site,
+ * and a reinstatement. The caller must not store the changed principal. *ret_known is true if
+ * the registration itself does not depend on such a key. */
 TALLY_NODISCARD enum tally_err doubt_principal(const struct entries *entries,
                                                const struct doubts *doubts,
                                                struct principal *principal, bool *ret_known);
-/* Was this event taken back, by somebody who counts? */
+/* Was this event retracted by a retraction that still counts? */
 TALLY_NODISCARD enum tally_err doubt_retracted(const struct entries *entries,
                                                const struct doubts *doubts,
                                                const struct tally_hash *event,
                                                bool *ret_retracted);
-/* Result number `number` about these bytes, and whether it was taken back or does not count. */
+/* Read result `number` of this artifact. *ret_retracted is true if the result was retracted or
+ * does not count. */
 TALLY_NODISCARD enum tally_err doubt_result(const struct entries *entries,
                                             const struct doubts *doubts,
                                             const struct tally_hash *root, uint32_t number,

@@ -1,7 +1,7 @@
-/* in_force - the policy in force, decoded.
+/* in_force - Finds the policy in force at a given time and caches its decoded form.
  *
- * A cache of what the entries say at the time of a record: which version it is follows from
- * them and that time alone. One thread at a time. */
+ * The version in force depends only on the state entries and on the record's time, never on the
+ * contents of the cache. A struct in_force may be used by one thread at a time. */
 #ifndef STANDING_IN_FORCE_H
 #define STANDING_IN_FORCE_H
 
@@ -17,32 +17,33 @@ struct in_force {
     uint64_t version; /* 0: none is in force */
     struct tally_hash digest;
     struct policy policy;
-    uint64_t quorum_roles; /* roles that approve or publish policies: bits of its roles */
-    uint64_t fields[2];    /* events that some rule with a FIELD clause names */
-    uint64_t evidence[2];  /* the same of EVIDENCE clauses */
-    uint64_t inputs[2];    /* and of BASE_OK and DATA_OK clauses */
-    uint64_t states[2];    /* and of STATE clauses */
-    /* Which version stands in for one that is in doubt: the last answer, and what was asked. */
+    uint64_t quorum_roles; /* role bits that may approve, or publish policies */
+    uint64_t fields[2];    /* event types named by a rule with a FIELD clause */
+    uint64_t evidence[2];  /* the same for EVIDENCE clauses */
+    uint64_t inputs[2];    /* the same for BASE_OK and DATA_OK clauses */
+    uint64_t states[2];    /* the same for STATE clauses */
+    /* The arguments and the result of the last call of in_force_stand_in(). */
     uint64_t asked, answer;
     uint32_t asked_thefts;
 };
 
-/* The policy that decides a record with this time is in *in_force. Errors: as entries. */
+/* Load the policy that decides a record with this time into *in_force. Errors: those of the
+ * entries. */
 TALLY_NODISCARD enum tally_err in_force_find(const struct entries *entries,
                                              const struct governance *governance,
                                              uint64_t time_ms, struct in_force *in_force);
-/* Its version alone. */
+/* Find only the version of that policy. */
 TALLY_NODISCARD enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,
                                                 uint64_t *ret_version);
-/* Its grace period for withdrawn data. */
+/* Find that policy's grace period for withdrawn data. */
 TALLY_NODISCARD enum tally_err in_force_grace(const struct entries *entries, uint64_t time_ms,
                                               uint64_t *ret_grace_ms);
-/* The version that holds in the place of *version: that one, unless it is in doubt. Then the
- * newest before it that is not, or the first one. */
+/* If policy *version depends on a compromised key, replace it with the newest earlier version
+ * that does not, or else with the first version. */
 TALLY_NODISCARD enum tally_err in_force_stand_in(const struct entries *entries,
                                                  const struct doubts *doubts,
                                                  uint64_t *version);
-/* Was this version published by signatures that do not count? */
+/* Does the publication of this policy version depend on a compromised key? */
 TALLY_NODISCARD enum tally_err in_force_doubt(const struct entries *entries,
                                               const struct doubts *doubts, uint64_t version,
                                               bool *ret_in_doubt);

@@ -1,33 +1,33 @@
-/* officers - the persons who can publish policies.
+/* officers - Tracks the policy administrators: the people who can publish a policy.
  *
- * Each role has a roster of persons who have it where policies are, kept when roles are granted
- * and revoked. The policy is asked whether those on the rosters could publish the next one.
- * Roles that expire do not count for that: time would take them away, and nobody could deny
- * it. */
+ * For each role, a roster lists the people who hold it with a scope that covers policies.
+ * Granting and revoking roles updates the rosters. To prevent a lock-out, the rules check that
+ * the people on the rosters could publish the next policy. Roles with an expiry time are
+ * ignored in that check, because they end without an event that could be denied. */
 #ifndef STANDING_OFFICERS_H
 #define STANDING_OFFICERS_H
 
 #include "governance/authority/in_force.h"
 #include "governance/authority/person.h"
 
-/* This principal has the role, or has it no longer. */
+/* Update the role's roster after the principal gained or lost the role. */
 TALLY_NODISCARD enum tally_err officers_keep(const struct entries *entries, const char *subject,
                                              const struct principal *principal,
                                              struct bytes role);
-/* How many persons are admins of everything at this time? */
+/* Count the people who hold the admin role without a scope at this time. */
 TALLY_NODISCARD enum tally_err officers_admins(const struct entries *entries,
                                                const struct doubts *doubts, uint64_t time_ms,
                                                uint32_t *ret_count);
-/* Is the principal one who can publish, as far as its roles go? */
+/* Does the principal hold a role that takes part in publishing a policy? */
 bool officers_has(const struct in_force *in_force, const struct principal *principal);
 
-/* An event that changes its principal, to be tried: record `index`. */
+/* A change to a principal that is being considered: an event and its record index. */
 struct officers_change {
     const struct event *event;
     uint64_t index;
 };
-/* Could a next version be published under this policy (NULL: while there is none), by roles
- * that do not expire? After `change`, if it is not NULL. */
+/* Could the next policy be published under `policy` (NULL: none is in force), using only roles
+ * that do not expire? If `change` is not NULL, answer as if it had been applied. */
 TALLY_NODISCARD enum tally_err officers_could_publish(const struct entries *entries,
                                                       const struct doubts *doubts,
                                                       const struct policy *policy,

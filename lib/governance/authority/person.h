@@ -1,5 +1,5 @@
-/* person - what the roles of a principal let it do, and what an event makes of a principal.
- * Pure; thread-safe. */
+/* person - Evaluates a principal's roles, and applies events to a principal. Pure and
+ * thread-safe. */
 #ifndef STANDING_PERSON_H
 #define STANDING_PERSON_H
 
@@ -9,9 +9,9 @@
 
 /* Is `subject` the scope itself or below it? An empty scope covers everything. */
 bool role_covers(struct bytes scope, const char *subject);
-/* Is it the role of this name with exactly this scope? */
+/* Does the role have this name and exactly this scope? */
 bool role_is(const struct held_role *role, const char *name, const char *scope);
-/* That role among `count` roles, or NULL. */
+/* Find that role among `count` roles; NULL if it is absent. */
 const struct held_role *role_find(const struct held_role *roles, uint32_t count,
                                   const char *name, const char *scope);
 /* policy_role_bit() of the role; 0: the policy does not name it. */
@@ -19,12 +19,12 @@ uint64_t role_bit(const struct policy *policy, const struct held_role *role);
 /* The bits of the roles that the principal has over a subject at this time. */
 uint64_t roles_over(const struct policy *policy, const struct principal *principal,
                     const char *subject, uint64_t time_ms);
-/* Does one of `count` roles allow to append the event at this time, while no policy is in
- * force? *ret_expired: one would, but has expired. */
+/* Does one of `count` roles permit the event at this time, when no policy is in force?
+ * *ret_expired is true if a role would permit it but has expired. */
 bool roles_may(const struct held_role *roles, uint32_t count, const struct event *event,
                uint64_t time_ms, bool *ret_expired);
 
-/* What an event about this principal, record `index`, makes of it. */
+/* Apply an event about this principal, stored as record `index`, to *principal. */
 void person_change(const struct event *event, uint64_t index, struct principal *principal);
 
 #endif

@@ -1,6 +1,6 @@
-/* concerns - the findings that apply to a version or a run now, and the reasons for a no that
- * follow from them. Everything lives in the inquiry's arena; errors are those of the entries.
- */
+/* concerns - Collects the findings that currently apply to a version or a run, and the reasons
+ * for a "no" that follow from them. Results live in the inquiry's arena; errors are those of
+ * the entries. */
 #ifndef GOVERNANCE_ELIGIBILITY_CONCERNS_H
 #define GOVERNANCE_ELIGIBILITY_CONCERNS_H
 
@@ -39,7 +39,7 @@ static inline enum reason reason_first(uint32_t reasons)
 struct concern {
     const struct finding *finding;
     const struct provenance_item *item;
-    enum reason reason; /* that it gives if it counts; REASON_NONE: it is only a warning */
+    enum reason reason; /* if the finding counts; REASON_NONE: it is only a warning */
     bool binding;
     bool spares_served; /* a withdrawal that was overridden for artifacts that had served */
 };
@@ -61,7 +61,7 @@ static inline bool concern_in_effect(const struct concern *concern, uint64_t tim
 }
 /* The reasons of all concerns that are in effect, or only of the binding ones. */
 uint32_t concerns_reasons(const struct concerns *concerns, uint64_t time_ms, bool binding_only);
-/* "base/llama, which it is built on, is revoked (record 12)". */
+/* Describe the concern, as in "base/llama, which it is built from, is revoked (record 12)". */
 const char *concern_text(struct inquiry *inquiry, const struct concerns *concerns,
                          const struct concern *concern);
 

@@ -1,11 +1,12 @@
-/* eligibility - the one function that says whether an artifact may run in an environment.
+/* eligibility - Decides whether an artifact may run in an environment.
  *
- * Nodes, status proofs, reports and the deployment rules all call it, so they agree. It only
- * reads the state, and it has no clock: the time is part of the question. docs/eligibility.md
- * defines the answer. Below feature level 4 the verdict comes from legacy/standing.h.
+ * Nodes, status proofs, reports and the deployment rules all call the same function, so they
+ * agree. It only reads the state, and it has no clock: the time is part of the question.
+ * docs/eligibility.md defines the answer. Below feature level 4 the verdict comes from
+ * legacy/standing.h.
  *
  * Ownership  Everything in an answer lives in entries->arena.
- * Errors     Those of the entries (state/entry.h), unless a function says more.
+ * Errors     Those of the entries (state/entry.h), unless a function documents others.
  * Threads    Thread-safe if each thread has its own arena. */
 #ifndef GOVERNANCE_ELIGIBILITY_ELIGIBILITY_H
 #define GOVERNANCE_ELIGIBILITY_ELIGIBILITY_H

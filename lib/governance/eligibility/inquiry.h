@@ -1,5 +1,5 @@
-/* inquiry - the context of one question to the ledger's state: its time, the compromised keys,
- * and the records that the answer turns out to depend on. One thread. */
+/* inquiry - Holds the context of one eligibility query: its time, the compromised keys, and the
+ * records that the answer depends on. An inquiry is used by one thread. */
 #ifndef GOVERNANCE_ELIGIBILITY_INQUIRY_H
 #define GOVERNANCE_ELIGIBILITY_INQUIRY_H
 
@@ -14,7 +14,7 @@ struct inquiry {
     uint64_t changes_ms; /* as in struct eligibility */
     uint32_t records_count;
     uint64_t *records;  /* unordered, with repetitions */
-    bool out_of_memory; /* something is missing: whoever answers must fail */
+    bool out_of_memory; /* an allocation failed, so the query must fail */
 };
 
 struct inquiry inquiry_of(const struct entries *entries, const struct governance *governance,
@@ -32,13 +32,13 @@ const char *inquiry_text(struct inquiry *inquiry, const char *format, ...)
 /* The same for a time: "2026-03-01 12:00:00 UTC". */
 const char *inquiry_date(struct inquiry *inquiry, uint64_t time_ms);
 
-/* Does the finding have an ending of this extent that does not rest on a compromised key?
+/* Does the finding have an ending of this extent that does not depend on a compromised key?
  * `version` is compared for ENDING_FOR_VERSION. */
 TALLY_NODISCARD enum tally_err inquiry_ended(const struct inquiry *inquiry,
                                              const struct finding *finding,
                                              enum ending_extent extent, const char *version,
                                              bool *ret_ended);
-/* Does a pass count? It does not if it was retracted or rests on a compromised key. */
+/* Does a pass count? It does not if it was retracted or depends on a compromised key. */
 TALLY_NODISCARD enum tally_err inquiry_pass_counts(struct inquiry *inquiry,
                                                    const struct tally_hash *event,
                                                    uint64_t index, bool *ret_counts);

@@ -1,9 +1,11 @@
-/* notice - facts for approvers that a node lists behind the demands of an approval.
+/* notice - Defines the prefixes that mark notices for approvers in the list of a request's
+ * policy requirements.
  *
- * The size of struct tally_approval is fixed by released programs, and their users should see
- * these facts too. So each one is a struct tally_demand that lacks nothing, and whose text
- * begins with one of these prefixes. `tally pending` shows them apart from the policy's
- * demands. */
+ * Released programs fix the size of struct tally_approval, and their users should see the
+ * notices too. A node therefore sends each notice as a struct tally_demand with an empty
+ * `lacks` and a text that begins with one of these prefixes. Clients match the prefixes, so
+ * they must not change. `tally pending` shows notices separately from the policy's
+ * requirements. */
 #ifndef GOVERNANCE_ELIGIBILITY_NOTICE_H
 #define GOVERNANCE_ELIGIBILITY_NOTICE_H
 

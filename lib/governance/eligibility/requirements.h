@@ -1,5 +1,5 @@
-/* requirements - what a policy requires of an approval, reduced to a list that can be stored
- * with the approval and compared with a later policy. Pure; thread-safe. */
+/* requirements - Reduces a policy's requirements for an approval to a list that can be stored
+ * with the approval and compared with a later policy. Pure and thread-safe. */
 #ifndef GOVERNANCE_ELIGIBILITY_REQUIREMENTS_H
 #define GOVERNANCE_ELIGIBILITY_REQUIREMENTS_H
 

@@ -1,8 +1,8 @@
-/* verdict - every reason why one version may not run in one environment now.
+/* verdict - Finds every reason why one version may not run in one environment at a given time.
  *
  * eligibility_answer() chooses among the verdicts of an artifact's versions, and the deployment
- * rules read the same verdicts. Everything lives in the inquiry's arena; errors are those of
- * the entries. */
+ * rules read the same verdicts. Results live in the inquiry's arena; errors are those of the
+ * entries. */
 #ifndef GOVERNANCE_ELIGIBILITY_VERDICT_H
 #define GOVERNANCE_ELIGIBILITY_VERDICT_H
 

@@ -1,5 +1,6 @@
-/* warnings - what speaks against a version without ending its approval. Everything lives in the
- * inquiry's arena; errors are those of the entries. docs/eligibility.md lists the types. */
+/* warnings - Collects the warnings about a version: adverse facts that do not end its approval.
+ * Results live in the inquiry's arena; errors are those of the entries. docs/eligibility.md
+ * lists the warning types. */
 #ifndef GOVERNANCE_ELIGIBILITY_WARNINGS_H
 #define GOVERNANCE_ELIGIBILITY_WARNINGS_H
 
@@ -25,7 +26,8 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
 TALLY_NODISCARD enum tally_err warnings_of_history(struct inquiry *inquiry,
                                                    const struct verdict *verdict,
                                                    struct warnings *warnings);
-/* Add how its approval falls short of today's tier, policy and age limits. */
+/* Add a warning for each way in which the approval falls short of the current tier, policy and
+ * age limits. */
 TALLY_NODISCARD enum tally_err warnings_of_terms(struct inquiry *inquiry,
                                                  const struct verdict *verdict,
                                                  struct warnings *warnings);

@@ -1,12 +1,13 @@
-/* policy - the governance policy: rules in memory and as canonical bytes.
+/* policy - Defines the governance policy in memory, and its canonical encoding.
  *
- * What it is    A list of rules. Each matches events by what they are about, and has clauses,
- *               all of which must hold for the rule to hold. An event is allowed when no FORBID
- *               that matches holds, every REQUIRE that matches holds, and one PERMIT that
- *               matches holds (policy_decide.h). docs/governance-policy.md is the language.
- * Bytes         proto/policy.proto, in canonical form; equal policies have equal bytes.
- * Ownership     A struct policy borrows from the arena that it was decoded or built in.
- * Threads       No shared state. */
+ * A policy is a list of rules. A rule matches events by their type, subject and other facts,
+ * and it holds if all of its clauses hold. An event is allowed when no matching FORBID holds,
+ * every matching REQUIRE holds, and at least one matching PERMIT holds (policy_decide.h).
+ * docs/governance-policy.md describes the language.
+ *
+ * Encoding   proto/policy.proto, in canonical form: equal policies have equal encodings.
+ * Ownership  A struct policy borrows from the arena in which it was decoded or built.
+ * Threads    There is no shared state. */
 #ifndef POLICY_POLICY_H
 #define POLICY_POLICY_H
 
@@ -27,21 +28,21 @@ enum {
     POLICY_NAMES_MAX = 64,      /* roles, and environments */
     POLICY_SUBJECTS_MAX = 8,    /* prefixes of one rule */
     POLICY_TEXTS_MAX = 16,      /* constants of one FIELD clause */
-    POLICY_COUNT_MAX = 16,      /* approvals or suites that one clause asks for */
-    POLICY_SIZE_MAX = LIMIT_EVENT_SIZE - 2048, /* the rest of the event that publishes it */
+    POLICY_COUNT_MAX = 16,      /* approvals or suites that one clause requires */
+    POLICY_SIZE_MAX = LIMIT_EVENT_SIZE - 2048, /* leaves space for the enclosing event */
 
-    /* Ids below are those of rules that no policy can switch off. */
+    /* Lower ids belong to the built-in rules, which no policy can disable. */
     POLICY_RULE_ID_MIN = 1024,
     POLICY_RULE_ID_MAX = 65535,
     POLICY_RULE_NO_PERMIT = 1023, /* "no rule of the policy permits this" */
 };
 
-/* 0 and "" mean any, except where it says otherwise. Sets are bits: 1 << value. */
+/* 0 and "" match anything, unless noted otherwise. Sets are bit masks of 1 << value. */
 struct policy_match {
-    uint64_t events[2]; /* by number of a type (policy_words.h); both 0: any */
+    uint64_t events[2]; /* by event type number (policy_words.h); both 0: any */
     uint32_t subjects_count;
     const char *const *subjects; /* ascending */
-    uint64_t environments;       /* by place in policy->environments */
+    uint64_t environments;       /* by index in policy->environments */
     uint8_t tier_min, tier_max;  /* both 0: any */
     uint32_t kinds, classes, actors;
 };
@@ -123,13 +124,14 @@ struct policy {
     const char *const *roles;        /* ascending */
     const char *const *environments; /* ascending */
     const struct policy_rule *rules; /* by id */
-    /* How long what is live may stay so when data that it learned from are withdrawn; 0: as
-     * long as governance/eligibility/legacy/standing.h says. */
+    /* The grace period for an artifact whose training data are withdrawn; 0 selects
+     * default_grace_ms (authority/in_force.h). */
     uint64_t keep_withdrawn_ms;
 };
 
-/* Decode and check everything that the comments of policy.proto and this file say. Errors:
- * TALLY_E_TOO_LARGE (over POLICY_SIZE_MAX), TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+/* Decode a policy, and check every constraint that is documented in policy.proto and in this
+ * file. Errors: TALLY_E_TOO_LARGE (over POLICY_SIZE_MAX), TALLY_E_MALFORMED,
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err policy_decode(struct bytes bytes, struct arena *arena,
                                              struct policy *ret_policy,
                                              struct tally_diag *diag);
@@ -138,10 +140,10 @@ TALLY_NODISCARD enum tally_err policy_decode(struct bytes bytes, struct arena *a
 TALLY_NODISCARD enum tally_err policy_decode_at(struct bytes bytes, uint32_t level,
                                                 struct arena *arena, struct policy *ret_policy,
                                                 struct tally_diag *diag);
-/* Encode a policy that keeps the limits and the orders of this file, else a decode of the bytes
- * fails. Data is NULL without memory. */
+/* Encode a policy. It must respect the limits and sort orders of this file, or the result will
+ * not decode. The result's data is NULL if memory runs out. */
 struct bytes policy_encode(const struct policy *policy, struct arena *arena);
-/* SHA-256 of the encoding: what approvals and decisions name. */
+/* Compute the SHA-256 of the encoding, by which approvals and decisions identify the policy. */
 void policy_digest(struct bytes encoded, struct tally_hash *ret_digest);
 
 /* The lowest feature level (event/level.h) at which every node can decode and apply the policy.
@@ -155,8 +157,8 @@ uint64_t policy_environment_bit(const struct policy *policy, const char *environ
 const struct policy_rule *policy_rule_of(const struct policy *policy, uint32_t id);
 /* Is `prefix` the first segments of `subject`, or all of it? */
 bool policy_subject_below(const char *subject, const char *prefix);
-/* May a rule of this effect have such a clause? A FORBID cannot look at what others gave
- * (approvals, evidence, inputs, delay): taking it away must never allow anything. Only a
+/* May a rule with this effect have such a clause? A FORBID may not depend on approvals,
+ * evidence, inputs or a delay, because removing one of these must never allow an event. Only a
  * REQUIRE may have VALID_FOR. */
 bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type);
 

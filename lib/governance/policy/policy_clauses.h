@@ -1,11 +1,11 @@
-/* policy_clauses - single clauses of a rule against the facts. Pure and thread-safe. */
+/* policy_clauses - Evaluates single clauses of a policy rule. Pure and thread-safe. */
 #ifndef POLICY_POLICY_CLAUSES_H
 #define POLICY_POLICY_CLAUSES_H
 
 #include "governance/policy/policy_decide.h"
 
-/* Does a clause, which is not about approvals, of a rule with this effect hold? If not, lack,
- * have and need are set. */
+/* Does the clause hold in a rule with this effect? It must not be an APPROVALS clause. If it
+ * does not hold, the `lack`, `have` and `need` of *miss are set. */
 bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect effect,
                          const struct policy_view *view, struct policy_miss *miss);
 /* The persons with an approval that counts for the clause. */

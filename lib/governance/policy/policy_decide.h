@@ -1,21 +1,22 @@
-/* policy_decide - what a policy says about one event, from facts that the caller gathered.
+/* policy_decide - Evaluates a policy for one event, using facts that the caller has gathered.
  *
- * A pure function: no allocation, no I/O, no clock, no recursion; the order of rules, clauses,
- * persons, approvals, evidence and fields never matters. Node, simulator, replay and tools
- * share it. Thread-safe.
+ * An event is allowed if no matching FORBID holds, every matching REQUIRE holds, and a matching
+ * PERMIT holds. The caller must already have checked that the actor may sign at all.
  *
- * allow = no matching FORBID holds, every matching REQUIRE holds, a matching PERMIT holds.
+ * The evaluation is a pure, thread-safe function without allocation, I/O, clock or recursion.
+ * The order of rules, clauses, persons, approvals, evidence and fields never affects the
+ * result. The node, the simulator, replay and the tools all use it.
  *
- * The caller has checked before that the actor may sign at all.
- *
- * Ages          A thing of age exactly max_age counts; one millisecond more does not. A delay
- *               is over when exactly so much time has passed. What lies in the future counts
- *               for nothing, and a failure in the future still is one.
- * Persons       One person fills one place of all APPROVALS clauses together: those of every
- *               matching REQUIRE and of the PERMIT that holds. Keys do not count, persons do.
- * Evidence      Per kind and suite the newest unretracted failure hides every pass that is not
- *               newer than it, whoever gave it; a pass that the clause cannot take (too old, by
- *               somebody else) neither counts nor hides. So taking a pass away never helps. */
+ * Ages      An approval or result that is exactly max_age old counts; one that is a millisecond
+ *           older does not. A delay is over when exactly that much time has passed. An approval
+ *           or pass dated in the future does not count, but a failure does.
+ * Persons   A person fills at most one approval seat across the APPROVALS clauses of all
+ *           matching REQUIRE rules and of the PERMIT that holds, however many keys the person
+ *           has.
+ * Evidence  For each kind and suite, the newest unretracted failure hides every pass that is
+ *           not newer, regardless of who recorded it. A pass that the clause does not accept
+ *           (too old, or by the wrong principal) neither counts nor hides a failure. Removing a
+ *           pass can therefore never allow an event. */
 #ifndef POLICY_POLICY_DECIDE_H
 #define POLICY_POLICY_DECIDE_H
 
@@ -34,31 +35,31 @@ enum {
     POLICY_MISSES_MAX = POLICY_RULES_MAX * POLICY_CLAUSES_MAX,
 };
 
-/* A principal, once in the list however many keys and parts it has. */
+/* A principal. It is listed once, however many keys it has and parts it plays. */
 struct policy_person {
     const char *id;          /* for explanations */
-    const char *unit, *site; /* "": not known; such a person fills no place of a unit or site */
+    const char *unit, *site; /* "": unknown, so the person fills no seat that needs one */
     uint64_t roles;          /* in force now for this subject: policy_role_bit() */
     enum policy_actor kind;
-    bool active; /* neither suspended nor under suspicion */
+    bool active; /* neither suspended nor affected by a compromised key */
 };
 
 struct policy_approval {
-    uint8_t person; /* place in `persons` */
+    uint8_t person; /* index in `persons` */
     enum policy_meaning meaning;
-    bool stale; /* does not bind what is decided now, or its key does not count any more */
+    bool stale; /* it is not for the current decision, or its key no longer counts */
     uint64_t time_ms;
 };
 
-/* A result about the manifest root that is decided about. */
+/* A result for the artifact that the decision is about. */
 struct policy_result {
     enum policy_evidence_kind kind;
     const char *suite; /* "": none */
     enum policy_verdict verdict;
     bool retracted;
-    uint8_t by;      /* place in `persons`, or POLICY_NOBODY */
+    uint8_t by;      /* index in `persons`, or POLICY_NOBODY */
     uint64_t behind; /* persons on whose behalf, or under whose responsibility, it was given */
-    uint64_t time_ms, index; /* newer is greater, first by time; index: of the record */
+    uint64_t time_ms, index; /* ordered by time, then by record index */
 };
 
 struct policy_field {
@@ -67,11 +68,12 @@ struct policy_field {
     uint64_t number;  /* flags are 0 and 1 */
 };
 
-/* Zero or "" for a fact means that the event is about nothing such; a rule that names the fact
- * then does not match. A fact that the event should have and that cannot be found goes into
- * `unknown`: every REQUIRE and FORBID that names it matches, and no PERMIT does. */
+/* The facts about one event. Zero or "" means that the fact does not apply to the event, so a
+ * rule that names the fact does not match. A fact that applies but cannot be determined is
+ * listed in `unknown`; every REQUIRE and FORBID that names it then matches, and no PERMIT
+ * does. */
 struct policy_view {
-    uint32_t event; /* number of a type (policy_words.h) */
+    uint32_t event; /* event type number (policy_words.h) */
     const char *subject, *environment;
     /* "production", "staging", "test" or "development". A rule that names the kind matches like
      * one that names the environment. NULL or "": none, as below feature level 4. */
@@ -86,12 +88,13 @@ struct policy_view {
     const struct policy_approval *approvals;
     const struct policy_result *results;
     const struct policy_field *fields;
-    uint8_t actor; /* place in `persons` */
-    /* Bit n: persons[n]. With everyone on whose behalf, or under whose responsibility, it was
-     * done; evaluators are all who gave a result, also one that is retracted. */
+    uint8_t actor; /* index in `persons` */
+    /* Sets in which bit n stands for persons[n]. They include everyone on whose behalf, or
+     * under whose responsibility, the action was taken. Evaluators are all who recorded a
+     * result, even a retracted one. */
     uint64_t requesters, authors, evaluators, deployers, owners;
 
-    enum policy_input base, data; /* the worst of them; 0: none is named */
+    enum policy_input base, data; /* the worst status of each kind; 0: none is named */
     uint32_t states;              /* 1 << enum policy_state */
     uint32_t incidents;           /* 1 << enum policy_severity, of those that are open */
     bool unreviewed_breakglass;
@@ -102,10 +105,11 @@ struct policy_view {
 struct policy_decision {
     bool allowed;
     uint16_t permitted_by;      /* the smallest id of the PERMITs that hold; 0: none does */
-    uint32_t approvals_missing; /* so many more persons must approve for the REQUIREs */
+    uint32_t approvals_missing; /* further approvals that the REQUIRE rules need */
     uint32_t failed_count;
-    /* Ascending: FORBIDs that hold, REQUIREs that do not; when no PERMIT holds, those that
-     * matched, or POLICY_RULE_NO_PERMIT when none did. Empty when it is allowed. */
+    /* Rule ids in ascending order: each FORBID that holds and each REQUIRE that does not. If no
+     * PERMIT holds, it also lists the PERMITs that matched, or POLICY_RULE_NO_PERMIT if none
+     * matched. It is empty if the event is allowed. */
     uint16_t failed[POLICY_FAILED_MAX];
 };
 
@@ -113,22 +117,22 @@ struct policy_decision {
 enum policy_lack {
     POLICY_LACK_NONE,
     POLICY_LACK_ROLE,
-    POLICY_LACK_APPROVALS,  /* have..need: too few that count */
-    POLICY_LACK_SHARED,     /* enough for it alone, but the same persons are needed elsewhere */
-    POLICY_LACK_EVIDENCE,   /* have..need suites; nothing failed */
-    POLICY_LACK_FAILURE,    /* a newest result does not reach the verdict */
+    POLICY_LACK_APPROVALS,  /* only `have` of `need` approvals count */
+    POLICY_LACK_SHARED,     /* enough approvals, but another clause needs the same persons */
+    POLICY_LACK_EVIDENCE,   /* only `have` of `need` suites qualify; none failed */
+    POLICY_LACK_FAILURE,    /* the newest result of a suite is below the required verdict */
     POLICY_LACK_INPUT_NONE, /* none is named */
-    POLICY_LACK_INPUT,      /* one is not fine */
+    POLICY_LACK_INPUT,      /* an input is not usable */
     POLICY_LACK_FIELD_NONE, /* the event has no such field, or one of another type */
     POLICY_LACK_FIELD,
-    POLICY_LACK_REQUEST, /* no request whose delay could run */
-    POLICY_LACK_DELAY,   /* have..need milliseconds */
+    POLICY_LACK_REQUEST, /* there is no request from which to measure the delay */
+    POLICY_LACK_DELAY,   /* only `have` of `need` milliseconds have passed */
     POLICY_LACK_STATE,
     POLICY_LACK_OPEN,
 };
 
 struct policy_miss {
-    uint16_t rule; /* place in policy->rules */
+    uint16_t rule; /* index in policy->rules */
     uint8_t clause;
     enum policy_lack lack;
     uint64_t have, need;
@@ -140,7 +144,7 @@ struct policy_misses {
     struct policy_miss items[POLICY_MISSES_MAX];
 };
 
-/* Are all counts, places and words of the view within their ranges? */
+/* Are all counts, indexes and enum values of the view within their ranges? */
 bool policy_view_valid(const struct policy_view *view);
 
 /* Decide. The view must be valid (asserted). `misses` may be NULL. Cannot fail. */
@@ -169,7 +173,8 @@ enum policy_void {
 enum policy_void policy_approval_void(const struct policy_approvals *clause,
                                       const struct policy_view *view,
                                       const struct policy_approval *approval);
-/* Does it count for a clause of some rule that matches? Also when none asks for approvals. */
+/* Does the approval count for a clause of any matching rule? The result is also true if no
+ * matching rule requires approvals. */
 bool policy_vote_counts(const struct policy *policy, const struct policy_view *view,
                         const struct policy_approval *approval);
 

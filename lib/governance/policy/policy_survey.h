@@ -1,12 +1,12 @@
-/* policy_survey - what is wrong with a policy as a whole: rules without effect, gates that
- * nobody can pass, lock-outs.
+/* policy_survey - Analyses a whole policy for rules without effect, requirements that nobody
+ * can meet, and lock-outs.
  *
- * What an event is about is finite: its type, the environments, tiers, kinds, data classes and
- * kinds of actors, and of subjects those that rules tell apart. The survey walks this product
- * and looks at the rules that match together. Given the persons there are, it looks whether
- * they could fill all APPROVALS clauses of such a combination at once, somebody being left out
- * as the author, requester or whoever else is excluded: the one who leaves the most possible.
- * Fields, delays, states and results are taken as what they have to be.
+ * The facts that rules match are finite: event type, environment, tier, version kind, data
+ * class, actor kind, and the subjects that the rules distinguish. The survey enumerates their
+ * combinations and examines the rules that match each one. Given a list of people, it checks
+ * whether they could fill all APPROVALS clauses of a combination at once. It leaves out one
+ * person as the author, requester or other excluded party, choosing the one whose absence
+ * matters least. Fields, delays, states and results are assumed to have the required values.
  *
  * Pure and thread-safe; nothing is allocated. */
 #ifndef POLICY_POLICY_SURVEY_H
@@ -24,43 +24,43 @@ enum {
 };
 
 enum policy_finding_type {
-    POLICY_FINDING_NEVER_MATCHES,  /* no event is what the rule names */
-    POLICY_FINDING_EVENT_UNUSED,   /* `event` is named, but has no `fact`, or another subject */
-    POLICY_FINDING_CONTRADICTION,  /* the clause and another one exclude each other */
-    POLICY_FINDING_NO_APPROVAL,    /* a VALID_FOR whose rule never matches stage.transitioned */
-    POLICY_FINDING_NEVER_PERMITS,  /* wherever it permits, a FORBID without clauses matches */
-    POLICY_FINDING_GATE_ROLE,      /* nobody has a role that the clause asks of the actor */
-    POLICY_FINDING_GATE_APPROVALS, /* have..need places can be filled */
-    POLICY_FINDING_GATE_EVIDENCE,  /* nobody could give this result */
-    POLICY_FINDING_LOCK_OUT,       /* nobody could ever append `event`: no rule, or a gate */
-    POLICY_FINDING_NARROW, /* a note: nobody passes if `persons` are left out, one each */
-    POLICY_FINDING_CUT,    /* a note: more combinations of `event` than are looked at */
+    POLICY_FINDING_NEVER_MATCHES, /* no event can match the rule */
+    POLICY_FINDING_EVENT_UNUSED, /* the rule names `event`, which lacks `fact` or the subject */
+    POLICY_FINDING_CONTRADICTION, /* the clause and another one exclude each other */
+    POLICY_FINDING_NO_APPROVAL,   /* a VALID_FOR whose rule never matches stage.transitioned */
+    POLICY_FINDING_NEVER_PERMITS, /* wherever it permits, a FORBID without clauses matches */
+    POLICY_FINDING_GATE_ROLE, /* nobody has the role that the clause requires of the actor */
+    POLICY_FINDING_GATE_APPROVALS, /* only `have` of `need` approval seats can be filled */
+    POLICY_FINDING_GATE_EVIDENCE,  /* nobody could record the required result */
+    POLICY_FINDING_LOCK_OUT, /* no rule permits `event`, or nobody can satisfy the rules */
+    POLICY_FINDING_NARROW,   /* note: the rules cannot be met if any of `persons` is excluded */
+    POLICY_FINDING_CUT,      /* note: `event` has more combinations than were examined */
 };
 
 struct policy_finding {
     enum policy_finding_type type;
-    uint16_t rule; /* place in policy->rules; POLICY_NO_RULE */
+    uint16_t rule; /* index in policy->rules, or POLICY_NO_RULE */
     uint8_t clause;
     uint32_t fact; /* enum event_fact; 0: the subject */
     uint32_t have, need;
     uint64_t persons;
-    /* An event for which it is so. */
+    /* An example of an event that shows the problem. */
     uint32_t event;
-    uint32_t environment; /* place in policy->environments; environments_count: another one */
+    uint32_t environment; /* index in policy->environments; environments_count: any other */
     enum policy_tier tier;
     enum policy_kind kind;
 };
 
 struct policy_findings {
-    uint32_t count, lost; /* lost: did not fit */
+    uint32_t count, lost; /* `lost` counts findings that did not fit */
     struct policy_finding items[POLICY_FINDINGS_MAX];
 };
 
-/* Does a finding only say what is narrow, not what is wrong? */
+/* Is this type of finding only a note, as opposed to a fault? */
 bool policy_finding_is_note(enum policy_finding_type type);
 
-/* Survey a policy; without persons (0) gates are not looked at.
- *   persons  at most POLICY_PERSONS_MAX; their roles by policy_role_bit() */
+/* Analyse a policy. If persons_count is 0, the checks that need people are skipped.
+ *   persons  at most POLICY_PERSONS_MAX; their roles are policy_role_bit() masks */
 void policy_survey(const struct policy *policy, const struct policy_person *persons,
                    uint32_t persons_count, struct policy_findings *ret_findings);
 

@@ -1,7 +1,8 @@
-/* policy_words - the words of the policy language and their numbers.
+/* policy_words - Defines the keywords of the policy language and their numeric values.
  *
- * One table for each kind of word, read by the codec, the YAML reader, the explanations and the
- * docs. Numbers are part of encoded policies: never re-used. Thread-safe; static data. */
+ * There is one table for each kind of keyword. The codec, the YAML reader, the explanations and
+ * the docs all read these tables. The numbers are part of encoded policies and must never be
+ * reused. Thread-safe; static data. */
 #ifndef POLICY_POLICY_WORDS_H
 #define POLICY_POLICY_WORDS_H
 
@@ -68,8 +69,8 @@
     X(37, MODEL_CARD, "model_card")                                                            \
     X(38, ANNEX_IV, "annex_iv")                                                                \
     X(39, DPIA, "dpia")
-/* In rising order: a verdict reaches all before it. Not the numbers of Result in event.proto.
- */
+/* In ascending order: a verdict satisfies every earlier one. The numbers differ from those of
+ * Result in event.proto. */
 #define POLICY_VERDICT_TABLE(X)                                                                \
     X(1, FAILED, "failed")                                                                     \
     X(2, INCONCLUSIVE, "inconclusive")                                                         \
@@ -92,7 +93,8 @@
     X(2, MAJOR, "major")                                                                       \
     X(3, SERIOUS, "serious")                                                                   \
     X(4, CRITICAL, "critical")
-/* Of the bases or the data sets, the worst one: from UNPINNED on it is not fine. */
+/* The status of a base or data set, from best to worst. UNPINNED and everything after it fails
+ * a BASE_OK or DATA_OK clause. */
 #define POLICY_INPUT_TABLE(X)                                                                  \
     X(1, FINE, "fine")                                                                         \
     X(2, ADVISORY, "advisory")                                                                 \
@@ -182,12 +184,12 @@ const char *policy_word_text(enum policy_word kind, uint32_t value);
 /* Bit n for every number n of the table below 32. */
 uint32_t policy_word_bits(enum policy_word kind);
 
-/* In policies the types of events have numbers of their own, from 0 on without a hole: their
+/* Policies number the event types separately, from 0 and without gaps; see
  * event_type_info.policy. */
 enum { POLICY_EVENTS_COUNT = EVENT_TYPES_COUNT };
 /* number < POLICY_EVENTS_COUNT */
 const struct event_type_info *policy_event(uint32_t number);
-/* What such events can be matched by: of enum event_fact. */
+/* The facts (enum event_fact) by which rules can match events of this type. */
 uint32_t policy_event_facts(uint32_t number);
 /* The number of a type of event. */
 uint32_t policy_event_of(enum event_type type);

@@ -1,9 +1,11 @@
-/* status - an answer about the present together with all that it rests on.
+/* status - Computes an eligibility answer and records the state entries that it reads, for
+ * status proofs.
  *
- * A node answers by its entries and notes which ones it was asked for. Who has only these, and
- * a proof that they are the ledger's, comes to the same answer by the same function
- * (tally/status.h). What the function asks for and the proof lacks is an error, never "there is
- * none". Thread-safe, with an arena of one's own. */
+ * A node answers from its own state and records each entry that the computation reads. A
+ * verifier that has only these entries, and a proof that they are in the ledger's state tree,
+ * runs the same function and gets the same answer (tally/status.h). If the function reads an
+ * entry that the proof lacks, the result is an error; the entry is never treated as absent.
+ * Thread-safe if each thread has its own arena. */
 #ifndef STATUS_STATUS_H
 #define STATUS_STATUS_H
 
@@ -14,11 +16,11 @@
 
 struct status_answer {
     struct eligibility eligibility;
-    uint64_t config_version, members_version; /* in force; that changed the members last */
+    uint64_t config_version, members_version; /* in force; of the last membership change */
     uint64_t policy_version;                  /* in force; 0: none is */
     struct tally_hash policy_digest;
 };
-/* The client's question as eligibility_answer() takes it, without a time. The root is zeros if
+/* Convert the client's question for eligibility_answer(), without a time. The root is zeros if
  * the client gave none, and the endpoint is ignored. The result borrows from `asked` and lives
  * in `arena`. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err status_question(const struct tally_question *asked,
@@ -31,17 +33,19 @@ TALLY_NODISCARD enum tally_err status_find(const struct entries *entries,
 /* Can the verdict or the warnings have changed by `now_ms`, even without a new record? */
 bool status_outdated(const struct status_answer *answer, uint64_t now_ms);
 
-/* Entries as others are shown them, and a note of each that was asked for. */
+/* The entries that were read, in the form in which a status proof contains them. */
 struct status_notes {
-    const struct entries *from; /* NULL: only what is noted is there */
+    const struct entries *from; /* NULL: only the entries in `items` are available */
     struct shown_entry items[PROOF_EXTRA_SHOWN_MAX];
     uint32_t count;
 };
-/* Errors of their get(), beside those of `from`: TALLY_E_PROOF (it is not noted),
- * TALLY_E_TOO_LARGE (too many were asked for). What is noted lives in the arena. */
+/* Return entries that record every read in `notes`; the recorded data lives in the arena.
+ * Besides the errors of `from`, their get() returns TALLY_E_PROOF (`from` is NULL and the entry
+ * is not in `items`) and TALLY_E_TOO_LARGE (too many entries were read). */
 struct entries status_entries(struct status_notes *notes, struct arena *arena,
                               struct tally_diag *diag);
-/* Their places in the map: notes->count leaves, ascending; NULL without memory. */
+/* Return the notes->count leaves of these entries in the state tree, in ascending order; NULL
+ * if memory runs out. */
 struct map_leaf *status_leaves(const struct status_notes *notes, struct arena *arena);
 
 #endif

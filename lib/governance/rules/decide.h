@@ -1,16 +1,16 @@
-/* decide - may this event be appended? The rules of the ledger, and the policy in force.
+/* decide - Decides whether an event is allowed, by the built-in rules and the policy in force.
  *
- * What it is    decide() is one pure function from facts, event and time to a verdict. The
- *               rooms of this folder look the facts up; `struct decide_X` is what room X tells.
- *               Without a policy in force a table of roles says who may append what; with one,
- *               the policy says so instead, and the other rules hold on: no policy can switch
- *               them off.
- * Never does    no look-up, no allocation, no clock: the same facts give the same verdict on
- *               every replica, today and in ten years.
- * Contract      The event passed batch_check and is authenticated: every signer's key is
- *               enrolled, and the actor signed with the meaning that the type requires; of an
- *               event without an actor, so many root keys as must sign together did.
- * Read first    rules.h for what a denial can say, then decide(). Thread-safe. */
+ * decide() is a pure, thread-safe function from the facts, the event and the time to a verdict.
+ * It does no look-up or allocation and reads no clock, so the same facts always give the same
+ * verdict on every replica. The other modules in this directory gather the facts, each into its
+ * own `struct decide_X`. rules.h lists the rules.
+ *
+ * If no policy is in force, a table of roles determines who may append each event type. A
+ * policy replaces that table, but it cannot disable the other built-in rules.
+ *
+ * The event must have passed batch_check() and be authenticated: every signer's key is
+ * enrolled, and the actor signed with the meaning that the event type requires. An event
+ * without an actor must be signed by the threshold number of root keys. */
 #ifndef GOVERN_DECIDE_H
 #define GOVERN_DECIDE_H
 
@@ -33,8 +33,8 @@
 enum { DECIDE_FAILED_MAX = RULES_MAX + POLICY_FAILED_MAX };
 _Static_assert((int)RULES_OF_POLICY == (int)POLICY_RULE_NO_PERMIT, "ids of rules");
 
-/* Everything a decision looks at beside the event itself. What an event's type does not need
- * stays zero. */
+/* Everything that a decision depends on besides the event itself. Fields that the event type
+ * does not need stay zero. */
 struct decide_facts {
     uint64_t index;      /* that the event's record will have */
     uint64_t time_ms;    /* of that record */
@@ -43,7 +43,7 @@ struct decide_facts {
     uint32_t actor_roles_count;
     const struct decide_ref *refs; /* event->refs_count of them */
     struct decide_subject subject; /* of the event's subject */
-    struct decide_subject parent;  /* what decide_parent() names */
+    struct decide_subject parent;  /* the subject that subject_parent() names */
     struct decide_subject base;    /* version.registered: the base model */
     struct decide_subject run; /* version.registered: the run that made it, if it names one */
     struct decide_key key;     /* key.*: the key it is about; key.rotated: the old one */
@@ -56,9 +56,9 @@ struct decide_facts {
     struct decide_objection objection;
     struct decide_stage stage; /* approval.*, stage.transitioned */
     struct decide_emergency emergency;
-    struct decide_erasure erasure;    /* erasure.*, hold.placed */
-    struct decide_deploy deploy;      /* alias.*, deployment.* but for deployment.observed */
-    bool results_full;                /* no result more about the subject's bytes can be kept */
+    struct decide_erasure erasure; /* erasure.*, hold.placed */
+    struct decide_deploy deploy;   /* alias.*, deployment.* but for deployment.observed */
+    bool results_full; /* no further result can be stored for the subject's artifact */
     struct decide_subject unit, site; /* principal.updated: what it names */
     bool responsible_known; /* principal.updated: it names a registered person, or none */
     struct decide_principal

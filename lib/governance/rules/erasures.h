@@ -1,6 +1,8 @@
-/* erasures - erasure.*, hold.*, retention.set, and holds on the subject of any event: what is
- * kept off the ledger, committed to by salted hashes, when it has to be destroyed, and when it
- * must not be. */
+/* erasures - Implements the rules for erasure.*, hold.* and retention.set events, and checks
+ * holds on the subject of any event.
+ *
+ * These events concern data that are stored outside the ledger and committed to by salted
+ * hashes. They determine when such data have to be destroyed and when they must be kept. */
 #ifndef GOVERN_ERASURES_H
 #define GOVERN_ERASURES_H
 
@@ -13,14 +15,15 @@ struct failures;
 struct govern;
 
 struct decide_erasure {
-    bool known;      /* erasure.requested: an event of this subject committed to all of it;
-                       * erasure.executed: the request is one of this subject, for all of it */
-    bool there;      /* none of it was destroyed before */
-    bool early;      /* for some of it the time in its commitment has not come */
+    /* erasure.requested: an event about this subject has all the commitments; erasure.executed:
+     * the request is about this subject and covers them all. */
+    bool known;
+    bool there;      /* none of the commitments is erased yet */
+    bool early;      /* the earliest erasure time of a commitment is in the future */
     bool held;       /* a hold covers the subject */
-    bool retained;   /* it is to be kept for longer */
-    bool holds_full; /* hold.placed: the scope has as many holds as one can have */
-    bool shorter;    /* retention.set: the subject is said to be kept for longer already */
+    bool retained;   /* a retention period covers the subject */
+    bool holds_full; /* hold.placed: the scope already has HOLDS_MAX holds */
+    bool shorter;    /* retention.set: the subject already has a longer retention period */
 };
 
 TALLY_NODISCARD enum tally_err erasures_gather(struct govern *govern, const struct event *event,

@@ -1,4 +1,4 @@
-/* failures - the rules that failed so far; what the files of decide() share. */
+/* failures - Collects the rules that have failed during one call of decide(). */
 #ifndef GOVERN_FAILURES_H
 #define GOVERN_FAILURES_H
 
@@ -6,7 +6,7 @@
 
 #include "governance/rules/decide.h"
 
-/* A set: the order of checks must not show in the leaf. */
+/* This is a set, so that the order of the checks cannot affect the record. */
 struct failures {
     bool any;
     bool failed[RULES_MAX];

@@ -1,14 +1,16 @@
-/* govern - who may do what: a ledger's rules at work, one event after the other.
+/* govern - Applies a ledger's rules to one event at a time.
  *
- * What it is    govern_gather() looks up what the rules ask about an event, decide() says which
- *               of them fail, govern_change() does what an allowed event changes. Each subject
- *               of governance has a room beside this file, with these three steps in it.
- * Never does    know where entries are kept, or what a record, a tree or a block is. The same
- *               entries, event, index and time give the same answer everywhere.
- * Floors        Rooms call down only: to what holds now (lib/governance/eligibility), and to
- *               what is kept (lib/governance/state).
- * Errors        As entries (governance/state/entry.h): the state is damaged, or the machine
- *               fails. Never what an event says. */
+ * There are three steps. govern_gather() looks up the facts that the rules need, decide()
+ * determines which rules fail, and govern_change() applies an allowed event to the state. Each
+ * area of governance has a module in this directory or below it that implements the three steps
+ * for its events.
+ *
+ * This code does not depend on how entries are stored, or on records, trees and blocks. The
+ * same entries, event, index and time give the same result everywhere. It calls only lower
+ * layers, such as lib/governance/eligibility and lib/governance/state.
+ *
+ * Errors are those of the entries (governance/state/entry.h): corrupt state or a failure of the
+ * machine. The content of an event never causes an error. */
 #ifndef GOVERN_GOVERN_H
 #define GOVERN_GOVERN_H
 
@@ -31,12 +33,12 @@ struct govern {
     struct in_force policy;  /* at that time */
 };
 
-/* What the policy is asked with. */
+/* The input of policy_decide(), and the storage that it points to. */
 struct facts_view {
     struct policy_view view;
     struct policy_person persons[POLICY_PERSONS_MAX];
-    const char *responsible[POLICY_PERSONS_MAX]; /* of each: who answers for it, or "" */
-    bool is_admin[POLICY_PERSONS_MAX];           /* of each: an admin of everything, now */
+    const char *responsible[POLICY_PERSONS_MAX]; /* each one's responsible person, or "" */
+    bool is_admin[POLICY_PERSONS_MAX];           /* whether each is an admin without a scope */
     struct policy_approval approvals[LIMIT_GENESIS_SIGNERS + REQUEST_APPROVALS_MAX];
     struct policy_field fields[POLICY_FIELDS_MAX];
     struct policy_result results[RESULTS_MAX];
@@ -45,51 +47,52 @@ struct facts_view {
 };
 _Static_assert((int)RESULTS_MAX == (int)POLICY_RESULTS_MAX, "a policy can look at all of them");
 
-/* What the policy learns of the version or run that an event uses, at feature level 4. */
+/* The facts that the policy sees about the version or run that an event uses, at feature level
+ * 4. */
 struct usage {
     bool known;
-    enum policy_input base, data; /* the worst of them; 0: there is none */
+    enum policy_input base, data; /* the worst status of each kind; 0: no such input */
     uint32_t states;              /* 1 << enum policy_state */
     uint8_t kind;                 /* VersionKind of an untraced version; otherwise 0 */
     uint8_t tier;                 /* of an approval: by assessments and other models; or 0 */
     struct names makers;          /* of an approval: of the weights */
 };
 
-/* What was looked up for one event. `facts` is all that decide() looks at; what stands beside
- * it says what an allowed event changes, and what a policy is asked with. Large: one for a
- * block, not on the stack of each call. */
+/* Everything that was looked up for one event. decide() reads only `facts`; the other fields
+ * are inputs for the policy, or are needed to apply an allowed event. The struct is large, so
+ * allocate one per block rather than on the stack. */
 struct facts {
     struct decide_facts facts;
     struct topic subject; /* of the event; all zeros when it is new */
     bool subject_found;
-    struct principal actor, target; /* target: the principal that the event speaks of */
+    struct principal actor, target; /* target: the principal that the event is about */
     struct ledger_key key;
     struct tally_hash key_id; /* key.*: which key it is about */
     struct bytes next_config; /* ledger.member_changed: encoded, when it is valid */
-    uint32_t next_member;     /* the same: id of who is added next, before the change */
+    uint32_t next_member;     /* ledger.member_changed: the next member id before the change */
     struct governance governance;
     struct doubts doubts;
-    struct basis *basis;         /* what the event rests on; NULL: nobody will ask */
-    struct parties parties;      /* whose event it is */
-    struct tally_hash actor_key; /* with which the actor signed in the sense of the type */
-    uint32_t result_place;       /* among those about the bytes that are judged */
+    struct basis *basis;         /* its authorisation chain; NULL if it will not be needed */
+    struct parties parties;      /* of the event */
+    struct tally_hash actor_key; /* that signed with the meaning that the type requires */
+    uint32_t result_place;       /* the number of the new result among those of its artifact */
 
-    struct registration registration; /* that it makes */
+    struct registration registration; /* that the event creates */
     struct usage usage;
     struct authority authority; /* of a finding, or of a pass that may clear one; else empty */
     struct ending override;     /* what an override does */
     bool overrides_failure;
 
     /* Feature levels 1 to 3: */
-    enum event_type objection; /* that it sets aside */
-    struct inputs inputs;      /* of the bytes that it puts to use */
-    struct inputs own; /* what begins: the same, as far as the house of its subject says so */
+    enum event_type objection; /* the type of the event that it overrides */
+    struct inputs inputs;      /* of the artifact that it uses */
+    struct inputs own; /* of a new run or version: only the inputs that its owner declares */
 
     struct request request; /* that it names, when there is one */
     enum { WITHDRAWS_VOTE, WITHDRAWS_REQUEST, WITHDRAWS_APPROVAL } withdraws;
     struct approval approvals[REQUEST_APPROVALS_MAX]; /* that it relies on */
     uint32_t approvals_count;
-    uint32_t approval_place;  /* approval.granted: that the request has for it */
+    uint32_t approval_place;  /* approval.granted: the vote's number in the request */
     struct stage stage;       /* of the version there, before the event */
     const char *version;      /* alias.*, deployment.*: which one it is about; NULL: none */
     struct bytes environment; /* deployment.*: that of the endpoint */
@@ -109,12 +112,12 @@ struct facts {
 TALLY_NODISCARD enum tally_err govern_open(struct govern *ret_govern);
 void govern_close(struct govern *govern);
 
-/* The policy that decides at govern->time_ms is in govern->policy, and all that the rules ask
- * about this event of an authentic batch in *ret_facts. */
+/* Load the policy in force at govern->time_ms into govern->policy, and gather the facts about
+ * this event into *ret_facts. The batch must be authenticated. */
 TALLY_NODISCARD enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
                                              const struct event *event,
                                              struct facts *ret_facts);
-/* The event was allowed. `facts` are those of the decision. */
+/* Apply an allowed event to the state. `facts` must be those of its decision. */
 TALLY_NODISCARD enum tally_err govern_change(struct govern *govern, const struct event *event,
                                              struct facts *facts);
 

@@ -1,5 +1,6 @@
-/* grounds - what a new record rests on: whose signatures, and what made those count. It is kept
- * as the record's basis, and read when a key is said to be stolen (doubt.h). */
+/* grounds - Computes the authorisation chain of a new record: its signatures, and the records
+ * that authorised its signers. The chain is stored (state/basis.h), and is read once a key has
+ * been reported as compromised (authority/doubt.h). */
 #ifndef GOVERN_GROUNDS_H
 #define GOVERN_GROUNDS_H
 
@@ -10,10 +11,11 @@ struct event;
 struct facts;
 struct govern;
 
-/* facts->basis; NULL when nobody will ask. Errors: as entries. */
+/* Set facts->basis, which is NULL if the chain will not be needed. Errors: those of the
+ * entries. */
 TALLY_NODISCARD enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
                                               const struct event *event, struct facts *facts);
-/* Store the basis of an allowed event. */
+/* Store the authorisation chain of an allowed event. */
 TALLY_NODISCARD enum tally_err grounds_change(const struct govern *govern,
                                               const struct event *event,
                                               const struct facts *facts);

@@ -1,4 +1,5 @@
-/* references - the events, the newest change and the bytes that an event says it builds on. */
+/* references - Checks what an event refers to: other events, the expected head of its subject,
+ * and the subject's artifact. */
 #ifndef GOVERN_REFERENCES_H
 #define GOVERN_REFERENCES_H
 
@@ -17,7 +18,7 @@ enum decide_ref_state { DECIDE_REF_ALLOWED, DECIDE_REF_DENIED, DECIDE_REF_UNKNOW
 struct decide_ref {
     enum decide_ref_state state;
     bool same_subject; /* it is about the subject of the event that refers to it */
-    bool retracted;    /* looked up for events that retract, only */
+    bool retracted;    /* looked up only for events that retract */
     enum event_type type;
 };
 

@@ -1,8 +1,8 @@
-/* rules - what an event can be denied for: one row for each rule.
+/* rules - Lists the built-in rules by which an event can be denied.
  *
- * decide() says which rules fail; denials, 'tally help rules' and docs/rules.md are made of the
- * rows. A number is part of the record of every denied event: neither number nor name is ever
- * given a second meaning. Thread-safe; static data. */
+ * decide() reports which rules fail. Denial messages, 'tally help rules' and docs/rules.md are
+ * generated from this table. Rule numbers are stored in the record of every denied event, so
+ * neither a number nor a name may ever be reused. Thread-safe; static data. */
 #ifndef GOVERN_RULES_H
 #define GOVERN_RULES_H
 
@@ -124,34 +124,34 @@ enum rule {
     RULE_ENDPOINT_LIMIT = 124,
 };
 enum {
-    RULES_MAX = 128, /* more than there are; numbers are below it */
-    /* Numbers from here on are those of the policy in force, this one saying that none of its
-     * rules permits the event. */
+    RULES_MAX = 128, /* an upper bound on the count and on the numbers of built-in rules */
+    /* This number means that no rule of the policy in force permits the event. Higher numbers
+     * are the ids of that policy's rules. */
     RULES_OF_POLICY = 1023,
 };
 
-/* What an attempt says of who made it. Commands ask the node first, and do not send what would
- * fail by slips alone. */
+/* The kind of a rule determines whether a denial is recorded. Commands check with the node
+ * first, and by default do not submit an event that would fail only preconditions. */
 enum rule_kind {
-    SLIP = 1,  /* another order, other words, or one signature more would do */
-    AUTHORITY, /* who tried it may not, or the bytes are bad: the attempt belongs on record */
+    SLIP = 1,  /* a precondition that the caller can fix, such as a missing signature */
+    AUTHORITY, /* the actor lacks authority or the artifact is blocked; always recorded */
 };
 
 struct rule_info {
     uint16_t number;
-    const char *name; /* "key_revoked": for people and JSON */
+    const char *name; /* such as "key_revoked"; used in messages and in JSON */
     enum rule_kind kind;
     const char *text;   /* completes the sentence "the event is denied because ..." */
     const char *when;   /* NULL in every row; `text` is the only description of a rule */
-    const char *remedy; /* what to do about it; NULL: that depends */
-    uint32_t since;     /* the feature level from which on it is asked; 0: always */
-    uint16_t unless[3]; /* when one of these fails, it is not asked; 0 ends them */
+    const char *remedy; /* how to fix it; NULL if there is no general remedy */
+    uint32_t since;     /* the first feature level at which it is checked; 0: all */
+    uint16_t unless[3]; /* it is not checked if one of these rules fails; ends at 0 */
 };
 
-/* All rules of the ledger by number, and behind them RULES_OF_POLICY. */
+/* Return all built-in rules in order of their numbers, followed by RULES_OF_POLICY. */
 const struct rule_info *rules_all(size_t *ret_count);
-/* Never NULL: there is a row for any rule of a policy, and one for numbers that no rule has (a
- * newer ledger's). */
+/* Never returns NULL. There is a generic row for the rules of a policy, and one for unknown
+ * numbers, which a newer ledger may use. */
 const struct rule_info *rule_info(uint16_t number);
 const char *rule_name(uint16_t number);
 

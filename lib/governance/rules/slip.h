@@ -1,14 +1,16 @@
-/* slip - was an event denied for slips alone (governance/rules/rules.h)? */
+/* slip - Determines whether a denial consists only of precondition failures
+ * (governance/rules/rules.h). */
 #ifndef GOVERN_SLIP_H
 #define GOVERN_SLIP_H
 
 #include "base/arena.h"
 #include "governance/rules/decide.h"
 
-/* Of a denial and the facts that it was decided by. Of a policy's rules these are slips: votes,
- * evidence, inputs, fields or a delay that are missing, and a version that is not as far yet.
- * No slips are a role that the actor does not have, a rule that forbids, a failed result, and
- * bytes, bases or data that are bad. Errors: TALLY_E_NO_MEMORY. */
+/* `facts` must be those from which `verdict` was decided. For the rules of a policy, these are
+ * precondition failures: missing votes, evidence, inputs or fields, a delay that is not over,
+ * and a version that has not reached the required state. These are not: a missing role, a
+ * forbid rule, a failed result, an open incident or emergency, and a blocked artifact, base or
+ * data set. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err slip_alone(const struct decide_facts *facts,
                                           const struct decide_verdict *verdict,
                                           struct arena *arena, bool *ret_slip);

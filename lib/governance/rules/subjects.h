@@ -1,5 +1,5 @@
-/* subjects - what every event is about: is it registered, has it ended, what does it belong to;
- * and what is known of it afterwards. */
+/* subjects - Implements the rules about an event's subject (whether it and its parent are
+ * registered or have ended), and updates the subject's state after an allowed event. */
 #ifndef GOVERN_SUBJECTS_H
 #define GOVERN_SUBJECTS_H
 
@@ -14,7 +14,7 @@ struct failures;
 struct govern;
 struct topic;
 
-/* What the ledger knows of a subject, as far as decisions go. */
+/* The facts about a subject that decisions need. */
 struct decide_subject {
     bool has_head; /* an allowed event changed it */
     struct tally_hash head;
@@ -22,27 +22,28 @@ struct decide_subject {
     bool ended;                      /* archived, closed, completed, failed, retired, revoked */
     bool failed;                     /* ended without a result */
     struct tally_hash registration;  /* event hash */
-    struct tally_hash manifest_root; /* of a run: its output; zeros when it has no bytes */
+    struct tally_hash manifest_root; /* for a run, its output; zeros if it has no artifact */
 };
 
-/* The subject that must be registered for this event beside its own: the model of a version or
- * run or request, the organisation of a unit, the environment of an endpoint, ... False when it
- * has none. */
+/* Find the parent subject that must be registered for this event, such as the model of a
+ * version, run or request, the organisation of a unit, or the environment of an endpoint.
+ * Returns false if there is none. */
 bool subject_parent(const struct event *event, char ret_path[LIMIT_SUBJECT_SIZE + 1]);
-/* The run that made the version which is registered. False when it names none. */
+/* Find the run that produced the version being registered. Returns false if the event names
+ * none. */
 bool subject_run(const struct event *event, char ret_path[LIMIT_SUBJECT_SIZE + 1]);
 /* Is environment/<name> registered? */
 TALLY_NODISCARD enum tally_err subject_environment(const struct entries *entries,
                                                    const char *name, bool *ret_known);
 
-/* The subject, and what the event names beside it. */
+/* Look up the event's subject and the other subjects that it names. */
 TALLY_NODISCARD enum tally_err subjects_gather(const struct entries *entries,
                                                const struct event *event, struct facts *facts);
 void subjects_decide(const struct decide_facts *facts, const struct event *event,
                      struct failures *failures);
-/* What an allowed event makes of its subject, ... */
+/* Apply an allowed event to its subject's struct topic. */
 void subjects_change_topic(const struct event *event, uint64_t index, struct topic *subject);
-/* ... and what else is known of it from now on. */
+/* Store the other facts that an allowed event establishes about its subject. */
 TALLY_NODISCARD enum tally_err subjects_change(struct govern *govern, const struct event *event,
                                                struct facts *facts);
 

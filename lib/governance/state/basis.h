@@ -1,10 +1,11 @@
-/* basis - what records rest on, and which keys were stolen, as it is kept (entry.h). What
- * follows from it: doubt.h.
+/* basis - Stores the authorisation chain of each record, and the start of each key compromise
+ * (entry.h). authority/doubt.h explains how they are used.
  *
  *   key               value
  *   'y' record u64    struct basis
  *   'Y' record u64    struct basis of a release from quarantine below feature level 4
- *   'y' line u32      u64: the first record that a stolen key of this line may have signed */
+ *   'y' line u32      u64: the first record that a compromised key of this rotation chain
+ *                     may have signed */
 #ifndef ENTRY_BASIS_H
 #define ENTRY_BASIS_H
 
@@ -12,12 +13,12 @@
 
 enum { BASIS_MAX = 256 };
 struct basis_item {
-    uint32_t line;  /* of a key: struct ledger_key */
-    uint64_t index; /* the newest record that it signed and on which this one rests */
+    uint32_t line;  /* a key rotation chain; see struct ledger_key */
+    uint64_t index; /* the newest record that it signed and that this record depends on */
 };
 struct basis {
     uint32_t count;
-    struct basis_item items[BASIS_MAX]; /* by line, each once */
+    struct basis_item items[BASIS_MAX]; /* sorted by `line`, without duplicates */
 };
 /* Empty for records that have none, such as genesis. */
 TALLY_NODISCARD enum tally_err basis_get(const struct entries *entries, uint64_t index,
@@ -34,7 +35,8 @@ TALLY_NODISCARD enum tally_err basis_of_early_release_put(const struct entries *
                                                           uint64_t index,
                                                           const struct basis *basis);
 
-/* Since which record the keys of this line are said to be stolen; UINT64_MAX: they are not. */
+/* Read the record from which the keys of this rotation chain count as compromised; UINT64_MAX
+ * if they do not. */
 TALLY_NODISCARD enum tally_err theft_get(const struct entries *entries, uint32_t line,
                                          uint64_t *ret_since);
 TALLY_NODISCARD enum tally_err theft_put(const struct entries *entries, uint32_t line,

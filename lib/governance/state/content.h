@@ -1,5 +1,5 @@
-/* content - stored state: everything that is recorded about some weights or data, under any
- * name (entry.h).
+/* content - Stores everything that is recorded about a set of weights or data, under any name
+ * (entry.h).
  *
  * A content key is a manifest root, or is derived from a weight digest by content_key().
  *
@@ -46,7 +46,7 @@ TALLY_NODISCARD enum tally_err content_put(const struct entries *entries,
                                            const struct tally_hash *key,
                                            const struct content *content);
 
-/* What makes two results results of the same test. */
+/* The identity of a test. Two results are of the same test if these fields are equal. */
 struct test {
     uint8_t kind;             /* enum policy_evidence_kind */
     const char *suite;        /* "" for an attestation */

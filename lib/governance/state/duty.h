@@ -1,21 +1,21 @@
-/* duty - emergencies and their reviews, holds, retention and what has to be destroyed, as it is
- * kept (entry.h).
+/* duty - Stores emergencies and their reviews, holds, retention periods and erasure commitments
+ * (entry.h).
  *
  *   key                        value
  *   'h' opening (event hash)   struct emergency
- *   'h' environment, 0         struct watch: what is open there, and what waits for a review
- *   'u' event hash             struct commitment, one after the other: those of that event
- *   'u' event hash, 1          of an erasure.requested: the event whose commitments it means
+ *   'h' environment, 0         struct watch: its open and unreviewed emergencies
+ *   'u' event hash             array of struct commitment: the commitments of that event
+ *   'u' event hash, 1          for an erasure.requested: the event whose commitments it names
  *   'o' scope                  struct hold_list: the holds on exactly this scope
  *   'o' 0, hold                the scope of that hold
- *   'o' 1, subject             u64: what is committed to below it is kept until then */
+ *   'o' 1, subject             u64: end of the retention period for it and all below it */
 #ifndef ENTRY_DUTY_H
 #define ENTRY_DUTY_H
 
 #include "governance/state/people.h"
 
 struct emergency {
-    uint64_t list; /* of the incident's topic */
+    uint64_t list; /* list number of the incident's struct topic */
     uint32_t actions, uses, uses_max;
     uint64_t expires_ms, review_due_ms;
     bool closed, reviewed;
@@ -32,7 +32,7 @@ TALLY_NODISCARD enum tally_err emergency_put(const struct entries *entries,
 
 enum { WATCH_MAX = 4 };
 struct watch {
-    uint32_t count; /* of those not reviewed; the last one may be open */
+    uint32_t count; /* unreviewed emergencies; the last one may be open */
     struct tally_hash openings[WATCH_MAX];
 };
 TALLY_NODISCARD enum tally_err watch_get(const struct entries *entries, const char *environment,
@@ -45,7 +45,7 @@ struct commitment {
     uint64_t erase_not_before_ms;
     bool erased;
 };
-/* Those of an event, in the arena; *ret_items is NULL when it has none. */
+/* Read the commitments of an event into the arena; *ret_items is NULL if it has none. */
 TALLY_NODISCARD enum tally_err commitments_get(const struct entries *entries,
                                                const struct tally_hash *event,
                                                struct commitment **ret_items,
@@ -53,7 +53,8 @@ TALLY_NODISCARD enum tally_err commitments_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err commitments_put(const struct entries *entries,
                                                const struct tally_hash *event,
                                                const struct commitment *items, uint32_t count);
-/* The event whose commitments an erasure.requested means; zeros: there is no such request. */
+/* Read the event whose commitments an erasure.requested names; zeros if there is no such
+ * request. */
 TALLY_NODISCARD enum tally_err erasure_get(const struct entries *entries,
                                            const struct tally_hash *request,
                                            struct tally_hash *ret_target);
@@ -79,7 +80,7 @@ TALLY_NODISCARD enum tally_err hold_scope_get(const struct entries *entries, con
 TALLY_NODISCARD enum tally_err hold_scope_put(const struct entries *entries, const char *hold,
                                               const char *scope);
 
-/* 0: nothing was said. */
+/* *ret_until_ms is 0 if no retention period was set. */
 TALLY_NODISCARD enum tally_err retention_get(const struct entries *entries, struct bytes path,
                                              uint64_t *ret_until_ms);
 TALLY_NODISCARD enum tally_err retention_put(const struct entries *entries, const char *path,

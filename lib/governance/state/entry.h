@@ -1,16 +1,16 @@
-/* entry - what a ledger keeps of who may do what: a value for each key.
+/* entry - Defines the key-value interface to a ledger's governance state.
  *
- * What it is    Rules read and change this state through `struct entries` alone. So the same
- *               rules run in a node, in an audit, and wherever else somebody can say what the
- *               value of a key is. The other files of lib/governance/state know the keys and
- *               the bytes of the values: a struct, how to get one, how to put one.
- * Never does    decide anything.
- * Errors        of every function in lib/governance/state, if it does not say more:
- *               TALLY_E_CORRUPT (a value that was never written so), TALLY_E_IO,
- *               TALLY_E_NO_MEMORY. That there is no value is no error: what is asked for is
- *               then zeros, or *ret_found false.
- * Ownership     What a struct borrows lives in entries->arena.
- * Bytes         Numbers are big-endian. One letter begins each key of ENTRY_STATE:
+ * The rules read and change the state only through `struct entries`. The same rules therefore
+ * run in a node, in an audit, and on any other source of values. The other files of
+ * lib/governance/state define the keys and the encodings of the values, each with a struct and
+ * functions to get and put it. None of them makes decisions.
+ *
+ * Errors     Unless it documents others, every function in lib/governance/state can return
+ *            TALLY_E_CORRUPT (a value with an invalid encoding), TALLY_E_IO and
+ *            TALLY_E_NO_MEMORY. A missing value is not an error: the result is then zeros, or
+ *            *ret_found is false.
+ * Ownership  Pointers in a decoded struct refer to entries->arena.
+ * Encoding   Numbers are big-endian. Each key of ENTRY_STATE begins with one letter:
  *
  *   B I N O        registration.h     what subjects were registered with
  *   F P W          content.h          findings about weights and data, and passes
@@ -18,16 +18,16 @@
  *   U d j          serving.h          endpoints, aliases, and since when artifacts serve
  *   c q V x X      stage.h            requests, votes, stages
  *   e i m r s t w  subject.h          subjects, types, events
- *   g              governance.h       what counts for all events, and policies
+ *   g              governance.h       ledger-wide state, and policies
  *   h o u          duty.h             emergencies, holds, retention, commitments
- *   k p z Z        people.h           keys, principals, who has a role
+ *   k p z Z        people.h           keys, principals, role rosters
  *   v              results.h          results about artifacts
- *   y Y            basis.h            what records rest on
+ *   y Y            basis.h            authorisation chains and key compromises
  *   a b l n        legacy/mark.h      findings and lineage at feature levels 1 to 3
  *   f              legacy/weights.h   weights at feature level 3
  *
- * The entries of level 4 are kept at every level, so that an upgrade only changes the rules.
- * shown.h says which entries a status proof can contain. */
+ * The entries of level 4 are maintained at every level, so that an upgrade only changes the
+ * rules. shown.h defines which entries a status proof can contain. */
 #ifndef ENTRY_ENTRY_H
 #define ENTRY_ENTRY_H
 
@@ -43,9 +43,9 @@
 #include "base/limits.h"
 
 enum entry_family {
-    ENTRY_STATE,  /* who may do what */
-    ENTRY_META,   /* who this ledger is: member.h */
-    ENTRY_RECORD, /* where records are; no rule asks for it */
+    ENTRY_STATE,  /* the governance state */
+    ENTRY_META,   /* the ledger's identity and members: member.h */
+    ENTRY_RECORD, /* the locations of records; no rule reads them */
 };
 
 struct entry_key {
@@ -56,28 +56,30 @@ struct entry_key {
 
 struct topic; /* subject.h */
 
-/* All entries as they are now. */
+/* Access to the current state. */
 struct entries {
-    /* The value, copied into `arena`; its data is NULL when there is none. */
+    /* Copy the value into `arena`. Its data is NULL if the key is absent. */
     enum tally_err (*get)(void *context, const struct entry_key *key, struct arena *arena,
                           struct bytes *ret_value, struct tally_diag *diag);
-    /* This is the value from now on, also for the next get. Both are copied. NULL: these
-     * entries are only read. */
+    /* Store a value, which the next get() sees. The key and the value are copied. NULL if these
+     * entries are read-only. */
     enum tally_err (*put)(void *context, const struct entry_key *key, struct bytes value);
-    /* A subject that is at hand decoded, as a short cut; NULL: get() gives its value. */
+    /* An optional fast path that returns a subject's state already decoded. If it is NULL,
+     * get() is used. */
     enum tally_err (*subject)(void *context, const struct entry_key *key, bool *ret_found,
                               struct topic *ret_topic, struct tally_diag *diag);
     void *context;
     struct arena *arena;
-    struct tally_diag *diag; /* says what is damaged; may be NULL */
+    struct tally_diag *diag; /* receives the name of a corrupt value; may be NULL */
 };
 
-/* `data` behind a letter. */
+/* Build a key from a letter followed by `data`. */
 void entry_key_make(char letter, const void *data, size_t size, struct entry_key *ret_key);
-/* The same, and a number of `number_size` bytes behind it. */
+/* The same, followed by a number of `number_size` bytes. */
 void entry_key_numbered(char letter, const void *data, size_t size, uint64_t number,
                         size_t number_size, struct entry_key *ret_key);
-/* Parts with a zero byte between them: none has one, so that no two lists make one key. */
+/* Build a key from parts separated by zero bytes. No part contains a zero byte, so different
+ * lists give different keys. */
 void entry_key_parts(char letter, const struct bytes *parts, size_t count,
                      struct entry_key *ret_key);
 /* A key of ENTRY_META. */
@@ -88,25 +90,25 @@ TALLY_NODISCARD enum tally_err entry_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err entry_put(const struct entries *entries,
                                          const struct entry_key *key, struct bytes value);
 
-/* Decode a value; false: it was never written so. */
+/* Decode a value. Returns false if its encoding is invalid. */
 typedef bool entry_decode(struct bytes value, void *ret);
-/* The value as `decode` gives it; *ret stays as it is when there is none. `what` names it,
- * should it be damaged. ret_found may be NULL. */
+/* Read a value and decode it into *ret, which is unchanged if the key is absent. `what` names
+ * the value in the diagnostic if it is corrupt. ret_found may be NULL. */
 TALLY_NODISCARD enum tally_err entry_read(const struct entries *entries,
                                           const struct entry_key *key, const char *what,
                                           entry_decode *decode, void *ret, bool *ret_found);
-/* One that is a number of 8 bytes, or a hash. */
+/* Decoders for an 8-byte number and for a hash. */
 entry_decode entry_decode_number, entry_decode_hash;
 TALLY_NODISCARD enum tally_err entry_put_number(const struct entries *entries,
                                                 const struct entry_key *key, uint64_t number);
-/* TALLY_E_CORRUPT: "the stored <what> does not decode". */
+/* Set the diagnostic to "the stored <what> is corrupt ..." and return TALLY_E_CORRUPT. */
 TALLY_NODISCARD enum tally_err entry_damaged(const struct entries *entries, const char *what);
 
-/* A text in a value: its size in u16 before it. */
+/* Encode and decode a string that is prefixed with its size as a u16. */
 void entry_text_put(struct bytes_writer *writer, struct bytes text);
 struct bytes entry_text_get(struct bytes_reader *reader);
 
-/* Nothing of NULL. */
+/* The bytes of a string; empty for NULL. */
 static inline struct bytes text_bytes(const char *text)
 {
     return text == NULL ? bytes_of("", 0) : bytes_of(text, strlen(text));

@@ -1,5 +1,6 @@
-/* finding - a stored fact that speaks against some weights or data, and who had the authority
- * to record it. Lists of findings are parts of other entries (content.h, registration.h). */
+/* finding - Defines a finding: a stored adverse fact about weights or data, with the authority
+ * of its signers. Lists of findings are stored inside other entries (content.h,
+ * registration.h). */
 #ifndef GOVERNANCE_STATE_FINDING_H
 #define GOVERNANCE_STATE_FINDING_H
 

@@ -1,11 +1,11 @@
-/* member - who this ledger is: its name, its members, its root keys, as they are kept (entry.h)
- * in ENTRY_META.
+/* member - Stores the ledger's identity, cluster configuration and root keys, in ENTRY_META
+ * (entry.h).
  *
  *   key             value
  *   "identity"      ledger id (32), name size u8, name, encoded Config in force
  *   "former"        the encoded Config before that one
- *   "pending"       waits u8, authorising record u64, encoded Config
- *   "next_member"   u32; absent: nobody came or went, one above the highest
+ *   "pending"       is pending u8, authorising record u64, encoded Config
+ *   "next_member"   u32; absent until the members change, then use the highest id plus one
  *   "root"          threshold u8, count u8, the root keys (32 each), the event that set them */
 #ifndef ENTRY_MEMBER_H
 #define ENTRY_MEMBER_H
@@ -28,14 +28,14 @@ TALLY_NODISCARD enum tally_err former_config_get(const struct entries *entries,
                                                  struct bytes *ret_config);
 TALLY_NODISCARD enum tally_err former_config_put(const struct entries *entries,
                                                  struct bytes config);
-/* The Config that an event authorised, that of record *ret_index, and that is not in force yet.
- * Size 0: none. */
+/* Read the Config that record *ret_index authorised and that is not in force yet. Its size is 0
+ * if there is none. */
 TALLY_NODISCARD enum tally_err pending_config_get(const struct entries *entries,
                                                   struct bytes *ret_config,
                                                   uint64_t *ret_index);
 TALLY_NODISCARD enum tally_err pending_config_put(const struct entries *entries,
                                                   struct bytes config, uint64_t index);
-/* The id that the next new member gets: *ret_id stays as it is when none was kept. */
+/* Read the id for the next new member. *ret_id is unchanged if none is stored. */
 TALLY_NODISCARD enum tally_err next_member_get(const struct entries *entries, uint32_t *ret_id);
 TALLY_NODISCARD enum tally_err next_member_put(const struct entries *entries, uint32_t id);
 

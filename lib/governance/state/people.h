@@ -1,4 +1,4 @@
-/* people - principals, their keys, and who has which role, as they are kept (entry.h).
+/* people - Stores principals, their keys and their roles (entry.h).
  *
  *   key            value
  *   'k' key id     struct ledger_key
@@ -15,19 +15,19 @@ enum { PRINCIPAL_ROLES_MAX = 64, PRINCIPAL_PREFIX_SIZE = 10 /* "principal/" */ }
 
 /* A role that a principal has. */
 struct held_role {
-    enum role role;         /* ROLE_NONE: a name that means nothing at this feature level */
+    enum role role;         /* ROLE_NONE if the name is not a built-in role */
     struct bytes name;      /* as granted */
     struct bytes scope;     /* subject prefix in whole segments; empty: everything */
     uint64_t expires_ms;    /* ledger time; 0: never */
-    uint64_t granted_index; /* the record that did it last */
+    uint64_t granted_index; /* the record of the latest grant */
 };
 
 struct principal {
     uint64_t registered_index, updated_index,
         reinstated_index;                 /* records; 0: genesis, or none */
     uint8_t kind;                         /* PrincipalKind */
-    bool suspended, had_key;              /* had_key: some key spoke for it once */
-    struct tally_hash suspension;         /* the last event that did it; zeros: none ever did */
+    bool suspended, had_key;              /* had_key: a key was enrolled for it once */
+    struct tally_hash suspension;         /* the latest suspension event; zeros: none */
     struct bytes unit, site, responsible; /* subjects, empty: none */
     uint32_t keys_count;
     struct tally_hash keys[LIMIT_PRINCIPAL_KEYS]; /* ids of those that are not revoked */
@@ -41,8 +41,9 @@ TALLY_NODISCARD enum tally_err principal_get(const struct entries *entries, cons
 TALLY_NODISCARD enum tally_err principal_put(const struct entries *entries, const char *subject,
                                              const struct principal *principal);
 
-/* Since which record has it had this role without a break? 0: since genesis, or it never had
- * it. What a vote rests on must not have been away meanwhile. */
+/* Read the record since which the principal has held this role without interruption; 0 if it
+ * has held it since genesis or never held it. A vote counts only if the voter has held the role
+ * ever since. */
 TALLY_NODISCARD enum tally_err role_since_get(const struct entries *entries,
                                               struct bytes principal,
                                               const struct held_role *role,
@@ -55,10 +56,10 @@ TALLY_NODISCARD enum tally_err role_since_put(const struct entries *entries,
 struct ledger_key {
     uint8_t public_key[32];
     char principal[LIMIT_SUBJECT_SIZE + 1];
-    uint32_t line; /* its number; the key that takes its place by rotation has the same */
+    uint32_t line; /* its key rotation chain; a replacement key inherits the number */
     uint64_t enrolled_index;
     bool revoked;
-    bool rotated; /* and so it was revoked: what it signed before counts on */
+    bool rotated; /* revoked by rotation; its earlier signatures still count */
     uint64_t revoked_index;
 };
 
@@ -67,19 +68,19 @@ TALLY_NODISCARD enum tally_err key_get(const struct entries *entries, const uint
 TALLY_NODISCARD enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
                                        const struct ledger_key *key);
 
-/* Persons who have a role where policies are. */
+/* The people who hold a role with a scope that covers policies. */
 enum { ROSTER_MAX = 64 };
 struct roster {
     uint32_t count;
-    struct bytes persons[ROSTER_MAX]; /* principal/<id>; the last ones who got the role */
+    struct bytes persons[ROSTER_MAX]; /* principal/<id>; the most recent grantees */
 };
 TALLY_NODISCARD enum tally_err roster_get(const struct entries *entries, struct bytes role,
                                           struct roster *ret_roster);
 TALLY_NODISCARD enum tally_err roster_put(const struct entries *entries, struct bytes role,
                                           const struct roster *roster);
 
-/* Who did something: its actor first, then on whose behalf, and who signed for it with meaning
- * responsibility. Each once. A part of other values. */
+/* The parties of an event, without duplicates: its actor, then the principal on whose behalf it
+ * acts, then those who signed with the meaning `responsibility`. Stored inside other values. */
 enum { PARTIES_MAX = LIMIT_EVENT_SIGNERS };
 struct parties {
     uint32_t count;
@@ -87,7 +88,7 @@ struct parties {
 };
 enum { PARTIES_SIZE_MAX = 1 + PARTIES_MAX * (2 + LIMIT_SUBJECT_SIZE) };
 void parties_encode(struct bytes_writer *writer, const struct parties *parties);
-/* More of them than there can be make the reader bad. */
+/* A count above PARTIES_MAX puts the reader into its error state. */
 void parties_decode(struct bytes_reader *reader, struct parties *ret_parties);
 
 #endif

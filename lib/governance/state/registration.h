@@ -1,4 +1,5 @@
-/* registration - stored state: what subjects were registered with (entry.h).
+/* registration - Stores the artifact, weights and inputs with which each subject was registered
+ * (entry.h).
  *
  *   key              value
  *   'O' path         struct registration of a base, data set, version or run
@@ -12,7 +13,7 @@
 
 enum { REGISTRATION_MERGE = 3, REGISTRATION_QUANTISED = 4 }; /* of VersionKind */
 
-/* It never changes. Strings are never NULL. */
+/* A registration is immutable. Strings are never NULL. */
 struct registration {
     uint64_t index;         /* of its record; 0: the subject is not registered */
     uint8_t kind;           /* VersionKind of a version; otherwise 0 */
@@ -21,7 +22,7 @@ struct registration {
      * attach to the first `own_count` of them. */
     struct hashes keys;
     uint32_t own_count;
-    struct names inputs; /* that it and its run name; those of a version begin with its base */
+    struct names inputs; /* named by it and its run; a version's base comes first */
 };
 TALLY_NODISCARD enum tally_err registration_get(const struct entries *entries, const char *path,
                                                 struct registration *ret_registration);
@@ -45,7 +46,7 @@ TALLY_NODISCARD enum tally_err registered_path_put(const struct entries *entries
                                                    const struct tally_hash *event,
                                                    const char *path);
 
-/* What an answer needs to know of the model and the environment around a version. */
+/* The facts about a version's model or environment that an eligibility answer needs. */
 struct setting {
     uint8_t grade; /* RiskTier of a model, EnvironmentKind of an environment; 0: unknown */
     struct findings incidents; /* open ones that are about it */
@@ -54,7 +55,7 @@ TALLY_NODISCARD enum tally_err setting_get(const struct entries *entries, const 
                                            struct setting *ret_setting);
 TALLY_NODISCARD enum tally_err setting_put(const struct entries *entries, const char *path,
                                            const struct setting *setting);
-/* That of the environment with this name. */
+/* Read the setting of the environment with this name. */
 TALLY_NODISCARD enum tally_err setting_of_environment(const struct entries *entries,
                                                       struct bytes name,
                                                       struct setting *ret_setting);

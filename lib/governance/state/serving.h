@@ -1,4 +1,5 @@
-/* serving - stored state: what endpoints and aliases serve, and since when (entry.h).
+/* serving - Stores the artifacts that endpoints and aliases serve, and when each began to serve
+ * (entry.h).
  *
  *   key                                  value
  *   'd' endpoint                         struct endpoint

@@ -1,14 +1,15 @@
-/* stage - requests, approvals and stages, as they are kept (entry.h).
+/* stage - Stores approval requests, votes, and the stage of each version in each environment
+ * (entry.h).
  *
  *   key                                  value
  *   'q' request (event hash)             struct request
  *   'q' request, number u16              struct approval
  *   'c' approval (event hash)            the request (32), number u16
  *   'x' version, 0, environment          struct stage
- *   'x' 0, manifest root, environment    the version with these bytes that was approved there
- *                                        last
- *   'X' version, 0, environment          the one that was approved with these bytes before it
- *   'V' version, 0, environment          struct consent: by whom, and on what grounds */
+ *   'x' 0, manifest root, environment    the version with this artifact that was approved
+ *                                        there last
+ *   'X' version, 0, environment          the version with this artifact approved before it
+ *   'V' version, 0, environment          struct consent: the votes and the evidence */
 #ifndef ENTRY_STAGE_H
 #define ENTRY_STAGE_H
 
@@ -16,10 +17,10 @@
 
 enum request_state { REQUEST_OPEN, REQUEST_REJECTED, REQUEST_WITHDRAWN, REQUEST_DONE };
 
-/* What approvers are asked for; all of it is bound by their approvals. */
+/* An approval request. A vote for it commits to all of these fields. */
 struct request {
     enum request_state state;
-    uint64_t list; /* of its subject's topic: equal ones mean equal subjects */
+    uint64_t list; /* list number of its subject, which identifies the subject */
     uint64_t time_ms, expires_ms;
     struct tally_hash manifest_root, policy_digest; /* zeros: no policy was in force */
     struct bytes environment;
@@ -42,12 +43,11 @@ struct approval {
     uint64_t time_ms, index;
     struct bytes by; /* principal/<id> */
 };
-/* Number `number` of a request. TALLY_E_CORRUPT also when there is none. */
+/* Read vote `number` of a request. A missing vote is TALLY_E_CORRUPT. */
 TALLY_NODISCARD enum tally_err approval_at(const struct entries *entries,
                                            const struct tally_hash *request, uint32_t number,
                                            struct approval *ret_approval);
-/* What stands in the place of the approval that an event gave: that one, or a newer one by the
- * same person. */
+/* Read the vote that this event cast or, if the same person voted again, the newer vote. */
 TALLY_NODISCARD enum tally_err approval_get(const struct entries *entries,
                                             const struct tally_hash *event, bool *ret_found,
                                             struct tally_hash *ret_request,
@@ -72,11 +72,11 @@ TALLY_NODISCARD enum tally_err stage_get(const struct entries *entries, const ch
                                          struct bytes environment, struct stage *ret_stage);
 TALLY_NODISCARD enum tally_err stage_put(const struct entries *entries, const char *version,
                                          struct bytes environment, const struct stage *stage);
-/* One that a scan of the entries found; version and environment borrow from its key. False: it
- * was never written so. */
+/* Decode a stage entry found by a scan. The version and the environment borrow from `key`.
+ * Returns false if the encoding is invalid. */
 bool stage_read(struct bytes key, struct bytes value, struct bytes *ret_version,
                 struct bytes *ret_environment, struct stage *ret_stage);
-/* What stood in the request when it was carried out: all that an approval rests on. */
+/* The votes and the evidence of a request at the time of the promotion. */
 struct consent {
     uint32_t votes_count, evidence_count;
     struct vote {
@@ -86,14 +86,15 @@ struct consent {
     } votes[REQUEST_APPROVALS_MAX];
     const struct tally_hash *evidence; /* events */
 };
-/* Zeros when no request was carried out. */
+/* Zeros if the version was never promoted through a request. */
 TALLY_NODISCARD enum tally_err consent_get(const struct entries *entries, const char *version,
                                            struct bytes environment,
                                            struct consent *ret_consent);
 TALLY_NODISCARD enum tally_err consent_put(const struct entries *entries, const char *version,
                                            struct bytes environment,
                                            const struct consent *consent);
-/* The version with these bytes that was approved there last; data is NULL: none was. */
+/* Read the version with this artifact that was approved in the environment last; its data is
+ * NULL if there is none. */
 TALLY_NODISCARD enum tally_err approved_get(const struct entries *entries,
                                             const struct tally_hash *root,
                                             struct bytes environment,
@@ -101,7 +102,8 @@ TALLY_NODISCARD enum tally_err approved_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err approved_put(const struct entries *entries,
                                             const struct tally_hash *root,
                                             struct bytes environment, const char *version);
-/* And the one before a version that approved_get() or this gave. */
+/* Read the version that was approved before one returned by approved_get() or by this
+ * function. */
 TALLY_NODISCARD enum tally_err approved_before(const struct entries *entries,
                                                struct bytes version, struct bytes environment,
                                                struct bytes *ret_version);

@@ -1,4 +1,4 @@
-/* subject - subjects and their events, as they are kept (entry.h).
+/* subject - Stores the state of each subject, and the indexes of events (entry.h).
  *
  *   key                            value
  *   's' path                       struct topic
@@ -9,12 +9,15 @@
  *   'i' event id (16), actor id    u64: the record that used the event id
  *   'm' actor id                   the largest event id (16) that the actor used
  *
- * Lists. Each path and each type has a list of the records of its events (allowed or denied;
- * not Void), ascending: an event on model/m/version/1 stands in the lists of model, model/m,
- * model/m/version and model/m/version/1. So "a subject and all below it" is one list, and a
- * start is found by bisection. Its newest entries are in the topic itself; each LIST_CHUNK of
- * them become one value of node/ledger. (One key for each entry made half of all puts.) Readers
- * get chunks by number, and the topic holds the count, so that a lost one shows. */
+ * Each path and each event type has an ascending list of the records of its events (allowed or
+ * denied, but not Void). An event about model/m/version/1 is in the lists of model, model/m,
+ * model/m/version and model/m/version/1. A subject and everything below it is therefore one
+ * list, in which binary search finds a starting point.
+ *
+ * The newest items of a list are stored in its struct topic. node/ledger stores every full
+ * group of LIST_CHUNK items as one value, because one key per item would account for half of
+ * all writes. Readers fetch chunks by number, and the topic holds the count, so a missing chunk
+ * is detected. */
 #ifndef ENTRY_SUBJECT_H
 #define ENTRY_SUBJECT_H
 
@@ -22,18 +25,18 @@
 
 enum { LIST_CHUNK = 16, LIST_ENTRY_SIZE = 10, LIST_CHUNK_SIZE = LIST_CHUNK * LIST_ENTRY_SIZE };
 
-/* A path or an event type: its list, and for a subject its state. */
+/* The record list of a path or an event type and, for a subject, its state. */
 struct topic {
-    uint64_t list, count;          /* number of its list, entries in it */
+    uint64_t list, count;          /* the list's number, and its length */
     uint8_t tail[LIST_CHUNK_SIZE]; /* the last count % LIST_CHUNK of them, encoded */
     uint64_t events;               /* allowed events that name exactly this subject */
-    uint64_t records;              /* the same with denied ones, and ... */
-    struct tally_hash story;       /* ... SHA-256(story before || leaf hash) over them */
+    uint64_t records;              /* the same, including denied events */
+    struct tally_hash story;       /* chain over those: SHA-256(previous value || leaf hash) */
     bool has_head, registered, has_bytes;
     bool ended;  /* archived, closed, completed, failed, retired, revoked */
     bool failed; /* ended without a result */
     uint64_t head_index;
-    struct tally_hash head, registration, manifest_root; /* zeros unless the flag says so */
+    struct tally_hash head, registration, manifest_root; /* zeros unless the flag is set */
 };
 enum { TOPIC_SIZE_MAX = 1 + 4 * 8 + 8 + 4 * 32 + LIST_CHUNK_SIZE };
 
@@ -41,22 +44,23 @@ void topic_key(const char *path, size_t size, struct entry_key *ret_key);
 void topic_key_type(uint32_t type, struct entry_key *ret_key);
 size_t topic_encode(const struct topic *topic, uint8_t ret_value[TOPIC_SIZE_MAX]);
 entry_decode topic_decode; /* a struct topic */
-/* What an encoded topic begins with: all but its list. Data is NULL when no record is about
- * exactly this path: something is only below it. */
+/* Return the start of an encoded topic: everything except its list. The data is NULL if no
+ * record is about exactly this path, that is, if there are only subjects below it. */
 struct bytes topic_head(struct bytes value);
-/* One more record is about exactly this subject. */
+/* Count a record about exactly this subject, and add it to the hash chain. */
 void topic_tell(struct topic *topic, const struct tally_hash *leaf);
 /* Zeros when it is not found. */
 TALLY_NODISCARD enum tally_err topic_get(const struct entries *entries,
                                          const struct entry_key *key, bool *ret_found,
                                          struct topic *ret_topic);
-/* That of a path of `size` characters. */
+/* Read the topic of a path of `size` characters. */
 TALLY_NODISCARD enum tally_err topic_find(const struct entries *entries, const char *path,
                                           size_t size, bool *ret_found,
                                           struct topic *ret_topic);
 
-/* Who answers for a subject with bytes: the base or the data set itself, or the model of a
- * version. It is the number of that subject's list; 0: it is not registered. */
+/* Find the owning subject of a subject that has an artifact: a base or a data set owns itself,
+ * and a model owns its versions. The result is the owner's list number, or 0 if it is not
+ * registered. */
 TALLY_NODISCARD enum tally_err house_of(const struct entries *entries, const char *subject,
                                         uint64_t *ret_house);
 
@@ -66,8 +70,8 @@ const char *subject_top(struct arena *arena, const char *path);
 /* Do two paths have the same first two segments? */
 bool subject_same_top(const char *a, const char *b);
 
-/* What decisions ask of a subject beside that: a model has a tier and an owner, a version a
- * kind and authors, a run authors, an endpoint an environment, an incident a severity. */
+/* Further facts that the rules need about a subject: a model's tier and owner, a version's kind
+ * and authors, a run's authors, an endpoint's environment, and an incident's severity. */
 enum { ABOUT_AUTHORS_MAX = 2 * PARTIES_MAX }; /* of a run, and of a version made by it */
 struct about {
     uint8_t tier, kind, severity;
@@ -83,12 +87,12 @@ TALLY_NODISCARD enum tally_err about_get(const struct entries *entries, const ch
 TALLY_NODISCARD enum tally_err about_put(const struct entries *entries, const char *path,
                                          const struct about *about);
 
-/* The record of an event, and what references to it ask about. */
+/* The record of an event, and the facts that are needed to check references to it. */
 struct event_place {
     uint64_t index;
     bool allowed;
     uint16_t type;
-    uint64_t list; /* that of its subject's topic, so that equal ones mean equal subjects */
+    uint64_t list; /* list number of its subject, which identifies the subject */
 };
 TALLY_NODISCARD enum tally_err event_place_get(const struct entries *entries,
                                                const struct tally_hash *event, bool *ret_found,
@@ -97,24 +101,26 @@ TALLY_NODISCARD enum tally_err event_place_put(const struct entries *entries,
                                                const struct tally_hash *event,
                                                const struct event_place *place);
 
-/* *ret_index (NULL is accepted): the record that did it. */
+/* Was the event retracted? If ret_index is not NULL, it receives the retracting record. */
 TALLY_NODISCARD enum tally_err retracted_get(const struct entries *entries,
                                              const struct tally_hash *event,
                                              bool *ret_retracted, uint64_t *ret_index);
-/* Record `index` took the event back. */
+/* Store that record `index` retracted the event. */
 TALLY_NODISCARD enum tally_err retracted_put(const struct entries *entries,
                                              const struct tally_hash *event, uint64_t index);
 
-/* What one question about an event id leaves for the next, until one is put. Begins as {0}. */
+/* Caches an actor's largest event id between look-ups. It is valid until the next
+ * event_id_put(). Initialise it with {0}. */
 struct event_id_newest {
     const char *actor; /* borrowed */
     uint8_t id[16];
 };
-/* The record that used this event id. `actor` is principal/<id>, or empty: root keys. */
+/* Find the record that used this event id. `actor` is principal/<id>, or empty for the root
+ * keys. */
 TALLY_NODISCARD enum tally_err event_id_get(const struct entries *entries, const uint8_t id[16],
                                             const char *actor, struct event_id_newest *newest,
                                             bool *ret_found, uint64_t *ret_index);
-/* Keep that this record used it. */
+/* Store that this record used the event id. */
 TALLY_NODISCARD enum tally_err event_id_put(const struct entries *entries, const uint8_t id[16],
                                             const char *actor, uint64_t index);
 

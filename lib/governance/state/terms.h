@@ -1,4 +1,4 @@
-/* terms - stored state: on what terms a version was approved for an environment (entry.h).
+/* terms - Stores the terms on which a version was approved for an environment (entry.h).
  *
  *   key                          value
  *   'T' version, 0, environment  struct terms of its newest approval
@@ -26,7 +26,7 @@ struct requirements {
 struct terms {
     uint64_t changed_index; /* record of the last approval or withdrawal; 0: there is none */
     uint64_t expires_ms;    /* the approval ends at this time; 0: never */
-    uint8_t tier;           /* that chose the gate */
+    uint8_t tier;           /* the risk tier that selected the policy rules */
     bool by_kind; /* rules matched the environment by its kind, too: from feature level 4 on */
     uint32_t voters_count, grounds_count;
     struct voter {

@@ -1,8 +1,8 @@
-/* value - encoding and decoding of state entries whose size varies (entry.h).
+/* value - Encodes and decodes state entries of variable size (entry.h).
  *
- * A string is stored with its NUL and decoded in place. A list has its count before it. Decoded
- * lists live in entries->arena, and arena_grow() can extend them. A value may come from a
- * hostile status proof, so every count is checked against the bytes that are left. */
+ * A string is stored with its NUL and decoded in place. A list is prefixed with its count.
+ * Decoded lists live in entries->arena, and arena_grow() can extend them. A value may come from
+ * a hostile status proof, so every count is checked against the remaining bytes. */
 #ifndef GOVERNANCE_STATE_VALUE_H
 #define GOVERNANCE_STATE_VALUE_H
 
@@ -26,7 +26,8 @@ TALLY_NODISCARD enum tally_err value_put(const struct entries *entries,
                                          const struct entry_key *key, value_encode *encode,
                                          const void *from);
 
-/* After an error these give "", zeros or an empty list, and the reader is bad. */
+/* After an error these return "", zeros or an empty list, and the reader stays in its error
+ * state. */
 const char *value_string(struct value_reader *reader);
 void value_hash(struct value_reader *reader, struct tally_hash *ret_hash);
 bool value_flag(struct value_reader *reader);

@@ -1,5 +1,5 @@
-/* bridge - the answers of feature levels 1 to 3 (standing.h) in the terms of eligibility.h.
- * Texts live in entries->arena; errors are those of the entries. */
+/* bridge - Converts the eligibility answers of feature levels 1 to 3 (standing.h) to the types
+ * of eligibility.h. Texts live in entries->arena; errors are those of the entries. */
 #ifndef GOVERNANCE_ELIGIBILITY_LEGACY_BRIDGE_H
 #define GOVERNANCE_ELIGIBILITY_LEGACY_BRIDGE_H
 

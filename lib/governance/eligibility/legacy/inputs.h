@@ -1,8 +1,9 @@
-/* inputs - what has become of that which some bytes are built on.
+/* inputs - Evaluates the status of the inputs that an artifact is built from, at feature levels
+ * 1 to 3.
  *
- * A mark is read, never spread: to know whether bytes are tainted, the marks of all that they
- * are built on are looked at. So revoking a base with a million adapters is one put, and takes
- * effect with the next record. */
+ * A status is looked up when needed and never propagated: to learn whether an artifact is
+ * tainted, the ledger reads the status of each of its inputs. Revoking a base with a million
+ * adapters is therefore one write, and it takes effect with the next record. */
 #ifndef STANDING_INPUTS_H
 #define STANDING_INPUTS_H
 
@@ -12,20 +13,20 @@
 
 struct inputs {
     struct lineage lineage;
-    enum policy_input base, data; /* the worst of them; 0: there is none */
-    bool deprecated;              /* something in it is */
+    enum policy_input base, data; /* the worst status of each kind; 0: no such input */
+    bool deprecated;              /* at least one input is deprecated */
 };
 
-/* Judge what is in inputs->lineage by words that reach so far. */
+/* Evaluate inputs->lineage, using the status assertions within `reach`. */
 TALLY_NODISCARD enum tally_err inputs_judge(const struct entries *entries, enum reach reach,
                                             struct inputs *inputs);
-/* All that these bytes are built on, judged; `house` is that of REACH_HOME. */
+/* Read and evaluate all inputs of an artifact. `house` is the owning subject for REACH_HOME. */
 TALLY_NODISCARD enum tally_err inputs_of(const struct entries *entries,
                                          const struct tally_hash *root, enum reach reach,
                                          uint64_t house, struct inputs *ret_inputs);
-/* Is something in it revoked? */
+/* Is any input revoked? */
 bool inputs_tainted(const struct inputs *inputs);
-/* Is something in it withdrawn or in quarantine? */
+/* Is any input withdrawn or in quarantine? */
 bool inputs_withdrawn(const struct inputs *inputs);
 
 #endif

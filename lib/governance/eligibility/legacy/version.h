@@ -1,5 +1,6 @@
-/* version - as which versions some bytes are approved in an environment. All approvals are
- * kept: who gets the same bytes approved under another name takes nothing away. */
+/* version - Iterates over the versions as which an artifact is approved in an environment, at
+ * feature levels 1 to 3. All approvals are kept, so approving the same artifact under another
+ * name does not displace an earlier approval. */
 #ifndef STANDING_VERSION_H
 #define STANDING_VERSION_H
 
@@ -10,14 +11,14 @@ struct version {
     const char *name; /* model/<m>/version/<v>; NULL: there is none */
     uint64_t house;   /* house_of() */
     bool ended;
-    struct stage stage; /* there */
+    struct stage stage; /* in the environment */
 };
-/* The version that the question names, if it has these bytes. */
+/* Find the version that the question names, if it was registered with this artifact. */
 TALLY_NODISCARD enum tally_err version_named(const struct entries *entries,
                                              const struct standing_question *question,
                                              struct version *ret_version);
-/* The one that was approved before *version, of the model that the question names; the newest
- * when *version is none. */
+/* Advance to the version that was approved before *version, within the model that the question
+ * names. If *version is empty, start with the newest. */
 TALLY_NODISCARD enum tally_err version_next(const struct entries *entries,
                                             const struct standing_question *question,
                                             struct version *version);

@@ -1,10 +1,12 @@
-/* words - what was said of some bytes, as far as it reaches.
+/* words - Reads the status assertions (revocations, quarantines and the like) that apply to an
+ * artifact, at feature levels 1 to 3.
  *
- * Up to feature level 2 a word lies on exact bytes, whoever said it under whatever name. From
- * level 3 on it lies on the weights in them, so that a changed README washes nothing off; and
- * it ends what was approved before only when it was said at home: by the house (house_of()) of
- * the version, or of the base or data set that the version names. Otherwise somebody could
- * register what others have live under a name of his own, and stop it. */
+ * Up to level 2, an assertion applies to one exact artifact, regardless of who recorded it and
+ * under which name. At level 3 it applies to the weights in the artifact, so that changing a
+ * README does not evade it. It then ends an existing approval only if it comes from the owning
+ * subject (house_of()) of the version, or of a base or data set that the version names.
+ * Otherwise an attacker could register another team's live artifact under a new name and stop
+ * it. */
 #ifndef STANDING_WORDS_H
 #define STANDING_WORDS_H
 
@@ -12,22 +14,23 @@
 #include "governance/state/legacy/weights.h"
 
 enum reach {
-    REACH_BYTES,    /* levels 1 and 2: all words about exactly these bytes */
-    REACH_ANYWHERE, /* about the weights, under any name: for what is approved anew */
-    REACH_HOME,     /* about the weights, at home: for what was approved before */
+    REACH_BYTES,    /* levels 1 and 2: all assertions about exactly this artifact */
+    REACH_ANYWHERE, /* about the weights, under any name; for new approvals */
+    REACH_HOME,     /* about the weights, by the owning subject; for existing approvals */
 };
 
-/* That one, unless the ledger's level knows nothing but exact bytes. */
+/* Return `reach`, or REACH_BYTES at a feature level that does not track weights. */
 static inline enum reach reach_at(uint32_t level, enum reach reach)
 {
     return level < LEVEL_STANDING ? REACH_BYTES : reach;
 }
 
-/* Errors: as entries. `house` is that of REACH_HOME; *ret_home as if it had said all. */
+/* Combine all assertions within `reach` into *ret_home. `house` is the owning subject for
+ * REACH_HOME. Errors: those of the entries. */
 TALLY_NODISCARD enum tally_err words_about(const struct entries *entries,
                                            const struct tally_hash *root, enum reach reach,
                                            uint64_t house, struct home *ret_home);
-/* What the bytes are built on, as far as words about it reach; see lineage_add_of(). */
+/* Read the inputs of the artifact that count within `reach`; see lineage_add_of(). */
 TALLY_NODISCARD enum tally_err words_lineage(const struct entries *entries,
                                              const struct tally_hash *root, enum reach reach,
                                              uint64_t house, struct lineage *ret_lineage);

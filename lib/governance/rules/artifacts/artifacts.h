@@ -1,5 +1,5 @@
-/* artifacts - the rules about the artifact that an event registers, approves or makes a
- * finding about.
+/* artifacts - Implements the rules about the artifact that an event registers, approves or
+ * records a finding about.
  *
  * The rules are the same at every feature level. The facts behind them come from usage.h and
  * endings.h at level 4, and from legacy/ at levels 1 to 3. Errors are those of the entries. */
@@ -19,20 +19,21 @@ struct govern;
 
 enum { PERSONS_TO_REVOKE = 2 };
 
-/* About the bytes that the event registers, approves, deploys or speaks of. */
+/* The facts about the artifact that the event registers, approves, deploys or asserts a status
+ * for. */
 struct decide_mark {
     bool revoked, quarantined;
     bool again;        /* *.quarantined: its subject is in a quarantine already */
-    bool tainted;      /* something that they are built on is revoked */
-    bool discouraged;  /* what a run or version starts from is deprecated */
-    bool full;         /* they are built on more than is followed */
+    bool tainted;      /* an input is revoked */
+    bool discouraged;  /* the base of a new run or version is deprecated */
+    bool full;         /* it has more inputs than the limit */
     bool ends_it;      /* *.released: it names the quarantine that its subject is in */
-    bool merged_other; /* a source of the merge is no registered version with these bytes */
+    bool merged_other; /* a merge source is not a registered version with the stated root */
     bool named_absent; /* the incident or successor that it names is not registered */
-    uint32_t persons;  /* what revokes: so many distinct persons signed */
-    /* From feature level 3 on, where something new begins: */
-    bool withdrawn; /* something that they are built on is withdrawn or in quarantine */
-    bool failed;    /* a test of the weights did, and no newer one passed */
+    uint32_t persons;  /* revocations: the number of distinct people who signed */
+    /* From feature level 3 on, for events that begin a new use: */
+    bool withdrawn; /* an input is withdrawn or in quarantine */
+    bool failed;    /* a test of the weights failed, and no newer one passed */
 };
 
 /* The manifest root that the event puts to use, or NULL. */

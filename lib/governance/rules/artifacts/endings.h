@@ -1,7 +1,8 @@
-/* endings - the rules for events that end a finding: releases, retractions and overrides.
+/* endings - Implements the rules for events that end a finding: releases, retractions and
+ * overrides.
  *
- * Undoing a finding is as hard as recording it. At feature level 3 the facts about an override
- * come from legacy/objections.h. Errors are those of the entries. */
+ * Undoing a finding requires as much authority as recording it. At feature level 3 the facts
+ * about an override come from legacy/objections.h. Errors are those of the entries. */
 #ifndef GOVERNANCE_RULES_ENDINGS_H
 #define GOVERNANCE_RULES_ENDINGS_H
 

@@ -1,5 +1,5 @@
-/* evidence - results about bytes that policies can ask for: evaluation.recorded, risk.assessed,
- * attestation.attached. */
+/* evidence - Records the results that policies can require as evidence, from
+ * evaluation.recorded, risk.assessed and attestation.attached events. */
 #ifndef GOVERN_EVIDENCE_H
 #define GOVERN_EVIDENCE_H
 
@@ -11,11 +11,11 @@ struct event;
 struct facts;
 struct govern;
 
-/* enum policy_evidence_kind; 0 if no policy can ask for the event. */
+/* Return the event's enum policy_evidence_kind, or 0 if it is not evidence. */
 uint8_t evidence_kind(const struct event *event);
 /* enum policy_verdict of an event that has a kind, at this feature level. */
 uint8_t evidence_verdict(const struct event *event, uint32_t level);
-/* Does the event add such a result? The other two are for those that do. */
+/* Does the event add such a result? Call the next two functions only if it does. */
 bool evidence_adds(const struct event *event);
 TALLY_NODISCARD enum tally_err evidence_gather(const struct govern *govern,
                                                const struct event *event, struct facts *facts);

@@ -1,7 +1,7 @@
-/* findings - how events add findings and warnings to weights, and how they end them.
+/* findings - Attaches the findings and warnings of events to weights, and ends them.
  *
- * This state is kept at every feature level. Results live in the entries' arena; errors are
- * those of the entries. */
+ * This state is maintained at every feature level. Results live in the entries' arena; errors
+ * are those of the entries. */
 #ifndef GOVERNANCE_RULES_FINDINGS_H
 #define GOVERNANCE_RULES_FINDINGS_H
 

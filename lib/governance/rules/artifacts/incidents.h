@@ -1,5 +1,5 @@
-/* incidents - lists an open incident with whatever it is about, so that answers can warn of it.
- * This state is kept at every feature level. */
+/* incidents - Links each open incident to the subjects and weights that it is about, so that
+ * eligibility answers can warn of it. This state is maintained at every feature level. */
 #ifndef GOVERNANCE_RULES_INCIDENTS_H
 #define GOVERNANCE_RULES_INCIDENTS_H
 

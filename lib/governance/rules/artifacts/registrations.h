@@ -1,7 +1,8 @@
-/* registrations - what a base, a data set, a version or a run contains and is built from.
+/* registrations - Computes and stores the contents and the inputs of a base, a data set, a
+ * version or a run.
  *
- * This state is kept at every feature level. Results live in the entries' arena; errors are
- * those of the entries. */
+ * This state is maintained at every feature level. Results live in the entries' arena; errors
+ * are those of the entries. */
 #ifndef GOVERNANCE_RULES_REGISTRATIONS_H
 #define GOVERNANCE_RULES_REGISTRATIONS_H
 

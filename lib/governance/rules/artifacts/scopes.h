@@ -1,5 +1,6 @@
-/* scopes - the authority of an event: the subjects against which its signers could have
- * recorded the same event. It is stored with a finding and with a pass that may clear one. */
+/* scopes - Computes the authority of an event: the subjects against which its signers could
+ * have recorded the same event. The authority is stored with a finding, and with a pass that
+ * may clear one. */
 #ifndef GOVERNANCE_RULES_SCOPES_H
 #define GOVERNANCE_RULES_SCOPES_H
 

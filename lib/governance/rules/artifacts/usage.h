@@ -1,8 +1,8 @@
-/* usage - may an event use a version or some inputs? Feature level 4.
+/* usage - Decides whether an event may use a version or a set of inputs, at feature level 4.
  *
  * It applies the concerns and verdicts of lib/governance/eligibility to runs, registrations,
- * approvals and deployments, and says what the policy learns of them. Errors are those of the
- * entries. */
+ * approvals and deployments, and derives the facts that the policy sees. Errors are those of
+ * the entries. */
 #ifndef GOVERNANCE_RULES_USAGE_H
 #define GOVERNANCE_RULES_USAGE_H
 

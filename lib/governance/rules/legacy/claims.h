@@ -1,8 +1,9 @@
-/* claims - what runs and versions say that they are built on.
+/* claims - Records the inputs that runs and versions declare, at feature levels 1 to 3.
  *
- * All claims about some bytes are kept together: they stop what is new, so that no new name
- * washes a taint off. Those of each house (house_of()) are kept beside them, and they alone end
- * what was approved before: a stranger adds nothing to them. */
+ * All declarations about an artifact are combined, and the combination blocks new uses, so that
+ * registering under a new name does not remove a taint. The declarations of each owning subject
+ * (house_of()) are also stored separately. Only these can end an existing approval, and other
+ * subjects cannot add to them. */
 #ifndef GOVERN_CLAIMS_H
 #define GOVERN_CLAIMS_H
 
@@ -13,9 +14,9 @@ struct entries;
 struct event;
 struct facts;
 
-/* run.started, run.completed, version.registered: facts->inputs.lineage has the claims of
- * everybody, facts->own.lineage those of the subject's house. `root`: the bytes of a version.
- * Errors: as entries. */
+/* For run.started, run.completed and version.registered: put all declared inputs into
+ * facts->inputs.lineage, and those declared by the owning subject into facts->own.lineage.
+ * `root` is the artifact of a version. Errors: those of the entries. */
 TALLY_NODISCARD enum tally_err claims_gather(const struct entries *entries,
                                              const struct event *event,
                                              const struct tally_hash *root,

@@ -1,4 +1,5 @@
-/* deployed - the verdict on a deployment or an alias at feature level 3. */
+/* deployed - Computes the eligibility verdict for a deployment or an alias at feature level
+ * 3. */
 #ifndef GOVERNANCE_RULES_LEGACY_DEPLOYED_H
 #define GOVERNANCE_RULES_LEGACY_DEPLOYED_H
 

@@ -1,9 +1,10 @@
-/* marks - what is said of bytes: quarantined, revoked, built on something revoked.
+/* marks - Reads and updates the status of artifacts (quarantined, revoked, or built from a
+ * revoked input) at feature levels 1 to 3.
  *
- * Marks lie on bytes, and from feature level 3 on on the weights in them, not on a name: the
- * same ones under another name stay blocked. How far a word reaches then:
- * governance/eligibility/legacy/words.h. A quarantine ends where it began: who may release one
- * name does not release the others. */
+ * A status attaches to the artifact, and at level 3 to its weights, rather than to a name, so
+ * the same artifact stays blocked under another name. governance/eligibility/legacy/words.h
+ * defines how far an assertion reaches. A quarantine can be released only under the subject
+ * that it was recorded for: the authority to release one name does not release the others. */
 #ifndef GOVERN_MARKS_H
 #define GOVERN_MARKS_H
 
@@ -18,16 +19,17 @@ struct event;
 struct facts;
 struct govern;
 
-/* How far do words reach that the event asks for? */
+/* Return the reach of the status assertions that apply to this event. */
 enum reach marks_reach(const struct facts *facts, const struct event *event);
 
-/* What the event `said`, which has the type facts->objection, said of the subject's bytes is
- * void, unless `event` turns out to be signed with a compromised key. */
+/* Override the assertion that the event `said`, of type facts->objection, made about the
+ * subject's artifact. The override stops counting if `event` turns out to be signed with a
+ * compromised key. */
 TALLY_NODISCARD enum tally_err marks_take_back(struct govern *govern, const struct event *event,
                                                const struct tally_hash *said,
                                                struct facts *facts);
 
-/* Look up struct decide_mark (errors: as entries), and do what an allowed event changes. */
+/* Gather struct decide_mark, and apply an allowed event. Errors: those of the entries. */
 TALLY_NODISCARD enum tally_err marks_gather(struct govern *govern, const struct event *event,
                                             struct facts *facts);
 TALLY_NODISCARD enum tally_err marks_change(struct govern *govern, const struct event *event,

@@ -1,8 +1,9 @@
-/* objections - what was said against bytes can be answered.
+/* objections - Implements overrides of status assertions at feature level 3.
  *
- * Two persons with a role over everything that may revoke versions set it aside, on record: a
- * correction.recorded of the field "set_aside", from feature level 3 on. So nobody blocks a
- * public base for ever that he registered under a name of his own. */
+ * An override is a correction.recorded event for the field "set_aside". It is signed by two
+ * people who hold a role without a scope that may revoke versions. Without overrides, anyone
+ * could block a public base permanently by registering it under another name and revoking
+ * it. */
 #ifndef GOVERN_OBJECTIONS_H
 #define GOVERN_OBJECTIONS_H
 

@@ -1,4 +1,4 @@
-/* view - the parts of a policy's view that feature levels 1 to 3 take from their own state.
+/* view - Fills the parts of a policy view that come from the state of feature levels 1 to 3.
  * Errors are those of the entries. */
 #ifndef GOVERNANCE_RULES_LEGACY_VIEW_H
 #define GOVERNANCE_RULES_LEGACY_VIEW_H

@@ -1,5 +1,5 @@
-/* weights - who made some weights, and for which tier they are: kept when bytes are registered,
- * or come out of a run (governance/state/legacy/weights.h). */
+/* weights - Records the makers and the risk tier of a set of weights when an artifact is
+ * registered or produced by a run (governance/state/legacy/weights.h). */
 #ifndef GOVERN_WEIGHTS_H
 #define GOVERN_WEIGHTS_H
 
@@ -8,7 +8,7 @@
 struct event;
 struct govern;
 
-/* After subjects_change(), which keeps the authors. Errors: as entries. */
+/* Call it after subjects_change(), which stores the authors. Errors: those of the entries. */
 TALLY_NODISCARD enum tally_err weights_change(struct govern *govern, const struct event *event);
 
 #endif

@@ -1,8 +1,8 @@
-/* members - ledger.member_changed and ledger.upgraded: who carries the ledger, and by which
- * feature level.
+/* members - Implements the rules for ledger.member_changed and ledger.upgraded, which change
+ * the cluster's members and its feature level.
  *
- * An event authorises a change, and works out the Config that follows from it; a CONFIG block
- * with exactly that Config puts it in force. */
+ * An allowed event authorises a change and determines the resulting Config. The change takes
+ * effect when a CONFIG block with exactly that Config is applied. */
 #ifndef GOVERN_MEMBERS_H
 #define GOVERN_MEMBERS_H
 
@@ -16,27 +16,27 @@ struct facts;
 struct failures;
 struct govern;
 
-/* ledger.member_changed: what the change would come to. */
+/* The facts about a ledger.member_changed. */
 struct decide_change {
-    bool version_next; /* it is for the Config after the present one */
-    bool pending;      /* another change waits to be carried out */
-    bool valid;        /* the members that result are ones a ledger can have */
-    bool policy_valid; /* and so is the publication policy for them */
+    bool version_next; /* it names the next version of the Config */
+    bool pending;      /* an earlier change has not taken effect yet */
+    bool valid;        /* the resulting set of members is valid */
+    bool policy_valid; /* the publication policy is valid for these members */
 };
 
 TALLY_NODISCARD enum tally_err members_gather(struct govern *govern, const struct event *event,
                                               struct facts *facts);
 void members_decide(const struct decide_change *change, struct failures *failures);
-/* The Config waits for the leader. */
+/* Store the new Config as pending, until the leader proposes it. */
 TALLY_NODISCARD enum tally_err members_change(struct govern *govern, const struct event *event,
                                               const struct facts *facts);
-/* This Config is in force, if it is, byte for byte, the one that waits. */
+/* Put this Config in force if it equals the pending one byte for byte. */
 TALLY_NODISCARD enum tally_err members_carry_out(const struct entries *entries,
                                                  struct bytes config, bool *ret_done);
-/* The id that the next new member gets: none is ever used again. */
+/* Find the id for the next new member. Ids are never reused. */
 TALLY_NODISCARD enum tally_err members_next(const struct entries *entries, uint32_t *ret_id);
 
-/* ledger.upgraded: did every voter sign that its tallyd knows the level? */
+/* ledger.upgraded: has every voter signed that its tallyd supports the level? */
 TALLY_NODISCARD enum tally_err members_gather_support(struct govern *govern,
                                                       const struct event *event,
                                                       bool *ret_supported);

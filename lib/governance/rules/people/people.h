@@ -1,5 +1,5 @@
-/* people - principals, their keys and their roles: principal.*, key.*, role.*; and whether
- * those may act whose event it is, whatever it is about. */
+/* people - Implements the rules for principal.*, key.* and role.* events, and checks for every
+ * event that its parties may act. */
 #ifndef GOVERN_PEOPLE_H
 #define GOVERN_PEOPLE_H
 
@@ -17,12 +17,12 @@ struct govern;
 struct decide_key {
     bool enrolled, revoked;
     bool of_subject;  /* its principal is the subject of the event */
-    bool unconfirmed; /* and rests on a stolen one */
+    bool unconfirmed; /* its enrolment depends on a compromised key */
     uint64_t enrolled_index, revoked_index;
-    uint64_t stolen_since; /* the record from which on it is said to be; UINT64_MAX: none */
+    uint64_t stolen_since; /* the record from which it is compromised; UINT64_MAX: none */
 };
 
-/* A principal that the event speaks of. */
+/* A principal that the event is about. */
 struct decide_principal {
     bool registered;
     const struct held_role *roles;
@@ -30,27 +30,29 @@ struct decide_principal {
 };
 
 struct decide_trust {
-    bool suspended;     /* any event: its actor is, or who it acts for */
+    bool suspended;     /* any event: the actor, or the principal it acts for, is suspended */
     bool subject_is;    /* principal.suspended, .reinstated: its subject is suspended, ... */
     bool subject_by_it; /* ... by the event that principal.reinstated names */
     bool new_key_known; /* key.rotated: the new key is enrolled already */
-    bool keys_full;     /* key.enrolled: the principal has all the keys that one can have */
-    bool unasked;       /* key.enrolled: of a person who had one, and who does not sign */
-    bool lock_out;      /* too few would be left who can publish policies */
-    bool unconfirmed;   /* any event: its actor, or a key that signed, rests on a stolen key */
-    bool too_deep;      /* it rests on more keys than are kept */
+    bool keys_full;     /* key.enrolled: the principal has the maximum number of keys */
+    bool unasked;       /* key.enrolled: the person has had a key and did not sign */
+    bool lock_out;      /* too few policy administrators would remain */
+    bool unconfirmed;   /* any event: the actor or a signing key depends on a compromised key */
+    bool too_deep;      /* its authorisation chain is longer than BASIS_MAX */
 };
 
-/* May those act whose event it is? What rests on a stolen key does not count. */
+/* Check that the event's parties may act. Anything that depends on a compromised key is
+ * ignored. */
 TALLY_NODISCARD enum tally_err people_gather_parties(const struct entries *entries,
                                                      const struct event *event,
                                                      struct facts *facts);
-/* The principal that an event speaks of is facts->target. */
+/* Load the principal that the event is about into facts->target. */
 TALLY_NODISCARD enum tally_err people_gather_target(const struct entries *entries,
                                                     const char *principal, struct facts *facts);
 TALLY_NODISCARD enum tally_err people_gather(const struct entries *entries,
                                              const struct event *event, struct facts *facts);
-/* Does an event that takes something from an officer leave enough of them? After the others. */
+/* If the event takes something from a policy administrator, check that enough administrators
+ * remain. Call it after the other gather functions. */
 TALLY_NODISCARD enum tally_err people_gather_left(struct govern *govern,
                                                   const struct event *event,
                                                   struct facts *facts);

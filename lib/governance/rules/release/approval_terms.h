@@ -1,6 +1,6 @@
-/* approval_terms - stores the terms on which a stage.transitioned approves a version: its
- * voters, the passes that they relied on, the tier, the policy's requirements and the end.
- * This state is kept at every feature level. */
+/* approval_terms - Stores the terms on which a stage.transitioned approves a version: its
+ * voters, the passes that they relied on, the tier, the policy's requirements and the expiry
+ * time. This state is maintained at every feature level. */
 #ifndef GOVERNANCE_RULES_APPROVAL_TERMS_H
 #define GOVERNANCE_RULES_APPROVAL_TERMS_H
 

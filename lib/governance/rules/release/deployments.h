@@ -1,5 +1,5 @@
-/* deployments - the rules for alias.* and deployment.* events. endpoints.h applies the ones
- * that are allowed. */
+/* deployments - Implements the rules for alias.* and deployment.* events. endpoints.h applies
+ * the events that are allowed. */
 #ifndef GOVERN_DEPLOYMENTS_H
 #define GOVERN_DEPLOYMENTS_H
 
@@ -12,12 +12,12 @@ struct facts;
 struct failures;
 struct govern;
 
-/* An alias or a deployment, of a version at a place. */
+/* The facts about an alias or a deployment event. */
 struct decide_deploy {
     bool version_known, version_ended;
-    bool bytes_same;  /* they are those of the version */
+    bool bytes_same;  /* the artifact is the one that the version was registered with */
     bool approved;    /* the version is approved there, or it names no environment */
-    bool place_same;  /* what it says to be there, or under way, is */
+    bool place_same;  /* the target or rollout that it names is the current one */
     bool place_free;  /* deployment.started: nothing else is under way */
     bool full;        /* the endpoint has no capacity for one more */
     uint32_t reasons; /* against it, from feature level 3 on: eligibility/concerns.h */
@@ -28,8 +28,8 @@ static inline bool deployments_about(enum event_type type)
     return type >= EVENT_ALIAS_SET && type <= EVENT_DEPLOYMENT_RETIRED;
 }
 
-/* What puts bytes to work at an endpoint: from feature level 3 on the same function decides it
- * that answers 'tally check'. */
+/* Does this event type put an artifact into service at an endpoint? From feature level 3 on,
+ * such events are decided by the same function that answers 'tally check'. */
 static inline bool deployments_judged(enum event_type type)
 {
     return type == EVENT_DEPLOYMENT_STARTED || type == EVENT_DEPLOYMENT_ACTIVATED ||

@@ -1,8 +1,9 @@
-/* emergencies - breakglass.*, and what is done under it: for a while, in one environment, the
- * person who opened it may do a few things in the safe direction without what the policy asks
- * for. Others review it later.
+/* emergencies - Implements the rules for breakglass.* events and for events that are recorded
+ * under an emergency.
  *
- * The rules of the ledger hold on. */
+ * For a limited time and in one environment, the person who opened an emergency may take a few
+ * protective actions without meeting the policy's requirements. Other people review the
+ * emergency afterwards. The built-in rules continue to apply. */
 #ifndef GOVERN_EMERGENCIES_H
 #define GOVERN_EMERGENCIES_H
 
@@ -19,16 +20,16 @@ enum { EMERGENCY_USES_MAX = 16 };
 #define EMERGENCY_REVIEW_MS_MAX (UINT64_C(30) * 24 * 60 * 60 * 1000) /* to the review's date */
 
 struct decide_emergency {
-    bool used; /* any event: it names an emergency that is open, for this, by its actor */
+    bool used; /* any event: it names an open emergency that covers it and its actor */
     /* breakglass.opened */
     bool environment_known;
     bool too_long;       /* it is over the limits above, or ends before it begins */
     bool open_there;     /* another one is open in this environment */
-    bool review_overdue; /* one there was not reviewed in time, or too many are not reviewed */
+    bool review_overdue; /* a review there is overdue, or too many are outstanding */
     /* breakglass.closed, breakglass.reviewed */
-    bool known;       /* it names one of this incident that was not reviewed */
-    bool over;        /* that is closed, expired or used up */
-    bool uses_same;   /* and was used as often as it says */
+    bool known;       /* it names an unreviewed emergency of this incident */
+    bool over;        /* that emergency is closed, expired or used up */
+    bool uses_same;   /* the stated number of uses is correct */
     bool participant; /* the actor took part in it */
 };
 

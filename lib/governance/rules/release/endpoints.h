@@ -1,4 +1,4 @@
-/* endpoints - how allowed alias.* and deployment.* events change what is serving
+/* endpoints - Applies allowed alias.* and deployment.* events to the serving state
  * (state/serving.h). deployments.h has the rules that decide these events. */
 #ifndef GOVERNANCE_RULES_ENDPOINTS_H
 #define GOVERNANCE_RULES_ENDPOINTS_H

@@ -1,8 +1,10 @@
-/* stages - approval.* and stage.transitioned: requests for approval, and stages of versions.
+/* stages - Implements the rules for approval.* and stage.transitioned events: approval
+ * requests, votes and promotions.
  *
- * In an environment a version is `registered`, then `approved`; what is live there is what
- * deployments say. The one step, from registered to approved, is a stage.transitioned; what it
- * takes is the policy's to say, what it binds is decided here. */
+ * In each environment a version is first `registered` and then `approved`; deployment events
+ * separately determine what is live. The only transition, from registered to approved, is a
+ * stage.transitioned event. The policy defines the requirements for it. This module checks that
+ * it matches its request, artifact, environment and policy. */
 #ifndef GOVERN_STAGES_H
 #define GOVERN_STAGES_H
 
@@ -21,25 +23,25 @@ struct govern;
 /* The request that an event names. */
 enum decide_request {
     DECIDE_REQUEST_NONE,   /* it names none */
-    DECIDE_REQUEST_ABSENT, /* there is none like that about this subject */
-    DECIDE_REQUEST_OVER,   /* rejected, withdrawn, expired or carried out */
-    DECIDE_REQUEST_OTHER,  /* it is for other bytes, stages, another environment or policy */
+    DECIDE_REQUEST_ABSENT, /* this subject has no such request */
+    DECIDE_REQUEST_OVER,   /* rejected, withdrawn, expired or already used */
+    DECIDE_REQUEST_OTHER,  /* it is for another artifact, stage, environment or policy */
     DECIDE_REQUEST_OPEN,
 };
 
-/* What an event's type does not look at stays zero. */
+/* Fields that the event type does not need stay zero. */
 struct decide_stage {
     bool environment_known;
-    bool stage_same;  /* the version is in from_stage there, and from it to_stage is a step */
-    bool policy_same; /* policy_digest is that of the policy in force, or both are none */
-    bool evidence_known; /* all that a request lists are results about its bytes */
+    bool stage_same;     /* the version is in from_stage, and may move to to_stage */
+    bool policy_same;    /* policy_digest is that of the policy in force, or both are none */
+    bool evidence_known; /* every listed result is about the request's artifact */
     enum decide_request request;
     bool approvals_full;
-    bool approvals_known; /* all that a transition relies on are of its request and hold */
-    bool own;             /* approval.withdrawn: its actor gave it */
+    bool approvals_known; /* every vote that it relies on is valid and for its request */
+    bool own;             /* approval.withdrawn: the actor may make this withdrawal */
     /* approval.granted, from feature level 3 on: */
     bool vote_void;       /* it would not count */
-    bool evidence_fallen; /* a result that the request lists does not stand any more */
+    bool evidence_fallen; /* a result that the request lists no longer counts */
 };
 
 /* approval.*, stage.transitioned */

@@ -1,20 +1,22 @@
-/* votes - does a person's yes to a request count? From feature level 3 on.
+/* votes - Decides whether a person's vote for an approval request counts, from feature level 3
+ * on.
  *
- * When a vote is given, only this person is asked about: role, exclusions, and the results that
- * the request lists; never how many others voted, or how long that takes. Until a transition
- * uses the vote it can lose its ground, and is then gone for good. Afterwards the approval
- * stands by itself. */
+ * When a vote is cast, the check covers only this person's role and exclusions and the results
+ * that the request lists. It ignores the number of other votes and any delay. Until a
+ * transition uses the vote, the vote can become invalid, and it then stays invalid. After the
+ * transition, these conditions no longer affect the approval. */
 #ifndef GOVERN_VOTES_H
 #define GOVERN_VOTES_H
 
 #include "governance/rules/view.h"
 
-/* approval.granted: facts->facts.stage.vote_void says that it would not count. Uses facts->view
- * as room. */
+/* approval.granted: set facts->facts.stage.vote_void if the vote would not count. Uses
+ * facts->view as scratch space. */
 TALLY_NODISCARD enum tally_err votes_gather(const struct govern *govern,
                                             const struct batch *batch,
                                             const struct event *event, struct facts *facts);
-/* Has the person at this place of the view kept, since the vote, a role that makes it count? */
+/* Has the person at this index of the view held, ever since the vote, a role that makes it
+ * count? */
 TALLY_NODISCARD enum tally_err votes_kept(struct view_maker *maker,
                                           const struct approval *approval, uint8_t place,
                                           bool *ret_kept);

@@ -1,15 +1,16 @@
-/* mark - what was said of bytes, what they are built on, and results about them, as it is kept
- * (entry.h). What follows from it: inputs.h.
+/* mark - Stores the status assertions about artifacts and their lineage, for feature levels 1
+ * to 3 (entry.h). eligibility/legacy/inputs.h evaluates them.
  *
  *   key                     value
  *   'a' manifest root       struct mark
- *   'a' root, list u64      struct said: by events about the subject with this list
- *   'a' weights, 0 u8       struct aside, one after the other: what was answered of it
- *   'b' event hash          struct ancestor: the bytes that this event registered
- *   'l' manifest root       struct lineage: all that the bytes are built on, under any name;
- *                           the same of weights (weights.h)
- *   'l' root, house u64     struct lineage: as far as this house says so
- *   'n' path                struct lineage of a run; with a house behind it: the same */
+ *   'a' root, list u64      struct said: asserted by events about the subject with this list
+ *   'a' weights, 0 u8       array of struct aside: the overrides
+ *   'b' event hash          struct ancestor: the artifact that this event registered
+ *   'l' manifest root       struct lineage: all inputs of the artifact, under any name;
+ *                           also stored for weights (weights.h)
+ *   'l' root, house u64     struct lineage: the inputs that this owning subject declares
+ *   'n' path                struct lineage of a run; may also be followed by an owning
+ *   subject */
 #ifndef ENTRY_MARK_H
 #define ENTRY_MARK_H
 
@@ -18,24 +19,26 @@
 /* BaseStatus of event.proto; versions have none but the last. */
 enum mark_status { MARK_NONE, MARK_ADVISORY, MARK_DEPRECATED, MARK_REVOKED };
 
-/* Zeros when nothing was said. */
+/* The combined status of an artifact; zeros if nothing was asserted. */
 struct mark {
     enum mark_status status; /* the worst that some subject has; MARK_REVOKED is final */
-    uint32_t withdrawals;    /* of consent, that were not answered */
-    uint32_t quarantines;    /* subjects with these bytes that are in quarantine */
-    uint32_t subjects[MARK_REVOKED + 1]; /* that have this status; not counted: MARK_NONE */
-    bool answered;                       /* something that was said is in struct aside */
+    uint32_t withdrawals;    /* withdrawals of consent that were not overridden */
+    uint32_t quarantines;    /* subjects with this artifact that are in quarantine */
+    uint32_t subjects[MARK_REVOKED + 1]; /* subjects with each status, except MARK_NONE */
+    bool answered;                       /* at least one assertion has a struct aside */
 };
 TALLY_NODISCARD enum tally_err mark_get(const struct entries *entries,
                                         const struct tally_hash *root, struct mark *ret_mark);
 TALLY_NODISCARD enum tally_err mark_put(const struct entries *entries,
                                         const struct tally_hash *root, const struct mark *mark);
-/* As a part of other values. What was never written so makes the reader bad. */
+/* Encode and decode a mark inside another value. An invalid encoding puts the reader into its
+ * error state. */
 enum { MARK_SIZE = 3 + 4 * (2 + MARK_REVOKED) };
 void mark_encode(struct bytes_writer *writer, const struct mark *mark);
 void mark_decode(struct bytes_reader *reader, struct mark *ret_mark);
 
-/* What one subject says of its bytes, and only events about it take back. */
+/* The status that one subject asserts for its artifact. Only events about that subject can undo
+ * it. */
 struct said {
     struct tally_hash quarantine; /* the event that began it; zeros: it is in none */
     struct tally_hash stated;     /* the event that gave the status; zeros: none did */
@@ -48,13 +51,13 @@ TALLY_NODISCARD enum tally_err said_put(const struct entries *entries,
                                         const struct tally_hash *root, uint64_t list,
                                         const struct said *said);
 
-/* A word about weights that two persons set aside: a mark no longer counts it. Should one of
- * them turn out to be a thief, it counts again. */
+/* An assertion about weights that two people overrode, so that struct mark does not count it.
+ * It counts again if the key of one of them turns out to be compromised. */
 struct aside {
-    struct tally_hash event; /* that said it */
-    uint64_t index;          /* the record that set it aside */
-    uint64_t house;          /* whose word it was: house_of() */
-    uint64_t withdrawn_ms;   /* of that house before: weights.h */
+    struct tally_hash event; /* that made the assertion */
+    uint64_t index;          /* the record of the override */
+    uint64_t house;          /* the owning subject that asserted it; see house_of() */
+    uint64_t withdrawn_ms;   /* that owner's previous value; see weights.h */
     bool withdrawn, quarantined;
     enum mark_status status;
 };
@@ -65,14 +68,14 @@ TALLY_NODISCARD enum tally_err asides_put(const struct entries *entries,
                                           const struct tally_hash *weights,
                                           const struct aside *asides, uint32_t count);
 
-/* Something that bytes are built on: a base or version, or a data set. */
+/* An input of an artifact: a base, a version or a data set. */
 struct ancestor {
     struct tally_hash root;
     bool data;
-    bool made;      /* it is a version, or who registered it as something else made it here */
-    uint64_t house; /* of the name by which it was said */
+    bool made;      /* it is a version, or was produced by the principal that registered it */
+    uint64_t house; /* owning subject of the name under which it was declared */
 };
-/* What this event registered, if that was bytes. */
+/* Read the artifact that this event registered, if it registered one. */
 TALLY_NODISCARD enum tally_err registered_get(const struct entries *entries,
                                               const struct tally_hash *event, bool *ret_found,
                                               struct ancestor *ret_ancestor);
@@ -80,24 +83,25 @@ TALLY_NODISCARD enum tally_err registered_put(const struct entries *entries,
                                               const struct tally_hash *event,
                                               const struct ancestor *ancestor);
 
-/* Each once, by the name that was said first, in the order in which they became known. All that
- * was ever said of bytes is kept without a house (0): it stops what is new. What one house says
- * is kept beside it: strangers who register the same bytes add nothing to that. */
+/* The inputs of an artifact, without duplicates, each under the name first declared and in the
+ * order of declaration. The lineage stored for owning subject 0 combines every declaration, and
+ * it blocks new uses. Each owning subject's own declarations are stored separately, so that
+ * others who register the same artifact cannot add to them. */
 enum { LINEAGE_MAX = 256 };
 struct lineage {
     uint32_t count;
     struct ancestor items[LINEAGE_MAX];
 };
-/* Add it; *ret_full is set when it does not fit. */
+/* Add an input; *ret_full is set if it does not fit. */
 void lineage_add(struct lineage *lineage, const struct ancestor *ancestor, bool *ret_full);
-/* Add all that these bytes, or a run, are built on. */
+/* Add all inputs of an artifact, or of a run. */
 TALLY_NODISCARD enum tally_err lineage_add_of(const struct entries *entries,
                                               const struct tally_hash *root, uint64_t house,
                                               struct lineage *lineage, bool *ret_full);
 TALLY_NODISCARD enum tally_err lineage_add_run(const struct entries *entries, const char *run,
                                                uint64_t house, struct lineage *lineage,
                                                bool *ret_full);
-/* Were these bytes ever registered as a version, or put out by a run? */
+/* Was this artifact ever registered as a version, or recorded as the output of a run? */
 TALLY_NODISCARD enum tally_err lineage_known(const struct entries *entries,
                                              const struct tally_hash *root, bool *ret_known);
 TALLY_NODISCARD enum tally_err lineage_put(const struct entries *entries,

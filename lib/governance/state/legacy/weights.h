@@ -1,10 +1,11 @@
-/* weights - what a ledger keeps of weights, whatever the bytes around them are (entry.h).
+/* weights - Stores facts about a set of weights, independently of the artifact that contains
+ * them (entry.h).
  *
- * Rules ask for it from feature level 3 on. It is kept at every level: so an upgrade changes
- * rules, and nothing else.
+ * The rules of feature level 3 read these entries. They are also maintained at lower levels, so
+ * that an upgrade only changes the rules.
  *
  *   key                     value
- *   'f' manifest root       the weights in these bytes (32); none: the root stands for them
+ *   'f' manifest root       the artifact's weights (32); if absent, the root identifies them
  *   'f' weights, 1 u8       struct weights
  *   'f' weights, house u64  struct home */
 #ifndef ENTRY_WEIGHTS_H
@@ -15,16 +16,17 @@
 
 struct weights {
     uint8_t tier;       /* the strictest of the models that they were registered for; 0: none */
-    struct bytes model; /* the one that had it, whose tier may have changed; empty: none */
-    bool registered;    /* not: a run put them out */
+    struct bytes model; /* the model with that tier, which may have changed; or empty */
+    bool registered;    /* false if they are only the output of a run */
     uint32_t makers_count;
     struct bytes makers[ABOUT_AUTHORS_MAX]; /* who trained them, or registered them first */
 };
 
-/* What the alias "weights" of an artifact names, as it is kept: a name that no bytes have. Else
- * who gives the bytes of others as his weights would speak of them. */
+/* Derive the stored identifier from an artifact's alias "weights". It cannot equal a manifest
+ * root, so an author cannot make assertions about another artifact by giving its root as the
+ * alias. */
 void weights_named(const struct tally_hash *alias, struct tally_hash *ret_weights);
-/* The weights in some bytes. */
+/* Read the identifier of the weights in an artifact. */
 TALLY_NODISCARD enum tally_err weights_in(const struct entries *entries,
                                           const struct tally_hash *root,
                                           struct tally_hash *ret_weights);
@@ -39,14 +41,14 @@ TALLY_NODISCARD enum tally_err weights_put(const struct entries *entries,
                                            const struct tally_hash *name,
                                            const struct weights *weights);
 
-/* The strictest tier that they have by now. */
+/* Find the strictest tier that currently applies to the weights. */
 TALLY_NODISCARD enum tally_err weights_tier(const struct entries *entries,
                                             const struct weights *weights, uint8_t *ret_tier);
 
-/* What one house (house_of()) says of them. */
+/* The status that one owning subject (house_of()) asserts for the weights. */
 struct home {
     struct mark mark;
-    uint64_t withdrawn_ms; /* since when they must not be used as data; 0: they may */
+    uint64_t withdrawn_ms; /* when their withdrawal as data takes effect; 0: not withdrawn */
 };
 TALLY_NODISCARD enum tally_err home_get(const struct entries *entries,
                                         const struct tally_hash *weights, uint64_t house,
