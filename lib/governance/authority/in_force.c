@@ -93,7 +93,8 @@ enum tally_err in_force_stand_in(const struct entries *entries, const struct dou
         err = in_force_doubt(entries, doubts, *version, &in_doubt);
         if (in_doubt) *version -= 1;
     }
-    if (in_doubt && *version > 1) *version = 1; /* thieves have buried the others */
+    /* The last BACK_MAX versions are all compromised. */
+    if (in_doubt && *version > 1) *version = 1;
     return err;
 }
 
@@ -112,7 +113,7 @@ enum tally_err in_force_find(const struct entries *entries, const struct governa
     uint64_t version = newest_at(governance, time_ms);
     enum tally_err err = TALLY_OK;
 
-    /* The same once for every theft and version. */
+    /* The result is cached until the version changes or another compromise is reported. */
     if (doubts.from != 0) {
         if (in_force->asked != version || in_force->asked_thefts != governance->thefts) {
             in_force->asked = in_force->answer = version;

@@ -51,7 +51,8 @@ enum tally_err officers_keep(const struct entries *entries, const char *subject,
     if (place < roster->count) {
         forget(roster, place);
     } else {
-        if (place == ROSTER_MAX) forget(roster, 0); /* thieves may have made the others */
+        /* An attacker may have filled the roster, so drop the oldest. */
+        if (place == ROSTER_MAX) forget(roster, 0);
         roster->persons[roster->count++] = person;
     }
     return roster_put(entries, role, roster);

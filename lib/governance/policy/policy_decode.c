@@ -1,4 +1,5 @@
-/* policy_decode: canonical bytes to a policy, with every check that needs no state. */
+/* Decodes a canonically encoded policy, with every check that does not need the ledger's
+ * state. */
 #include <string.h>
 
 #include "event.pb-c.h"
@@ -7,7 +8,7 @@
 #include "governance/policy/policy.h"
 #include "policy.pb-c.h"
 
-/* Words that are numbers of event.proto, too. */
+/* These keywords must have the same numbers as in event.proto. */
 #define SAME(mine, theirs) _Static_assert((int)(mine) == (int)(theirs), #mine)
 SAME(POLICY_TIER_LOW, TALLY__RISK_TIER__RISK_TIER_LOW);
 SAME(POLICY_TIER_MEDIUM, TALLY__RISK_TIER__RISK_TIER_MEDIUM);

@@ -1,4 +1,5 @@
-/* policy_survey: the walk. Who could pass a gate is in policy_gate.c. */
+/* Enumerates the combinations of facts for policy_survey(). policy_gate.c checks who could
+ * satisfy the rules of each one. */
 #include "governance/policy/policy_survey.h"
 
 #include <string.h>

@@ -189,7 +189,9 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
         break;
     case POLICY_LACK_ROLE:
         text_put(&text, "the actor %s does not have the role%s", view->persons[view->actor].id,
-                 view->persons[view->actor].active ? "" : ", and is suspended");
+                 view->persons[view->actor].active
+                     ? ""
+                     : ", and is suspended or was registered with a compromised key");
         break;
     case POLICY_LACK_APPROVALS:
         put_count(&text, miss, "found");
@@ -262,7 +264,7 @@ const char *policy_text_approval(const struct policy_approvals *clause,
         text_put(&text, "the signature does not have the required meaning");
         break;
     case POLICY_VOID_INACTIVE:
-        text_put(&text, "the approver is suspended");
+        text_put(&text, "the approver is suspended or was registered with a compromised key");
         break;
     case POLICY_VOID_ROLE:
         text_put(&text, "the approver does not have the required role");

@@ -16,8 +16,8 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
 /* Explain why a clause does not hold: "1 of 2 found". Returns `to`. */
 const char *policy_text_lack(const struct policy_clause *clause, const struct policy_view *view,
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE]);
-/* Explain whether an approval counts for a clause: "principal/bo (approve): the approver is
- * suspended". Returns `to`. */
+/* Explain whether an approval counts for a clause: "principal/bo (approve): the approval
+ * counts". Returns `to`. */
 const char *policy_text_approval(const struct policy_approvals *clause,
                                  const struct policy_view *view,
                                  const struct policy_approval *approval,

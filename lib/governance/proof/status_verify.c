@@ -33,7 +33,7 @@ void tally_status_free(struct tally_status *status)
     free(checked);
 }
 
-/* A longer name is nobody's. */
+/* No valid name is longer than this. */
 static enum tally_err check_name(const char *name, size_t size_max, struct tally_diag *diag)
 {
     if (name == NULL || strlen(name) <= size_max) return TALLY_OK;
@@ -56,7 +56,8 @@ static enum tally_err check_query(const struct tally_check_query *query,
     return err == TALLY_OK ? check_name(query->version, LIMIT_SUBJECT_SIZE, diag) : err;
 }
 
-/* The proof's record must be the newest of its tree: later ones could say something else. */
+/* The proof's record must be the newest of its tree, because a later one could change the
+ * answer. */
 static enum tally_err find_map(const struct checked *checked, struct tally_hash *ret_root,
                                struct tally_diag *diag)
 {
@@ -84,7 +85,7 @@ static enum tally_err find_map(const struct checked *checked, struct tally_hash 
     return TALLY_OK;
 }
 
-/* Are the entries those of the map? */
+/* Verify the proof's entries against the root of the state tree. */
 static enum tally_err check_entries(struct checked *checked, const struct tally_hash *root,
                                     struct tally_diag *diag)
 {
@@ -113,8 +114,8 @@ static enum tally_err check_entries(struct checked *checked, const struct tally_
     return TALLY_E_PROOF;
 }
 
-/* Who the members are is known by the trust file: it must know of their last change, and not
- * have expired by then. */
+/* The trust file lists the members. It must include their latest change, and must not have
+ * expired when the proof was made. */
 static enum tally_err check_members(const struct checked *checked, uint64_t version,
                                     struct tally_diag *diag)
 {
@@ -185,7 +186,7 @@ static enum tally_err answer(struct checked *checked, const struct tally_questio
     return TALLY_OK;
 }
 
-/* The file is good, and its entries are the ledger's. */
+/* Verify the proof file, and that its entries are in the ledger's state tree. */
 static enum tally_err open_proof(struct bytes trust, struct bytes proof,
                                  struct checked **ret_checked, struct tally_diag *diag)
 {

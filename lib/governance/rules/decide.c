@@ -64,7 +64,7 @@ void decide(const struct decide_facts *facts, const struct event *event,
         if (failures.failed[rule] && rule_info(rule)->since <= facts->root.level)
             ret_verdict->failed[ret_verdict->failed_count++] = rule;
     }
-    /* In an emergency the policy is set aside; the rules above never are. */
+    /* An emergency bypasses the policy, but never the rules above. */
     if (!facts->emergency.used) ask_policy(&facts->governed, ret_verdict);
     ret_verdict->allowed = ret_verdict->failed_count == 0;
 }

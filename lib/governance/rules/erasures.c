@@ -111,7 +111,7 @@ enum tally_err erasures_gather(struct govern *govern, const struct event *event,
     if (event->type == EVENT_RETENTION_SET) {
         err = retention_get(entries, text_bytes(event->subject), &until_ms);
         if (err != TALLY_OK) return err;
-        /* Root keys mend a typing error that would keep things for ever. */
+        /* The root keys can correct a mistyped date that would retain data for ever. */
         facts->facts.erasure.shorter =
             !facts->facts.root.speaks && keeps_until(event, facts->facts.time_ms) < until_ms;
     }

@@ -92,7 +92,7 @@ static enum tally_err gather_actor(const struct entries *entries, const struct b
     return err;
 }
 
-/* Each room looks at the events that it is about, and at no others. */
+/* Each module ignores the events that it is not responsible for. */
 static enum tally_err gather_rooms(struct govern *govern, const struct batch *batch,
                                    const struct event *event, struct facts *facts)
 {

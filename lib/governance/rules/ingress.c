@@ -10,7 +10,7 @@
 
 /* ---- is it authentic? ---- */
 
-/* Whose signatures an event has, and in which sense. */
+/* Check that the required principals signed the event, with the required meaning. */
 static enum tally_err event_authentic(const struct entries *entries, const struct event *event,
                                       const struct batch *batch, const struct ledger_key *keys)
 {
@@ -74,7 +74,7 @@ static uint32_t event_begins(const struct event *event)
     return info == NULL ? 0 : info->level;
 }
 
-/* Does every program that takes part know the types, and their fields? */
+/* Does the ledger's feature level support the batch's event types and their fields? */
 static enum tally_err types_known(const struct entries *entries, const struct batch *batch)
 {
     uint32_t begins = 0;

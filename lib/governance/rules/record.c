@@ -1,4 +1,4 @@
-/* What tally/record.h promises. */
+/* Implements tally/record.h. */
 #include <tally/record.h>
 
 #include <stdlib.h>

@@ -74,7 +74,7 @@ static void check_refs(const struct decide_facts *facts, const struct event *eve
     }
 }
 
-/* The bytes that it says its subject has; NULL: it says none. */
+/* The manifest root that the event states for its subject; NULL if it states none. */
 static const struct tally_hash *root_said(const struct event *event)
 {
     switch (event->type) {
@@ -91,8 +91,8 @@ static const struct tally_hash *root_said(const struct event *event)
     }
 }
 
-/* It binds to the bytes of its subject. A reference to the subject's registration may be left
- * out, but not be wrong. */
+/* The event is bound to its subject's artifact. A reference to the subject's registration is
+ * optional, but must be correct if present. */
 static void check_bytes(const struct decide_facts *facts, const struct event *event,
                         struct failures *failures)
 {

@@ -30,7 +30,7 @@ static bool is_slip(enum policy_lack lack, const struct policy_view *view)
     UNREACHABLE("enum policy_lack");
 }
 
-/* Of the PERMITs that fail, one would have been enough. */
+/* Among the PERMITs that fail, it is enough that one fails only on preconditions. */
 static enum tally_err policy_slip(const struct decide_governed *governed, struct arena *arena,
                                   bool *ret_slip)
 {

@@ -247,7 +247,7 @@ static void put_kind(struct view_maker *maker, enum event_subject_kind kind)
 
     if (maker->event->type == EVENT_VERSION_REGISTERED)
         number = maker->event->version_registered.kind;
-    /* A kind that policies have no word for is not known to them. */
+    /* A kind that the policy language has no keyword for is treated as unknown. */
     view->kind = number > POLICY_KIND_QUANTISED ? 0 : (enum policy_kind)number;
     if (view->kind == 0 && (kind == SUBJECT_VERSION || kind == SUBJECT_ENDPOINT ||
                             kind == SUBJECT_REQUEST || kind == SUBJECT_INCIDENT))

@@ -13,7 +13,7 @@ static bool shown_at_level_3(struct bytes key)
 
     if (key.size < 2) return key.size == 1 && key.data[0] == 'g';
     switch (key.data[0]) {
-    case 'a': /* not with 8: what one subject says of its bytes */
+    case 'a': /* not 8, which is one subject's assertion about its artifact */
         return key.size >= HASH && behind <= 1;
     case 'f': /* not with 1: who made weights */
     case 'l':
@@ -74,7 +74,7 @@ struct bytes shown_value(struct bytes key, struct bytes part, struct arena *aren
     return bytes_of(value, part.size + sizeof no_list);
 }
 
-/* The first two words of a path. */
+/* The first two segments of a path. */
 static struct bytes house(struct bytes path)
 {
     size_t size = 0;

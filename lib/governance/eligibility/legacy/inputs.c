@@ -40,7 +40,8 @@ enum tally_err inputs_of(const struct entries *entries, const struct tally_hash 
 
 bool inputs_tainted(const struct inputs *inputs)
 {
-    /* Only bases and versions are revoked, but their bytes can be called a data set, too. */
+    /* Only bases and versions can be revoked, but their artifact can also be registered as a
+     * data set. */
     return inputs->base == POLICY_INPUT_REVOKED || inputs->data == POLICY_INPUT_REVOKED;
 }
 

@@ -23,14 +23,14 @@ struct asking {
     struct doubts doubts;
     struct standing *standing;
     enum reach reach;
-    struct tally_hash weights; /* whose results count; the bytes up to level 2 */
+    struct tally_hash weights; /* whose results count; the manifest root up to level 2 */
     uint32_t results_count;
     struct judged *results;
     struct version version; /* as which they are judged */
     struct consent consent; /* to that */
 };
 
-/* ---- bad words ---- */
+/* ---- adverse status assertions ---- */
 
 static enum tally_err judge_bytes(struct asking *asking)
 {
@@ -116,8 +116,9 @@ static bool reaches(const struct asking *asking, uint32_t number)
            asking->results[number].result.house == asking->version.house;
 }
 
-/* Is there a newer result of the same kind and suite that counts and passed? For something new
- * it must be about the very bytes: who names the weights of others gets none of their tests. */
+/* Is there a newer pass of the same kind and suite that counts? For a new approval it must be
+ * about this exact artifact, so that claiming another model's weights does not inherit its
+ * tests. */
 static bool is_answered(const struct asking *asking, const struct result *failed)
 {
     for (uint32_t i = 0; i < asking->results_count; i++) {
@@ -175,8 +176,8 @@ static void judge_grounds(struct asking *asking)
     }
 }
 
-/* Who voted for it. Up to level 2 one vote by a thief is enough to doubt all of it; later it is
- * asked what the transition rests on. */
+/* Read the voters. Up to level 2, one vote by a compromised key invalidates the approval; from
+ * level 3 on, the transition's authorisation chain decides. */
 static enum tally_err judge_votes(struct asking *asking)
 {
     struct standing *standing = asking->standing;
@@ -199,7 +200,8 @@ static enum tally_err judge_votes(struct asking *asking)
     return err;
 }
 
-/* A theft reaches what rests on it: also a transition that a thief signed himself. */
+/* A compromise affects everything that depends on the key, including a transition that the
+ * attacker signed. */
 static enum tally_err judge_transition(struct asking *asking)
 {
     bool in_doubt = false;
@@ -262,7 +264,8 @@ static enum tally_err judge_all(struct asking *asking, size_t count)
     return err;
 }
 
-/* Judge them as this version. Strangers cannot end an approval that it has. */
+/* Evaluate the artifact as this version. Assertions by other subjects cannot end its
+ * approval. */
 static enum tally_err judge_as(struct asking *asking, const struct version *version)
 {
     asking->version = *version;

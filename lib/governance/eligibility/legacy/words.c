@@ -3,7 +3,7 @@
 #include "crypto/hash.h"
 #include "governance/authority/doubt.h"
 
-/* What a thief set aside counts as before. */
+/* An assertion counts again if its override depends on a compromised key. */
 static void count_again(const struct aside *aside, struct home *home)
 {
     struct mark *mark = &home->mark;

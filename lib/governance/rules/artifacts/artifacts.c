@@ -166,7 +166,7 @@ bool artifacts_revokes(const struct event *event)
             event->bytes_changed.status == STATUS_REVOKED);
 }
 
-/* What it says about bytes must fit what was said of them. */
+/* A status assertion must be consistent with the artifact's current status. */
 static void check_said(const struct decide_mark *mark, const struct event *event,
                        struct failures *failures)
 {

@@ -51,10 +51,10 @@ bool evidence_adds(const struct event *event)
 
 enum { RESULTS_OF_ONE_MAX = 64 };
 
-/* Where a new result about some bytes or weights goes. One principal has a part of the places,
- * so that nobody alone can fill them. From feature level 3 on a result can take the place of an
- * older one that decides nothing any more; and a test that failed always finds one, as long as
- * there is any that did not fail. */
+/* Choose the slot for a new result about an artifact or its weights. Each principal may use
+ * only a share of the slots, so that no single one can fill them. From feature level 3 on, a
+ * result can replace an older one that has no effect any more, and a failure always gets a slot
+ * if any slot holds a result that is not a failure. */
 struct places {
     const struct entries *entries;
     const struct tally_hash *about;

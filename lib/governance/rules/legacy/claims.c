@@ -6,7 +6,7 @@
 #include "governance/rules/subjects.h"
 #include "governance/state/legacy/weights.h"
 
-/* Whose claims are gathered: those of one house, or of everybody. */
+/* Selects whose declarations are gathered: those of one owning subject, or of all. */
 struct claims {
     const struct entries *entries;
     uint64_t house; /* 0: of everybody */
@@ -15,8 +15,8 @@ struct claims {
     bool full, merged_other;
 };
 
-/* The weights in some bytes; those that `event` registers (NULL: it registers none) may not be
- * known yet (weights.c). */
+/* Find the weights in an artifact. Those that `event` registers (NULL: it registers none) may
+ * not be stored yet (weights.c). */
 static enum tally_err weights_of(const struct entries *entries, const struct event *event,
                                  const struct tally_hash *root, struct tally_hash *ret_name)
 {
@@ -34,8 +34,8 @@ static enum tally_err weights_of(const struct entries *entries, const struct eve
     return err;
 }
 
-/* What was said that these bytes are built on; if by everybody, others with the same weights,
- * too. */
+/* Add the declared inputs of this artifact. When gathering all declarations, include those of
+ * other artifacts with the same weights. */
 static enum tally_err add_said(struct claims *claims, const struct event *event,
                                const struct tally_hash *root, uint64_t house)
 {
@@ -50,8 +50,8 @@ static enum tally_err add_said(struct claims *claims, const struct event *event,
                : lineage_add_of(claims->entries, &name, 0, claims->lineage, &claims->full);
 }
 
-/* A public base is built on nothing. From feature level 3 on nobody changes that who registers
- * its bytes as a version of his, on as much as a lineage holds. */
+/* A public base has no inputs. From feature level 3 on, nobody can change that by registering
+ * its artifact as a version with enough inputs to fill a lineage. */
 static enum tally_err add_root(struct claims *claims, const struct ancestor *ancestor)
 {
     const uint64_t house = claims->house == 0 ? 0 : ancestor->house;
@@ -61,7 +61,7 @@ static enum tally_err add_root(struct claims *claims, const struct ancestor *anc
     return add_said(claims, NULL, &ancestor->root, house);
 }
 
-/* What the event that a reference names registered, if that was bytes. */
+/* Add the artifact that the referenced event registered, if it registered one. */
 static enum tally_err add_ref(struct claims *claims, const struct event_ref *ref)
 {
     struct ancestor ancestor;
@@ -74,7 +74,8 @@ static enum tally_err add_ref(struct claims *claims, const struct event_ref *ref
     return err == TALLY_OK && found ? add_root(claims, &ancestor) : err;
 }
 
-/* A source of a merge recipe. Only registered bytes have a lineage: others would lose it. */
+/* A source of a merge recipe. It must be registered, because only a registered artifact has a
+ * lineage. */
 static enum tally_err add_merged(struct claims *claims, const struct event_merged *source)
 {
     struct ancestor merged = {.root = source->manifest_root, .made = true};
@@ -90,9 +91,9 @@ static enum tally_err add_merged(struct claims *claims, const struct event_merge
     return add_root(claims, &merged);
 }
 
-/* All that a new run or version is built on: what it names, and what that is built on. Bytes
- * that have another name already keep what they are built on under it: no new name washes a
- * taint off. */
+/* Gather all inputs of a new run or version: those that it names, and their inputs. An artifact
+ * that is already registered under another name keeps the inputs of that name, so a new name
+ * cannot remove a taint. */
 static enum tally_err add_begun(struct claims *claims, const struct event *event,
                                 const struct tally_hash *root)
 {
@@ -107,7 +108,7 @@ static enum tally_err add_begun(struct claims *claims, const struct event *event
     if (err == TALLY_OK && subject_run(event, run))
         err = lineage_add_run(claims->entries, run, claims->house, claims->lineage,
                               &claims->full);
-    if (err != TALLY_OK || root == NULL) return err; /* a run has no bytes yet */
+    if (err != TALLY_OK || root == NULL) return err; /* a run has no artifact yet */
     return add_said(claims, event, root, claims->house);
 }
 
@@ -187,8 +188,9 @@ static enum tally_err put_run(const struct entries *entries, const struct event 
     return err == TALLY_OK ? lineage_put_run(entries, run, house, &facts->own.lineage) : err;
 }
 
-/* Does somebody register as a base or as data what he made here? Then it is built on what that
- * was; else on nothing, whoever called the same bytes a version of his before. */
+/* Is a principal registering its own output as a base or a data set? If so, the new subject
+ * inherits that output's inputs. Otherwise it has none, even if someone else registered the
+ * same artifact as a version before. */
 static enum tally_err is_made(const struct entries *entries, const struct event *event,
                               const struct tally_hash *root, const struct facts *facts,
                               bool *ret_made)

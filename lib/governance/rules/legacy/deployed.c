@@ -2,8 +2,9 @@
 
 #include "governance/eligibility/legacy/bridge.h"
 
-/* May these bytes run there, now? A roll-back asks little, so that one person can do it at
- * night: approved there once, and not blocked since. So does a name that points to them. */
+/* May this artifact run in the environment at this time? A rollback has few requirements, so
+ * that one person can do it at night: the artifact was approved there once, and has not been
+ * blocked since. The same holds for an alias that points to it. */
 enum tally_err deployed_gather(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {

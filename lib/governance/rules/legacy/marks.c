@@ -15,7 +15,7 @@ enum reach marks_reach(const struct facts *facts, const struct event *event)
                     stages_about(event->type) ? REACH_ANYWHERE : REACH_HOME);
 }
 
-/* What the event says of bytes, and what its subject said of them before. */
+/* Compare the event's status assertion with the earlier assertions of its subject. */
 static enum tally_err gather_said(struct govern *govern, const struct event *event,
                                   struct facts *facts)
 {
@@ -28,7 +28,7 @@ static enum tally_err gather_said(struct govern *govern, const struct event *eve
 
     if (err == TALLY_OK) err = said_get(entries, root, facts->subject.list, &said);
     if (err != TALLY_OK) return err;
-    /* That a stranger revoked them takes this word from nobody. */
+    /* From level 3 on, a revocation under another subject does not prevent this assertion. */
     mark->revoked = facts->governance.level < LEVEL_STANDING ? known.status == MARK_REVOKED
                                                              : said.status == MARK_REVOKED;
     mark->again = !hash_is_zero(&said.quarantine);
@@ -57,8 +57,8 @@ static enum tally_err gather_start(const struct entries *entries, const struct e
     return err;
 }
 
-/* governance/eligibility/legacy/standing.h has judged them: a policy hears only that there are
- * some. */
+/* governance/eligibility/legacy/standing.h has already evaluated the inputs, so the policy only
+ * sees that they exist. */
 static enum tally_err gather_judged(const struct entries *entries,
                                     const struct tally_hash *root, struct inputs *inputs)
 {
@@ -116,7 +116,7 @@ enum tally_err marks_gather(struct govern *govern, const struct event *event,
 
 /* ---- what it changes ---- */
 
-/* The bytes have the worst status that a subject with them has. */
+/* An artifact has the worst status of any subject that was registered with it. */
 static void change_status(const struct event *event, enum mark_status status, struct mark *mark,
                           struct said *said)
 {
@@ -160,7 +160,8 @@ static void change_mark(const struct event *event, struct mark *mark, struct sai
     }
 }
 
-/* The same word about the weights in the bytes, and by this house. */
+/* Apply the same assertion to the artifact's weights, both overall and for this owning
+ * subject. */
 static enum tally_err change_weights(const struct govern *govern, const struct event *event,
                                      const struct tally_hash *root, const struct said *before)
 {
@@ -189,7 +190,7 @@ static enum tally_err change_weights(const struct govern *govern, const struct e
     return home_put(entries, &name, house, &home);
 }
 
-/* A subject says something of its bytes. */
+/* Apply a subject's status assertion about its artifact. */
 static enum tally_err change_said(struct govern *govern, const struct event *event,
                                   const struct tally_hash *root, const struct facts *facts)
 {
@@ -221,7 +222,8 @@ static enum event_type undoes(enum event_type said)
     }
 }
 
-/* Marks with an answer are read with it: governance/eligibility/legacy/words.c. */
+/* Flag the marks as overridden, so that governance/eligibility/legacy/words.c also reads their
+ * overrides. */
 static enum tally_err say_answered(const struct entries *entries,
                                    const struct tally_hash *weights, uint64_t house)
 {
@@ -236,7 +238,8 @@ static enum tally_err say_answered(const struct entries *entries,
     return err == TALLY_OK ? home_put(entries, weights, house, &home) : err;
 }
 
-/* The first time it is taken from the marks; again, when somebody was a thief. */
+/* The first override removes the assertion from the marks. It can be repeated if the earlier
+ * override depends on a compromised key. */
 enum tally_err marks_take_back(struct govern *govern, const struct event *event,
                                const struct tally_hash *said, struct facts *facts)
 {

@@ -21,7 +21,7 @@ static enum tally_err has_failed(const struct entries *entries, const struct tal
     return err;
 }
 
-/* Does what this event said still speak against the subject's bytes? */
+/* Does this event's assertion still apply to the subject's artifact? */
 static enum tally_err speaks(const struct entries *entries, const struct topic *subject,
                              const struct tally_hash *event, enum event_type type,
                              bool *ret_speaks)
@@ -67,7 +67,7 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
     if (err == TALLY_OK)
         err = doubt_retracted(&govern->entries, &facts->doubts, said, &retracted);
     facts->objection = (enum event_type)place.type;
-    /* It did speak against bytes when a thief set it aside. */
+    /* An assertion applies again if its override depends on a compromised key. */
     if (err == TALLY_OK && place.allowed && !answered)
         err = speaks(&govern->entries, &facts->subject, said, facts->objection, &holds);
     if (answered && !retracted) holds = true;

@@ -32,7 +32,7 @@ static enum tally_err keep_output(const struct entries *entries, const struct ev
     return err == TALLY_OK ? weights_put(entries, &name, &weights) : err;
 }
 
-/* The first registration says which weights are in the bytes. */
+/* The first registration determines which weights an artifact contains. */
 static enum tally_err find_weights(const struct entries *entries,
                                    const struct event_artifact *artifact,
                                    const struct weights *of_root, struct tally_hash *ret_name)

@@ -24,7 +24,7 @@ static bool is_about_trust(enum event_type type)
     }
 }
 
-/* What rests on a stolen key does not count: facts->actor is left without it. */
+/* Anything that depends on a compromised key is removed from facts->actor. */
 enum tally_err people_gather_parties(const struct entries *entries, const struct event *event,
                                      struct facts *facts)
 {
@@ -74,7 +74,7 @@ static enum tally_err gather_key(const struct entries *entries, const struct eve
     return theft_get(entries, facts->key.line, &key->stolen_since);
 }
 
-/* Does one of the keys that speak for the principal sign? */
+/* Did one of the principal's valid keys sign? */
 static bool signed_by(const struct event *event, const struct principal *principal)
 {
     for (uint32_t i = 0; i < event->signers_count; i++)
@@ -144,7 +144,7 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
 
 /* ---- who would be left ---- */
 
-/* What would be in doubt after the event. */
+/* The compromised keys as they would be after the event. */
 static struct doubts doubts_after(const struct event *event, const struct facts *facts)
 {
     const uint64_t since = event->key_revoked.compromised_since;
@@ -188,7 +188,8 @@ enum tally_err people_gather_left(struct govern *govern, const struct event *eve
     bool left = true;
     enum tally_err err;
 
-    /* Root keys can always make others; thieves would remove those to keep their own keys. */
+    /* The root keys can always appoint new administrators. Without this exemption, an attacker
+     * could remove the others and so make a compromised key irrevocable. */
     if (facts->facts.root.speaks) return TALLY_OK;
     switch (event->type) {
     case EVENT_PRINCIPAL_UPDATED:
@@ -200,7 +201,7 @@ enum tally_err people_gather_left(struct govern *govern, const struct event *eve
     default:
         return TALLY_OK;
     }
-    /* A stolen key may have made others. */
+    /* A compromised key may have been used to appoint administrators. */
     if (doubts.line == 0 && !officers_has(&govern->policy, &facts->target)) return TALLY_OK;
     err = is_left(govern, event, &doubts, now, &left);
     if (err == TALLY_OK && left && newest != now)
@@ -211,8 +212,8 @@ enum tally_err people_gather_left(struct govern *govern, const struct event *eve
 
 /* ---- the rules ---- */
 
-/* Of a key that is revoked it can still be said that it was stolen, or earlier than was known.
- */
+/* A key that is already revoked can still be reported as compromised, or as compromised earlier
+ * than was known. */
 static void check_revoked(const struct decide_facts *facts, const struct event *event,
                           struct failures *failures)
 {
@@ -229,7 +230,7 @@ static void check_revoked(const struct decide_facts *facts, const struct event *
             RULE_SINCE_RANGE);
 }
 
-/* Enrolling it again says that it is good, although a stolen key enrolled it. */
+/* Enrolling a key again confirms it, although it was first enrolled with a compromised key. */
 static bool confirms(const struct decide_key *key)
 {
     return key->unconfirmed && key->of_subject && !key->revoked;
@@ -288,7 +289,7 @@ void people_decide(const struct decide_facts *facts, const struct event *event,
     case EVENT_KEY_ENROLLED:
         fail_if(failures, facts->key.enrolled && !confirms(&facts->key), RULE_KEY_EXISTS);
         fail_if(failures, trust->keys_full, RULE_KEY_LIMIT);
-        /* What a person signed must stay that person's word, whoever administers the ledger. */
+        /* An administrator must not be able to obtain a key that signs as another person. */
         fail_if(failures, trust->unasked && facts->governed.policy != NULL, RULE_KEY_UNASKED);
         return;
     case EVENT_KEY_ROTATED:
@@ -331,7 +332,7 @@ static enum tally_err revoke_key(struct govern *govern, bool rotated, struct fac
     return key_put(&govern->entries, facts->key_id.bytes, &facts->key);
 }
 
-/* What these keys signed from record `since` on is in doubt. */
+/* Mark the signatures of these keys as compromised from record `since` on. */
 static enum tally_err steal(struct govern *govern, uint32_t line, uint64_t since,
                             struct governance *governance)
 {

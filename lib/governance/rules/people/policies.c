@@ -132,7 +132,7 @@ static enum tally_err gather_publish(struct govern *govern, const struct batch *
     if (err == TALLY_OK)
         err = officers_could_publish(entries, &facts->doubts, &policy, NULL, &lasting);
     publish->renewable = publish->renewable && lasting;
-    if (err == TALLY_OK && publish->pending) { /* one in doubt is never in force */
+    if (err == TALLY_OK && publish->pending) { /* a compromised policy never takes effect */
         err = in_force_doubt(entries, &facts->doubts, governance->newest, &in_doubt);
         publish->pending = !in_doubt;
     }
@@ -166,7 +166,7 @@ static bool asks_quorum(const struct in_force *policy, const struct event *event
         return other;
     case EVENT_PRINCIPAL_SUSPENDED:
         return other && officers_has(policy, target);
-    case EVENT_KEY_REVOKED: /* since when it was stolen takes from others, too */
+    case EVENT_KEY_REVOKED: /* reporting a compromise affects others too */
         return event->key_revoked.compromised || (other && officers_has(policy, target));
     case EVENT_ROLE_REVOKED:
         return other && (policy_role_bit(&policy->policy, event->role.role) &

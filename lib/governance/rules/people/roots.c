@@ -45,7 +45,7 @@ enum tally_err roots_find_key(const struct entries *entries, const struct event 
     return TALLY_OK;
 }
 
-/* ---- do they speak? ---- */
+/* ---- authentication ---- */
 
 /* Every signer is a root key or becomes one, and signs in the sense of the type; of an event
  * that was cut the type is not known. */

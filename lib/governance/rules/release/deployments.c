@@ -7,8 +7,8 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/legacy/deployed.h"
 
-/* Is it a version, with these bytes, that may be used there by this event? `transition` is
- * zeros when any approval will do; without an environment none is asked for. */
+/* Is it a version with this artifact that this event may use in the environment? `transition`
+ * is zeros if any approval is sufficient. Without an environment, no approval is required. */
 static enum tally_err gather_version(const struct entries *entries, struct bytes version,
                                      const struct tally_hash *root, struct bytes environment,
                                      const struct tally_hash *transition, struct facts *facts)
@@ -96,7 +96,8 @@ static bool is_full(const struct endpoint *endpoint, enum served_how how, const 
     return said->mode != 0 && endpoint_count(endpoint, how) >= ENDPOINT_SERVED_MAX;
 }
 
-/* What a roll-back returns to: the version with these bytes that was approved there last. */
+/* Find the target of a rollback: the version with this artifact that was approved in the
+ * environment last. */
 static enum tally_err gather_earlier(const struct entries *entries, const struct event *event,
                                      struct bytes environment, struct facts *facts)
 {

@@ -188,7 +188,7 @@ static enum tally_err gather_withdrawal(const struct govern *govern, const struc
     return err;
 }
 
-/* Every hash that a request lists must be a result about its bytes that holds. */
+/* Every hash that a request lists must be an unretracted result about its artifact. */
 static enum tally_err gather_evidence(const struct entries *entries, const struct event *event,
                                       struct facts *facts)
 {

@@ -105,7 +105,7 @@ enum tally_err said_put(const struct entries *entries, const struct tally_hash *
     return entry_put(entries, &key, bytes_of(value, sizeof value));
 }
 
-/* ---- what was set aside ---- */
+/* ---- overrides ---- */
 
 static bool decode_aside(struct bytes_reader *reader, struct aside *ret_aside)
 {
@@ -180,7 +180,8 @@ enum tally_err asides_put(const struct entries *entries, const struct tally_hash
 
 /* ---- lineage ---- */
 
-/* A path has no zeros, with which the number of a house begins. */
+/* The keys cannot collide: a path has no zero bytes, and an owning subject's number begins with
+ * one. */
 static void key_of_lineage(char letter, const void *name, size_t size, uint64_t house,
                            struct entry_key *ret_key)
 {
