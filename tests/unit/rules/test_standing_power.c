@@ -300,8 +300,8 @@ START_TEST(policy_keeps_withdrawn)
     ck_assert_uint_eq(standing_run_model(&run, "model/later", 1), 0);
     ck_assert_int_eq(standing_run_look(&run, &learned).answer, STANDING_APPROVED);
     ck_assert_str_eq(standing_run_look(&run, &learned).warning,
-                     "until 2023-11-16 only: data that they learned from are withdrawn or in "
-                     "quarantine");
+                     "the artifact may run only until 2023-11-16: its training data are "
+                     "withdrawn or in quarantine");
     run.run.chain.time_ms += day_ms;
     ck_assert_uint_eq(standing_run_model(&run, "model/latest", 1), 0);
     ck_assert_int_eq(standing_run_look(&run, &learned).answer, STANDING_DATA);
@@ -331,8 +331,8 @@ START_TEST(tests_grow_old)
         ck_assert_int_eq(result.endpoints[0].answer, TALLY_OK);
         ck_assert_str_eq(result.endpoints[0].warning,
                          i == 0 ? ""
-                                : "its newest safety test passed at 2023-11-14 22:13:20 UTC, "
-                                  "and the policy asks for one that is at most 30d old");
+                                : "the newest passing safety test is from 2023-11-14 22:13:20 "
+                                  "UTC, but the policy requires one that is at most 30d old");
         run.run.chain.time_ms += UINT64_C(31) * 24 * 60 * 60 * 1000;
     }
 }
