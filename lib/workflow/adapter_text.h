@@ -1,4 +1,4 @@
-/* adapter_text - what is understood of an adapter directory, for people and as JSON. */
+/* adapter_text - Describes a parsed adapter directory as JSON, and warns about its contents. */
 #ifndef WORKFLOW_ADAPTER_TEXT_H
 #define WORKFLOW_ADAPTER_TEXT_H
 
@@ -9,19 +9,19 @@
 
 struct json_t;
 
-/* The config of version.registered: of the view what the event has a field for. A set of more
- * than `modules_max` is left out. NULL without memory. */
+/* Return the `config` of a version.registered event: those parts of the view that the event has
+ * fields for. More than `modules_max` target modules are omitted. NULL: out of memory. */
 struct json_t *adapter_json_config(const struct adapter_view *view, uint32_t modules_max);
-/* All that is understood. NULL without memory. */
+/* Return everything that was parsed from the directory. NULL: out of memory. */
 struct json_t *adapter_json(const struct tally_manifest *manifest,
                             const struct adapter *adapter);
-/* A warning about each member of a configuration that makes programs run or load something. */
+/* Warn about each configuration key that makes a loader run code or load other files. */
 void adapter_warn_calls(const struct talk *talk, const char *file,
                         const struct adapter_call *calls, uint32_t count);
-/* A line for people about each file that can run code, is broken or unusual, and about a
- * configuration that does not say what its reader needs. */
+/* Print a note about each file that can run code or is unusual, and about a configuration that
+ * is unrecognised or ambiguous. */
 void adapter_warn(const struct talk *talk, const struct adapter *adapter);
-/* The first broken safetensors file; NULL: there is none. */
+/* Return the first safetensors file that could not be parsed, or NULL. */
 const struct adapter_weights *adapter_broken(const struct adapter *adapter);
 
 #endif

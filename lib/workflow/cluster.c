@@ -1,6 +1,6 @@
 #include "workflow/cluster.h"
 
-/* What the library encodes a node can decode, unless it never heard of such a question. */
+/* A node can decode every query that it supports, so TALLY_E_MALFORMED means an older node. */
 static enum tally_err unheard(enum tally_err err, struct tally_diag *diag)
 {
     if (err != TALLY_E_MALFORMED) return err;

@@ -1,4 +1,6 @@
-/* cluster - the nodes that are asked: a client, and tally/client.h as a table. */
+/* cluster - A client together with a table of the functions of tally/client.h.
+ *
+ * Workflows query the nodes through this table, so that tests can replace it. */
 #ifndef WORKFLOW_CLUSTER_H
 #define WORKFLOW_CLUSTER_H
 
@@ -8,7 +10,7 @@
 
 #include "workflow/talk.h"
 
-/* Tests put a ledger of their own in its place. */
+/* Tests substitute a ledger in memory for these functions. */
 struct cluster_calls {
     enum tally_err (*open)(const struct tally_client_options *options,
                            struct tally_client **ret_client, struct tally_diag *diag);
@@ -52,19 +54,19 @@ struct cluster_calls {
                           const struct tally_ask_result **ret_result, struct tally_diag *diag);
     void (*free_result)(const void *result);
 };
-extern const struct cluster_calls cluster_client_calls; /* those of tally/client.h */
+extern const struct cluster_calls cluster_client_calls; /* the real client */
 
 struct cluster {
     const struct cluster_calls *calls;
     struct tally_client *client;
 };
 
-/* The ledger's feature level at the node that answers. Errors: those of
+/* Get the ledger's feature level from the node that responds. Errors: those of
  * tally_client_status(). */
 TALLY_NODISCARD enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
                                              struct tally_diag *diag);
 
-/* Say why a call failed, with what to do about it. Returns `err`. */
+/* Report why a call failed, with a remedy if one is known. Returns `err`. */
 enum tally_err cluster_refused(const struct talk *talk, enum tally_err err,
                                const struct tally_diag *diag);
 

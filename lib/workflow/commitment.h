@@ -1,7 +1,7 @@
-/* commitment - a salted hash of a file that stays off the ledger (docs/formats.md).
+/* commitment - Computes the salted hash of a file that stays off the ledger (docs/formats.md).
  *
- * The salt lies beside the file, in FILE.salt, and is as secret as the file: who has both can
- * show what was committed to; once both are destroyed nobody can. */
+ * The salt is stored beside the file, in FILE.salt, and is as secret as the file. Anybody who
+ * has both can prove what was committed to; once both are destroyed, nobody can. */
 #ifndef WORKFLOW_COMMITMENT_H
 #define WORKFLOW_COMMITMENT_H
 
@@ -9,9 +9,9 @@
 #include <tally/err.h>
 #include <tally/verify.h>
 
-/* The commitment to a file. Without FILE.salt a new salt is made (mode 0600, on disk on return)
- * if `make`, else that is TALLY_E_NOT_FOUND. Errors: also TALLY_E_MALFORMED (the salt),
- * TALLY_E_IO; the diag names the file. */
+/* Compute the commitment to a file. If FILE.salt does not exist and `make` is true, create it
+ * (mode 0600, durable on return); if `make` is false, return TALLY_E_NOT_FOUND. Other errors:
+ * TALLY_E_MALFORMED (the salt), TALLY_E_IO. The diag names the file. */
 TALLY_NODISCARD enum tally_err commitment_of(const char *path, bool make,
                                              struct tally_hash *ret_hash,
                                              struct tally_diag *diag);

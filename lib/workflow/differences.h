@@ -1,8 +1,8 @@
-/* differences - names the files in which a folder differs from a registered artifact.
+/* differences - Lists the files in which a folder differs from a registered artifact.
  *
- * The ledger stores no file names. The registration of a version with at most
- * DIFFERENCES_FILES_MAX files carries short checksums of each path and content instead
- * (docs/formats.md, "File checksums"). They only explain an answer; no verdict rests on them.
+ * The ledger stores no file names. Instead, the registration of a version with at most
+ * DIFFERENCES_FILES_MAX files carries short checksums of each path and content
+ * (docs/formats.md, "File checksums"). They only explain an answer; no verdict depends on them.
  * Thread-safe, except that a client belongs to one thread. */
 #ifndef WORKFLOW_DIFFERENCES_H
 #define WORKFLOW_DIFFERENCES_H

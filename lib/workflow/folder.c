@@ -9,7 +9,7 @@
 
 enum { SHOWN_MAX = 8, LIST_SIZE = 1024 };
 
-/* The leftovers of other programs, as a list for people; how many. */
+/* Write the leftovers as a comma-separated list, and return their number. */
 static size_t list_leftovers(const struct tally_manifest *manifest, char to[LIST_SIZE])
 {
     size_t count = 0, at = 0;

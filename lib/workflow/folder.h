@@ -1,8 +1,9 @@
-/* folder - the directory of a model beside what was recorded of it.
+/* folder - Reads a model's directory and compares it with a recorded manifest root.
  *
- * What other programs leave there is no part of the model (artifact/leftovers.h), and is left
- * out when it is recorded and when it is compared. The first release counted it: so a recorded
- * root is tried with it, too. One thread. */
+ * Leftovers, the files that other programs leave in a directory (artifact/leftovers.h), are not
+ * part of the model and are ignored when it is recorded or compared. The first release included
+ * them, so a recorded root is also compared with the manifest that includes them. One
+ * thread. */
 #ifndef WORKFLOW_FOLDER_H
 #define WORKFLOW_FOLDER_H
 
@@ -14,29 +15,30 @@
 #include "artifact/claim.h"
 #include "workflow/talk.h"
 
-/* Read it, without what other programs left there. `claims`: what others say about its files,
- * or NULL. Errors, said: as tally_manifest_read_model. */
+/* Read the directory's manifest without its leftovers. `claims` holds third-party claims about
+ * its files, or is NULL. Errors, reported: as tally_manifest_read_model. */
 TALLY_NODISCARD enum tally_err folder_read(const struct talk *talk, const char *directory,
                                            const struct claims *claims,
                                            struct tally_manifest *ret_manifest);
-/* Name what was left out. */
+/* Print a note that lists the ignored leftovers. */
 void folder_tell(const struct talk *talk, const struct tally_manifest *manifest);
 
-/* Read the directory of `manifest`, whose files are known, again with its leftovers. False:
- * there are none, or they are nothing that could have been recorded. */
+/* Read the directory of `manifest` again, this time with its leftovers. Returns false if it has
+ * none, or if they could not have been recorded. */
 bool folder_with_leftovers(const char *directory, const struct tally_manifest *manifest,
                            struct tally_manifest *ret_whole);
-/* The one that was recorded with this root of 32 bytes: `manifest`, or the one with its
- * leftovers, which is said and put into *ret_whole (zeros before; to be freed). NULL: neither.
- */
+/* Return the manifest whose root is `recorded` (32 bytes): `manifest`, or the manifest with
+ * leftovers, or NULL if neither matches. The manifest with leftovers is announced in a note and
+ * stored in *ret_whole, which the caller zeroes beforehand and frees afterwards. */
 const struct tally_manifest *folder_recorded(const struct talk *talk, const char *directory,
                                              const struct tally_manifest *manifest,
                                              const uint8_t *recorded,
                                              struct tally_manifest *ret_whole);
 
-/* Say what keeps it from being the model or data set that it looks like (artifact/faults.h),
- * and what mends it. Returns why it must not be recorded, or TALLY_OK. With `note` nothing is
- * refused: for a command that has failed, where it may be the reason. */
+/* Report the faults that make the directory an incomplete or damaged model or data set
+ * (artifact/faults.h), with their remedies. Returns the error that forbids recording it, or
+ * TALLY_OK. With `note`, faults are only printed as notes; a command that has already failed
+ * uses this to show a possible cause. */
 enum tally_err folder_check(const struct talk *talk, const char *directory,
                             const struct tally_manifest *manifest, bool note);
 

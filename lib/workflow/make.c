@@ -1,4 +1,4 @@
-/* What tally/workflow.h promises: the events of commands, made for a program. */
+/* Implements tally/workflow.h, which builds the events of `tally` commands for programs. */
 #include <tally/workflow.h>
 
 #include <jansson.h>
@@ -14,7 +14,7 @@
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 
-/* ---- what is said -------------------------------------------------------------------- */
+/* ---- messages ----------------------------------------------------------------------- */
 
 struct listener {
     const struct tally_workflow *workflow;

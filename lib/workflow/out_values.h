@@ -1,4 +1,4 @@
-/* out_values - times, hex and numbers, as text and as JSON. Thread-safe. */
+/* out_values - Formats times, hashes and numbers as text and as JSON. Thread-safe. */
 #ifndef WORKFLOW_OUT_VALUES_H
 #define WORKFLOW_OUT_VALUES_H
 
@@ -16,7 +16,7 @@ const char *out_time_s(uint64_t time_s, char to[OUT_TIME_SIZE]);
 /* 32 bytes as hex. Returns `to`. */
 const char *out_hex(const uint8_t bytes[32], char to[OUT_HEX_SIZE]);
 
-/* Whose event it is: "root keys" when it has no actor. */
+/* Return an event's actor for display: "root keys" if the event has none. */
 const char *out_actor(const char *actor);
 
 /* New JSON values; NULL without memory, which jansson's setters turn into an error. */

@@ -17,8 +17,7 @@
 #include "workflow/workflow_find.h"
 #include "workflow/workflow_folder.h"
 
-/* Refer to the event that registered the base model: what an earlier try found, else asked now.
- */
+/* Add a reference to the base model's registration. A retry reuses the earlier reference. */
 static enum tally_err add_base(struct workflow_run *run, json_t *refs)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
@@ -100,8 +99,8 @@ static enum tally_err check_names(const struct talk *talk)
         "--quantises accepts only one version; name further sources with --merges");
 }
 
-/* What the configuration calls the base, before all files are hashed; "" if nothing does. It
- * may lie in a folder. */
+/* Read the adapter's configuration, to get its name for the base without hashing all files. The
+ * configuration may be in a subfolder. The name is "" if there is none. */
 static void find_hint(const struct talk *talk, struct arena *arena,
                       struct adapter_view *ret_view)
 {
@@ -124,8 +123,8 @@ static void find_hint(const struct talk *talk, struct arena *arena,
     }
 }
 
-/* The base is a subject: a name, a path or nothing says not which bytes were trained on. What
- * could be meant is said. */
+/* --base must name a subject, because a hub name or a path does not identify an artifact. The
+ * error suggests a subject. */
 static enum tally_err check_base(const struct talk *talk, struct arena *arena)
 {
     static const char *const kinds[] = {"", "a name", "a path"};
@@ -153,7 +152,7 @@ static enum tally_err check_base(const struct talk *talk, struct arena *arena)
         base, kinds[adapter_base_kind(base)], hint, subject);
 }
 
-/* What the configuration calls the base, beside the one that was chosen. */
+/* Print the configuration's name for the base next to the chosen base. */
 static void tell_base(const struct talk *talk, const struct adapter_view *view)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
@@ -168,7 +167,8 @@ static void tell_base(const struct talk *talk, const struct adapter_view *view)
         talk_note(talk, "the base is %s; %s calls it '%s'", base, view->file, view->base_name);
 }
 
-/* What an adapter must have. --any-files takes others, too: the record is for good. */
+/* Check that the folder is a complete adapter, because a registration is permanent. --any-files
+ * skips the checks for completeness. */
 static enum tally_err check_adapter(const struct talk *talk, const struct adapter *adapter,
                                     const struct kind_view *kind)
 {
@@ -212,7 +212,8 @@ static enum kind implied_kind(const struct talk *talk, const struct kind_view *v
     return kind_of(view);
 }
 
-/* Which kind the files show, and --kind does not deny. */
+/* Choose the version's kind from the options and the files, which must not contradict
+ * --kind. */
 static enum tally_err choose_kind(struct workflow_run *run, const struct kind_view *view,
                                   enum kind *ret_kind)
 {
@@ -260,7 +261,7 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
     return TALLY_OK;
 }
 
-/* What people should know before it is recorded. */
+/* Print the warnings and notes that precede the registration. */
 static void tell(const struct talk *talk, const struct adapter *adapter,
                  const struct kind_view *kind)
 {
@@ -278,7 +279,7 @@ static void tell(const struct talk *talk, const struct adapter *adapter,
                   config->target_modules.count, LIMIT_REPEATED);
 }
 
-/* The subject of --run. False: there is no such option, or no answer. */
+/* Query the subject of --run. Returns false if the option is absent or the query fails. */
 static bool ask_about_run(struct workflow_run *run,
                           const struct tally_subject_result **ret_result)
 {
@@ -291,7 +292,7 @@ static bool ask_about_run(struct workflow_run *run,
            TALLY_OK;
 }
 
-/* Does the run of --run start from a version? False also if the nodes do not tell. */
+/* Return whether the run of --run starts from a version; false also if a query fails. */
 static bool run_starts_from_version(struct workflow_run *run)
 {
     const struct tally_subject_result *result = NULL;
@@ -333,7 +334,7 @@ static void advise_on_sources(struct workflow_run *run, enum kind kind)
                         "register it as a new version with --quantises=MODEL/VERSION");
 }
 
-/* The directory. What a run made must be what the run's record says. */
+/* Read the directory. With --run, its manifest root must be the run's recorded output. */
 static enum tally_err read_directory(struct workflow_run *run)
 {
     const struct tally_subject_result *made = NULL;
@@ -422,10 +423,10 @@ enum tally_err register_make(struct workflow_run *run)
     return err == TALLY_OK ? set_payload(run, &adapter, kind) : err;
 }
 
-/* Their help is that of 'tally register'. */
+/* The help texts of these options are in the command 'tally register'. */
 static const struct workflow_option options[] = {
     {.name = "model", .required = true},
-    {.name = "base"}, /* which is missed later, with words of its own */
+    {.name = "base"}, /* required, but check_base() gives a better error */
     {.name = "trained-on"},
     {.name = "merges"},
     {.name = "quantises"},

@@ -1,10 +1,10 @@
-/* register - a version of a model, made of what its folder shows. */
+/* register - Builds the version.registered event of `tally register` from a model's folder. */
 #ifndef WORKFLOW_REGISTER_H
 #define WORKFLOW_REGISTER_H
 
 #include "workflow/workflow.h"
 
-/* The two halves of workflow_register: those of workflow_begin() and workflow_make(). */
+/* The implementations of workflow_begin() and workflow_make() for workflow_register. */
 TALLY_NODISCARD enum tally_err register_subject(struct workflow_run *run);
 TALLY_NODISCARD enum tally_err register_make(struct workflow_run *run);
 

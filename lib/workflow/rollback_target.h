@@ -1,8 +1,8 @@
-/* rollback_target - the artifact that a rollback returns to when nobody names one.
+/* rollback_target - Finds the default target of a rollback.
  *
- * It is the artifact that became live at the endpoint before the one that is rolled back. If
- * the endpoint has ever served several versions at once, other models are skipped, and so are
- * artifacts whose last deployment there ended in a rollback. One thread. */
+ * The target is the artifact that became live at the endpoint before the one that is rolled
+ * back. If the endpoint has ever served several versions at once, other models are skipped, and
+ * so are artifacts whose last deployment there ended in a rollback. One thread. */
 #ifndef WORKFLOW_ROLLBACK_TARGET_H
 #define WORKFLOW_ROLLBACK_TARGET_H
 
@@ -14,7 +14,8 @@ struct rollback_target {
     struct tally_hash manifest_root;
 };
 
-/* Read it from the events of the endpoint at which `from` is live. Errors: as history_read. */
+/* Find the target in the events of the endpoint at which `from` is live. Errors: as
+ * history_read. */
 TALLY_NODISCARD enum tally_err rollback_target_find(struct cluster cluster,
                                                     const struct tally_serving *from,
                                                     struct arena *arena,

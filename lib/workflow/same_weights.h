@@ -1,6 +1,6 @@
-/* same_weights - explains an unknown folder by a registered version that has its weights.
+/* same_weights - Finds a registered version that has the same weights as an unknown folder.
  *
- * No verdict rests on the result. One thread for each client. */
+ * The result only explains an answer; no verdict depends on it. One thread for each client. */
 #ifndef WORKFLOW_SAME_WEIGHTS_H
 #define WORKFLOW_SAME_WEIGHTS_H
 
@@ -8,7 +8,7 @@
 
 #include "workflow/cluster.h"
 
-/* tally_client_same_weights() of any cluster. */
+/* Like tally_client_same_weights(), through a struct cluster. */
 TALLY_NODISCARD enum tally_err same_weights_find(struct cluster cluster,
                                                  const char *environment, const char *directory,
                                                  const struct tally_manifest *manifest,

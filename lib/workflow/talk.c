@@ -28,7 +28,7 @@ uint64_t talk_number(const struct talk *talk, const char *name, uint64_t absent)
     uint64_t number = absent;
 
     if (text != NULL && !decimal_parse(text, strlen(text), UINT64_MAX, &number))
-        UNREACHABLE("who asked checked it");
+        UNREACHABLE("the caller validated the number");
     return number;
 }
 

@@ -45,7 +45,7 @@ static bool is_none(const struct workflow *row, const struct event_field *field,
            strcmp(text, "none") == 0;
 }
 
-/* What the options say. */
+/* Set the payload fields that the options give. */
 static enum tally_err take_options(struct workflow_run *run)
 {
     for (size_t i = 0; i < run->fields->fields_count; i++) {
@@ -68,7 +68,7 @@ static enum tally_err take_options(struct workflow_run *run)
     return TALLY_OK;
 }
 
-/* The bytes that the subject is registered with: a directory, or its root. */
+/* Add the artifact that the subject is registered with, from a directory or a manifest root. */
 static enum tally_err take_bytes(struct workflow_run *run)
 {
     const char *role = event_type_info(run->row->type)->artifact;
@@ -168,7 +168,7 @@ static enum tally_err find_answered(struct workflow_run *run)
     return err == TALLY_OK ? workflow_set_hash(run, field, found->event.hash.bytes) : err;
 }
 
-/* The subject's own bytes and newest change, where the event names them. */
+/* Look up the subject's manifest root and newest change, if the event needs them. */
 static enum tally_err find_subject(struct workflow_run *run)
 {
     const bool wants_root = workflow_word_in(run->row->found, "manifest_root") &&

@@ -1,13 +1,15 @@
-/* workflow - events that each follow from a few options, from one table.
+/* workflow - Builds an event from a command's options, driven by a table of commands.
  *
- * What it is    A row says which event its command makes and what of it is found by asking the
- * ledger. Everything else is an option for each field of the type's payload, with the name, the
- * help, the words and the checks that event/event_fields.h has for it. The parser of `tally`,
- * its help and manual page, docs/governance.md and tally_workflow_make() read the same rows.
- * What is found is a convenience: the ledger decides.
- * Again         With an event of an earlier try what was found then is taken, so that the same
- * options end with the same event.
- * Read first    workflow_rows.c and workflow_rows_using.c, then workflow_make(). One thread. */
+ * Each row of the table names the event type that its command records, and the payload fields
+ * that the command looks up in the ledger. Every other field becomes an option, with the name,
+ * help, allowed values and checks from event/event_fields.h. The parser of `tally`, its help
+ * and manual page, the table of commands in the docs and tally_workflow_make() all read the
+ * same rows. The lookups are only a convenience: the ledger validates every event.
+ *
+ * A retry passes the event of the earlier attempt. Its looked-up fields are reused, so the same
+ * options produce the same event.
+ *
+ * Read workflow_rows.c and workflow_rows_using.c first, then workflow_make(). One thread. */
 #ifndef WORKFLOW_WORKFLOW_H
 #define WORKFLOW_WORKFLOW_H
 
@@ -34,101 +36,102 @@ enum { WORKFLOW_OPTION_SIZE = 48, WORKFLOW_WORDS_SIZE = 512 };
 struct workflow_option {
     char name[WORKFLOW_OPTION_SIZE];
     bool required, flag;
-    uint64_t min, max;               /* of a number; max 0: it is a text */
-    const char *argument;            /* what the value is, in help: "FILE" */
+    uint64_t min, max;               /* the range of a number; max is 0 for text */
+    const char *argument;            /* the placeholder in help: "FILE" */
     const char *text;                /* one line, without a full stop */
-    const struct event_field *field; /* that it is for, and which says the two; or NULL */
+    const struct event_field *field; /* its field, which supplies both texts; or NULL */
 };
 
-/* Lists of names are words between single spaces. */
+/* One command. Lists of field names are separated by single spaces. */
 struct workflow {
     const char *name;     /* of the command: "dataset quarantine" */
     const char *alias_of; /* the documented name, if `name` is only an alias; or NULL */
     enum event_type type;
-    const char *found;  /* payload fields that the command finds; they have no option */
-    const char *filled; /* those that it finds when their option is not given */
-    /* The field that names the event which this one answers, and the type of that event: the
-     * newest of the subject that no event of this type has answered is found. */
+    const char *found;  /* fields that are always looked up; they have no option */
+    const char *filled; /* fields that are looked up if their option is absent */
+    /* The field that refers to the earlier event which this one resolves, and that event's
+     * type. Without the option, the command looks up the subject's only unresolved event of
+     * that type. */
     const char *answers_field;
     enum event_type answers;
-    const struct workflow_option *more; /* options that are no fields; ends without a name */
-    /* Sets fields from the options in `more`, in every try; or NULL. */
+    const struct workflow_option *more; /* other options; the last has no name */
+    /* Sets fields from the options in `more`, on every attempt; or NULL. */
     enum tally_err (*take)(struct workflow_run *run);
-    /* Finds what is named above, unless an earlier try did; NULL: nothing is left to find. */
+    /* Looks up the fields named above, on the first attempt only; or NULL. */
     enum tally_err (*find)(struct workflow_run *run);
-    const char
-        *next; /* what comes next, with {subject} and values of options {name}; or NULL */
+    const char *next;    /* the suggested next step; {subject} and {OPTION} are replaced */
     const char *summary; /* one line, without a full stop */
-    const char *text;    /* what else is to be known; "" if nothing is */
-    const char *example; /* own options and arguments of an example */
+    const char *text;    /* further help, or "" */
+    const char *example; /* the options and arguments of an example */
 };
 
-/* The policy of a file, encoded into the arena. If `file` is NULL, it is the edition of the
- * installed policy `name` for this feature level. `context` is that of the talk. Errors are
- * said. */
+/* Encode the policy in `file` into the arena. If `file` is NULL, encode the edition of the
+ * installed policy `name` for this feature level. `context` is the command's context. The
+ * callback reports its errors. */
 typedef enum tally_err workflow_policy(void *context, const char *file, const char *name,
                                        uint32_t level, struct arena *arena,
                                        struct bytes *ret_policy);
 
-/* One event in the making. */
+/* The state of building one event. */
 struct workflow_run {
     const struct talk *talk;
     const struct workflow *row;
     struct cluster cluster;
     struct arena *arena;
-    const struct tally_signer *signer; /* who acts; `sign` is not used */
-    const struct event *before;        /* of an earlier try, or NULL */
-    workflow_policy *policy;           /* NULL: only compiled ones are known */
+    const struct tally_signer *signer; /* the actor; `sign` is not used */
+    const struct event *before;        /* the event of an earlier attempt, or NULL */
+    workflow_policy *policy;           /* NULL: only compiled policies are accepted */
 
-    char subject[LIMIT_SUBJECT_SIZE + 1]; /* of workflow_begin() */
+    char subject[LIMIT_SUBJECT_SIZE + 1]; /* set by workflow_begin() */
 
-    struct json_t *event;           /* what workflow_make() made */
-    struct json_t *payload;         /* of it */
-    struct tally_manifest manifest; /* of the directory that it registers, if there is one */
-    char next[1024];                /* what comes next; "": as the row says */
-    char unchanged[128];            /* why there is nothing to record; "": there is */
+    struct json_t *event;           /* the result of workflow_make() */
+    struct json_t *payload;         /* the event's payload */
+    struct tally_manifest manifest; /* of the registered directory, if any */
+    char next[1024];                /* the suggested next step; "": use the row's */
+    char unchanged[128];            /* why nothing needs recording, or "" */
 
     uint64_t now_ms;                    /* the time that the event claims */
     const struct event_message *fields; /* of the payload */
     struct json_t *earlier;             /* `before`, when it is of this type and subject */
-    const struct tally_approvals_result *approvals; /* that find asked for, or NULL */
-    const struct tally_serving_result *serving;     /* the same */
+    const struct tally_approvals_result *approvals; /* a cached query result, or NULL */
+    const struct tally_serving_result *serving;     /* a cached query result, or NULL */
 };
 
-/* Take talk and row, and find the subject. Errors, said: TALLY_E_INVALID. */
+/* Set run->subject from run->talk and run->row. Errors, reported: TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err workflow_begin(struct workflow_run *run);
-/* Take all that is given, and make the event; nothing is signed or sent. Errors are said:
- * TALLY_E_INVALID, TALLY_E_NOT_FOUND, of files and of the client, TALLY_E_NO_MEMORY. */
+/* Build run->event; nothing is signed or sent. Errors, reported: TALLY_E_INVALID,
+ * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, and those of files and of the client. */
 TALLY_NODISCARD enum tally_err workflow_make(struct workflow_run *run);
-void workflow_end(struct workflow_run *run); /* also after an error, and of zeros */
+void workflow_end(struct workflow_run *run); /* also after an error, or if zeroed */
 
 /* ---- rows ---------------------------------------------------------------------------- */
 
-/* The last of each table has no name. */
+/* Each table ends with a row that has no name. */
 extern const struct workflow workflow_rows_making[], workflow_rows_using[];
 extern const struct workflow workflow_register; /* which reads a folder: register.c */
-/* The n-th of the tables; NULL behind the last one. */
+/* Return the n-th row of the two tables, or NULL after the last. */
 const struct workflow *workflow_row(size_t n);
 size_t workflow_rows_count(void);
 
-/* The n-th option of a row: its subject, those that are no fields, the fields. False behind the
- * last one. */
+/* Get the n-th option of a row. The subject comes first, then the options in `more`, then the
+ * fields. Returns false after the last option. */
 bool workflow_option_at(const struct workflow *row, size_t n,
                         struct workflow_option *ret_option);
-/* The option that is for a field: "report" for report_digest. Returns `to`. */
+/* Write the name of a field's option, such as "report" for report_digest. Returns `to`. */
 const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE]);
-/* "low, medium, high", the words for a field of FORM_ENUM. Returns `to`. */
+/* Write the allowed values of a FORM_ENUM field, such as "low, medium, high". Returns `to`. */
 const char *workflow_words(const struct event_message *message, const struct event_field *field,
                            char to[WORKFLOW_WORDS_SIZE]);
-/* Is it the field `mode`, whose only value is offered as the flag --add? */
+/* Return whether this is the field `mode`, whose only value is offered as the flag --add. */
 bool workflow_is_add(const struct event_field *field);
 bool workflow_word_in(const char *words, const char *word); /* `words` may be NULL */
 bool workflow_ends(const char *text, const char *ending);
 
 /* ---- values -------------------------------------------------------------------------- */
 
-/* The subject that is meant: "credit-scorer/7" is model/credit-scorer/version/7 where a version
- * is asked for. TALLY_E_INVALID, said: it is none of this kind. */
+/* Expand a bare name or a full subject to a subject of this kind. For a version,
+ * "credit-scorer/7" becomes model/credit-scorer/version/7. Errors, reported:
+ * TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err workflow_subject(const struct talk *talk, const char *option,
                                                 enum event_subject_kind kind, const char *text,
                                                 char ret_subject[LIMIT_SUBJECT_SIZE + 1]);
@@ -137,8 +140,8 @@ TALLY_NODISCARD enum tally_err workflow_subject(const struct talk *talk, const c
 const char *workflow_bare_name(enum event_subject_kind kind, const char *text);
 /* Return the bare name that --environment gives, or NULL if the option is absent. */
 const char *workflow_environment(const struct talk *talk);
-/* The value of a field from the text of its option. Errors are said: TALLY_E_INVALID, of files,
- * TALLY_E_NO_MEMORY. */
+/* Parse the text of an option into the value of its field. Errors, reported: TALLY_E_INVALID,
+ * TALLY_E_NO_MEMORY, and those of files. */
 TALLY_NODISCARD enum tally_err workflow_value(struct workflow_run *run,
                                               const struct event_field *field,
                                               const char *option, const char *text,
@@ -147,7 +150,8 @@ TALLY_NODISCARD enum tally_err workflow_value(struct workflow_run *run,
 /* ---- for find ------------------------------------------------------------------------ */
 
 bool workflow_has(const struct workflow_run *run, const char *field);
-/* Set a field of the payload; `value` is given away. Errors: TALLY_E_NO_MEMORY, said. */
+/* Set a field of the payload, taking ownership of `value`. Errors, reported:
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err workflow_set(struct workflow_run *run, const char *field,
                                             struct json_t *value);
 TALLY_NODISCARD enum tally_err workflow_set_hash(struct workflow_run *run, const char *field,

@@ -31,7 +31,7 @@ void find_add(struct find_choice *choice, const struct history_event *item)
     choice->count++;
 }
 
-/* Where it is about, for events that say so. */
+/* The environment of a request or a vote; "" for other events. */
 static const char *place_of(const struct event *event)
 {
     return event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_APPROVAL_GRANTED
@@ -66,7 +66,7 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
     return TALLY_E_INVALID;
 }
 
-/* What the ledger knows of a subject; free it with run->cluster.calls->free_result(). */
+/* Query a subject. Free the result with run->cluster.calls->free_result(). */
 static enum tally_err ask_subject(struct workflow_run *run, const char *subject,
                                   const struct tally_subject_result **ret_result)
 {
@@ -87,7 +87,7 @@ enum tally_err find_root(struct workflow_run *run, const char *subject,
 
     if (err != TALLY_OK) return err;
     memcpy(ret_root->bytes, result->manifest_root, sizeof ret_root->bytes);
-    if (!result->has_manifest_root) /* others spoke of it */
+    if (!result->has_manifest_root) /* it is only mentioned by other events */
         err = talk_failf(run->talk, TALLY_E_NOT_FOUND, "%s is not registered", subject);
     run->cluster.calls->free_result(result);
     return err;
@@ -167,7 +167,7 @@ enum tally_err find_organisation_kind(struct workflow_run *run)
     return workflow_set(run, "kind", json_string(word));
 }
 
-/* What no option speaks of stays as it was. */
+/* Keep the current value of a field whose option is absent. */
 static enum tally_err keep_fact(struct workflow_run *run, const char *field, const char *was)
 {
     if (talk_text(run->talk, field) != NULL || was[0] == '\0') return TALLY_OK;

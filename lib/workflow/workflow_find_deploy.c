@@ -1,4 +1,4 @@
-/* workflow_find: deployments and aliases. */
+/* Looks up deployments, log segments and aliases. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "workflow/out_values.h"
 #include "workflow/workflow_find.h"
 
-/* What is live at the endpoint, and what is being brought there; free *ret_result. */
+/* Query the endpoint's live and in-progress deployments. The caller frees *ret_result. */
 static enum tally_err ask_endpoint(struct workflow_run *run,
                                    const struct tally_live_result **ret_result)
 {

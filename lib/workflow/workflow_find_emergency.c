@@ -1,4 +1,4 @@
-/* workflow_find: what is done in an emergency, and how often. */
+/* Looks up the emergency under which an action is taken, and counts its uses. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* workflow_find: which of the versions that are live at an endpoint a command is about. */
+/* Selects the live version at an endpoint that a command applies to. */
 #include <jansson.h>
 #include <string.h>
 

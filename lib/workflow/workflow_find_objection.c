@@ -1,4 +1,4 @@
-/* workflow_find: the finding that `tally override` overrides, and the kind of the override. */
+/* Selects the finding that `tally override` applies to, and the kind of the override. */
 #include <jansson.h>
 #include <string.h>
 

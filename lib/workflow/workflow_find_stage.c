@@ -1,4 +1,4 @@
-/* workflow_find: requests for approval, and what they come to. A node tells what there is. */
+/* Looks up approval requests, votes and stage transitions by querying a node. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "workflow/out_values.h"
 #include "workflow/workflow_find.h"
 
-/* The two stages of an environment that there are. */
+/* The two stages that a version can have in an environment. */
 static const char registered[] = "registered", approved[] = "approved";
 
 const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
@@ -28,8 +28,8 @@ static const char *own_name(const struct workflow_run *run, char to[LIMIT_NAME_S
     return to;
 }
 
-/* run->approvals: the open requests for a version, and the way without one where an environment
- * is named. */
+/* Set run->approvals to the version's open requests. If an environment is given, a last row
+ * describes promotion without a request. */
 static enum tally_err ask(struct workflow_run *run, const char *version,
                           const char *environment)
 {
@@ -50,7 +50,7 @@ static bool is_none(const uint8_t hash[32])
     return memcmp(hash, none, sizeof none) == 0;
 }
 
-/* The way without a request: the last one. */
+/* The row that describes promotion without a request is the last one. */
 static const struct tally_approval *without_request(const struct workflow_run *run)
 {
     return &run->approvals->approvals[run->approvals->approvals_count - 1];
@@ -61,7 +61,8 @@ static enum tally_err set_text(struct workflow_run *run, const char *field, cons
     return workflow_has(run, field) ? TALLY_OK : workflow_set(run, field, json_string(text));
 }
 
-/* What every step repeats: bytes, stages and, if there is one, the policy. */
+/* Set the fields that every step repeats: manifest root, stages and, if there is one, the
+ * policy. */
 static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest_root[32],
                                 const uint8_t policy_digest[32])
 {
@@ -76,7 +77,7 @@ static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest
 
 /* ---- asking -------------------------------------------------------------------------- */
 
-/* Who has to do something next; `missing` approvals. */
+/* Suggest the next step, given the number of missing approvals. */
 static void tell_missing(struct workflow_run *run, const char *environment, uint32_t missing)
 {
     char version[LIMIT_SUBJECT_SIZE + 1];
@@ -94,7 +95,7 @@ static void tell_missing(struct workflow_run *run, const char *environment, uint
                        missing, missing == 1 ? " is" : "s are", version, environment);
 }
 
-/* A request that ended before it was made would be recorded, and nobody could answer it. */
+/* The ledger would record a request that has already expired, and nobody could approve it. */
 static enum tally_err check_end(struct workflow_run *run)
 {
     const json_int_t end_ms = json_integer_value(json_object_get(run->payload, "expires_ms"));
@@ -106,7 +107,7 @@ static enum tally_err check_end(struct workflow_run *run)
         talk_text(run->talk, "expires"));
 }
 
-/* What approvers can judge by. */
+/* Bind the request to the version's results. */
 static enum tally_err set_results(struct workflow_run *run)
 {
     const struct tally_hash *events[LIMIT_REPEATED];
@@ -144,7 +145,7 @@ static bool is_meant(const struct workflow_run *run, const struct tally_approval
            (chosen == NULL || strcmp(chosen, out_hex(row->request, hex)) == 0);
 }
 
-/* An event that a row tells of, to choose from. */
+/* Make a candidate for find_choose() from a request, or from a vote on it. */
 static struct history_event *item_of(struct workflow_run *run, const struct tally_approval *row,
                                      const struct tally_vote *vote)
 {
@@ -159,13 +160,14 @@ static struct history_event *item_of(struct workflow_run *run, const struct tall
     return item;
 }
 
-/* Who ends a request may end one that nothing can complete any more, unless it expired. */
+/* A request that cannot be completed can still be rejected or withdrawn (`ends`) until it
+ * expires. */
 static bool is_open(const struct workflow_run *run, const struct tally_approval *row, bool ends)
 {
     return ends ? row->expires_ms == 0 || run->now_ms < row->expires_ms : row->stuck[0] == '\0';
 }
 
-/* The open requests that the options leave; *ret_row: the last of them. */
+/* List the open requests that match the options. *ret_row is the last of them. */
 static enum tally_err list_open(struct workflow_run *run, bool ends, struct find_choice *choice,
                                 const struct tally_approval **ret_row)
 {
@@ -187,7 +189,7 @@ static enum tally_err list_open(struct workflow_run *run, bool ends, struct find
     return TALLY_OK;
 }
 
-/* The only one. TALLY_E_NOT_FOUND, said: there is none. */
+/* Select the only open request. Errors, reported: TALLY_E_NOT_FOUND if there is none. */
 static enum tally_err find_open(struct workflow_run *run, bool ends,
                                 const struct tally_approval **ret_row)
 {
@@ -207,7 +209,7 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
     return err;
 }
 
-/* What an approval and a transition repeat of a request. */
+/* Copy the fields that an approval and a transition repeat from their request. */
 static enum tally_err repeat(struct workflow_run *run, const struct tally_approval *row)
 {
     enum tally_err err = workflow_set_hash(run, "request", row->request);
@@ -237,7 +239,7 @@ enum tally_err find_rejected(struct workflow_run *run)
 
 /* ---- taking back --------------------------------------------------------------------- */
 
-/* What this person gave to an open request: a vote, else the request itself. */
+/* Add the signer's vote on an open request, or else the request if the signer made it. */
 static enum tally_err add_given(struct workflow_run *run, const struct tally_approval *row,
                                 struct find_choice *choice)
 {

@@ -1,4 +1,4 @@
-/* workflow: rows, and the options that follow from them and from the fields of their types. */
+/* Enumerates the workflow rows, and derives each command's options from its event's fields. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

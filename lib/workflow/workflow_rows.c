@@ -1,5 +1,5 @@
-/* workflow: the rows of who there is, where, and how a version comes to be; in the order in
- * which help and docs/governance.md list them. */
+/* The commands for principals, environments, inputs and the making of a version, in the order
+ * in which the docs list them. */
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-/* workflow: the rows of what becomes of a version: approval, use, emergencies, records. */
+/* The commands for approval, deployment, emergencies and record keeping. */
 #include <stddef.h>
 
 #include "workflow/workflow.h"

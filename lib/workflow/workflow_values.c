@@ -1,4 +1,4 @@
-/* workflow: what people write, as values of an event. */
+/* Parses option values (subjects, times, files, keys) into the JSON values of an event. */
 #include <ctype.h>
 #include <errno.h>
 #include <jansson.h>
@@ -200,7 +200,7 @@ static enum tally_err hash_file(const struct talk *talk, const char *path,
     return TALLY_OK;
 }
 
-/* Does the ledger know these bytes? Asked for an endpoint, which is the subject. */
+/* Return whether the ledger has this artifact. The run's subject must be an endpoint. */
 static bool is_known(struct workflow_run *run, const struct tally_hash *root)
 {
     const struct tally_check_query query = {.manifest_root = root->bytes,
@@ -255,7 +255,7 @@ static enum tally_err public_key(const struct talk *talk, const char *path,
     return err == TALLY_OK ? TALLY_OK : talk_fail(talk, err, &diag);
 }
 
-/* A hash as such, or what it is the hash of. */
+/* Parse a hash in hex, or compute it from the file, key or version that the text names. */
 static enum tally_err hash_value(struct workflow_run *run, const struct event_field *field,
                                  const char *option, const char *text, json_t **ret_value)
 {

@@ -1,4 +1,4 @@
-/* denial - which rules an event failed, in words, and what can be done about each. */
+/* denial - Explains which rules a denied event failed, and the remedy for each. */
 #ifndef EXPLAIN_DENIAL_H
 #define EXPLAIN_DENIAL_H
 
@@ -11,25 +11,25 @@
 
 struct json_t;
 
-/* "denied (role_missing: ...; production_approved)": as out_decision, with the names that the
- * policy in force gives its rules. Returns `to`. */
+/* Format a decision like out_decision(), with the policy's names for its rules: "denied
+ * (role_missing: ...; production_approved)". Returns `to`. */
 const char *denial_decision(struct tally_client *client, struct arena *arena,
                             const struct tally_outcome *outcome, char *to, size_t size);
-/* The same of one record after the other: each policy is asked for once. */
+/* The cache of denial_recorded(), which formats the decisions of consecutive records and
+ * fetches a policy again only when the version changes. */
 struct denial_names {
     struct tally_client *client;
-    struct arena *arena; /* for the policy alone */
-    uint64_t asked;      /* its version; 0: none was needed yet */
+    struct arena *arena; /* holds only the policy */
+    uint64_t asked;      /* the cached policy version; 0: none yet */
     struct history_policy policy;
 };
 const char *denial_recorded(struct denial_names *names, const struct record *record, char *to,
                             size_t size);
-/* Say it to people, a line for each rule that needs more than its name. The policy in force is
- * asked for what its rules want; without an answer they keep their number. Index 0: it is only
- * what would be decided. */
+/* Print the requirements and remedy of each failed rule. The policy is fetched from the node;
+ * if that fails, its rules are not described. An outcome with index 0 is a dry run. */
 void denial_tell(struct cli *cli, struct tally_client *client, struct arena *arena,
                  const struct tally_outcome *outcome);
-/* The rules as a JSON list of {id, name, text, remedy}; NULL without memory. */
+/* Return the failed rules as a JSON list of {id, name, text, remedy}. NULL: out of memory. */
 struct json_t *denial_json(struct tally_client *client, struct arena *arena,
                            const struct tally_outcome *outcome);
 

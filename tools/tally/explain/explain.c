@@ -17,8 +17,7 @@
 
 enum { FILE_SIZE_MAX = 4 * LIMIT_EVENT_SIZE }; /* as 'tally append' reads it */
 
-/* What is told is put together while the log is replayed, and shown when all of it was found to
- * be right. */
+/* The explanation is buffered during the replay, and printed only if the log verifies. */
 struct explain {
     struct cli *cli;
     struct cli quiet; /* prints into `text` */
@@ -214,7 +213,7 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
     return TALLY_OK;
 }
 
-/* How much of the log what was told rests on. */
+/* Print the explanation, and how much of the log was verified. */
 static enum tally_err print_checked(struct explain *explain, const struct source *source,
                                     const struct audit_result *result)
 {

@@ -1,5 +1,4 @@
-/* explain - why a ledger decided as it did, or what it would decide now, told from a replay of
- * its log. */
+/* explain - Explains a recorded decision, or predicts one, by replaying the ledger's log. */
 #ifndef EXPLAIN_EXPLAIN_H
 #define EXPLAIN_EXPLAIN_H
 
@@ -8,13 +7,15 @@
 
 #include "cli/cli.h"
 
-/* Both read the log that --from-log names, and print; errors are said: those of source_open and
- * audit_run, and TALLY_E_NOT_FOUND (the log is shorter). */
+/* Both functions read the log that --from-log names and print the explanation. Errors,
+ * reported: those of source_open and audit_run, and TALLY_E_NOT_FOUND (the log is too
+ * short). */
 
-/* The decision on record `index`. */
+/* Explain the decision on record `index`. */
 TALLY_NODISCARD enum tally_err explain_record(struct cli *cli, uint64_t index);
-/* The decision on the event in this file, EVENT.json or FILE.pending, if it were the next one
- * and all signed whom it requires. Errors, too: of the file; those of replay_dry_run. */
+/* Explain the decision that the event in this file (EVENT.json or FILE.pending) would get if it
+ * were appended next with all required signatures. Further errors: those of the file and of
+ * replay_dry_run. */
 TALLY_NODISCARD enum tally_err explain_draft(struct cli *cli, const char *path);
 
 #endif

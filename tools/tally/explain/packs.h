@@ -1,4 +1,4 @@
-/* packs - the installed policies (tools/policies), which are built into this program.
+/* packs - The installed policies (tools/policies), which are compiled into this program.
  *
  * Each has an edition for every feature level. A ledger keeps the policy that was published to
  * it until its administrators publish another edition. One thread. */

@@ -1,4 +1,4 @@
-/* policy_load - the files of the policy commands. */
+/* policy_load - Loads policy files and their test cases for the policy commands. */
 #ifndef EXPLAIN_POLICY_LOAD_H
 #define EXPLAIN_POLICY_LOAD_H
 
@@ -6,7 +6,7 @@
 #include "config/policy_cases.h"
 #include "config/policy_config.h"
 
-/* What a command has open; close it whatever happened. */
+/* The loaded files. Call policy_load_close() even after an error. */
 struct policy_load {
     struct arena *arena;
     struct config *policy_config, *cases_config;
@@ -14,14 +14,14 @@ struct policy_load {
     struct policy_cases cases;
 };
 
-/* Read a policy; every fault is printed as file:line:column. Said through cli_fail otherwise.
- * Errors: those of config_open and policy_config_read. */
+/* Read a policy. Faults in the file are printed as file:line:column, and other errors are
+ * reported through cli_fail. Errors: those of config_open and policy_config_read. */
 TALLY_NODISCARD enum tally_err policy_load_open(struct cli *cli, const char *path,
                                                 struct policy_load *load);
-/* The same of a text in memory, called `name` in faults. */
+/* Like policy_load_open() for a text in memory, which messages call `name`. */
 TALLY_NODISCARD enum tally_err policy_load_text(struct cli *cli, const char *name,
                                                 struct bytes text, struct policy_load *load);
-/* Read its cases, or with `persons_only` a file of persons. */
+/* Read the policy's test cases, or with `persons_only` a file of persons. */
 TALLY_NODISCARD enum tally_err policy_load_cases(struct cli *cli, const char *path,
                                                  bool persons_only, struct policy_load *load);
 void policy_load_close(struct policy_load *load);

@@ -63,7 +63,7 @@ static void decimal_text(const json_t *decimal, char to[TEXT_SIZE])
 
 /* ---- inputs -------------------------------------------------------------------------- */
 
-/* What was last said of a base model, a data set or a source version, under this name. */
+/* The latest status of a base model, a data set or a source version under this subject. */
 static const char *state_of(const struct history *history, struct arena *arena)
 {
     const char *state = "fine";
@@ -185,8 +185,8 @@ static bool same_kind(const struct event *a, const struct event *b)
             strcmp(a->judged.suite, b->judged.suite) == 0);
 }
 
-/* Of each kind and suite the newest that was not retracted, about these bytes. Returns how
- * many, at most `max`; in the order of their records. */
+/* Find the artifact's newest unretracted result of each kind and suite, in record order.
+ * Returns their number, at most `max`. */
 static uint32_t find_results(const struct history *history,
                              const struct tally_hash *manifest_root,
                              const struct history_event **ret_results, uint32_t max)

@@ -1,6 +1,6 @@
-/* dossier - what there is to know of a version before one approves it, as JSON.
+/* dossier - Collects, as JSON, the facts about a version that an approver needs.
  *
- * A node's word; for people who judge. One thread. */
+ * The facts are unverified responses of a node. One thread. */
 #ifndef REPORT_DOSSIER_H
 #define REPORT_DOSSIER_H
 
@@ -18,13 +18,13 @@ struct json_t;
 TALLY_NODISCARD enum tally_err dossier_read(struct tally_client *client, const char *version,
                                             struct arena *arena, struct json_t **ret_dossier,
                                             struct tally_diag *diag);
-/* Does a list of data or sources have this subject? */
+/* Return whether a list of data sets or sources contains this subject. */
 bool dossier_has_input(const struct json_t *list, const char *subject);
-/* What is different from another version, as a list of texts: "rank: 8 -> 16". */
+/* Return the differences from another version as a list of texts, such as "rank: 8 -> 16". */
 struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t *other);
-/* The version of the same model that is in use in an environment: live at an endpoint there,
- * else the one that was approved last; this version itself does not count. {version, endpoint},
- * or NULL in *ret_active when there is none. Errors: as history_read. */
+/* Find the other version of the same model that is in use in an environment: the one that is
+ * live at an endpoint there, or else the one that was approved last. *ret_active is {version,
+ * endpoint}, or NULL if there is none. Errors: as history_read. */
 TALLY_NODISCARD enum tally_err dossier_active(struct tally_client *client, const char *version,
                                               const char *environment, struct arena *arena,
                                               struct json_t **ret_active,

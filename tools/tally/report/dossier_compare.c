@@ -1,4 +1,4 @@
-/* dossier: what is different between two versions. */
+/* Compares the dossiers of two versions. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

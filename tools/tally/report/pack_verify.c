@@ -1,4 +1,4 @@
-/* Check a pack: every receipt by the trust file, and the page by what the receipts say. */
+/* Verifies a pack: each receipt against the trust file, and the page against the receipts. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

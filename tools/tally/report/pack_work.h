@@ -1,4 +1,4 @@
-/* pack_work - the records that `tally report pack` has chosen so far. One thread. */
+/* pack_work - Holds the records that `tally report pack` has selected so far. One thread. */
 #ifndef REPORT_PACK_WORK_H
 #define REPORT_PACK_WORK_H
 

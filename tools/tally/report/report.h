@@ -1,8 +1,8 @@
-/* report - an auditor's questions, answered from records that were checked in the same pass.
+/* report - Produces audit reports from records that are verified in the same pass.
  *
- * What it is    A kind of report takes every record of an audit (audit.h, struct audit_sink),
- * keeps what it needs, and gives rows. Rows are printed when the audit has found no fault, and
- * never otherwise. Memory    rows, and what a kind keeps, until the end. One thread. */
+ * Each kind of report receives every record of an audit (struct audit_sink in audit.h), keeps
+ * the ones that it needs and produces rows. The rows are printed only if the audit finds no
+ * fault. The rows and the kept records stay in memory until the end. One thread. */
 #ifndef REPORT_REPORT_H
 #define REPORT_REPORT_H
 
@@ -17,10 +17,10 @@
 
 struct json_t;
 
-/* What --model or --environment leave: report_scope.c. */
+/* The filter of --model or --environment (report_scope.c). */
 struct report_scope {
     char subject[LIMIT_SUBJECT_SIZE + 1]; /* model/m, environment/e; "": everything */
-    struct json_t *known; /* its events, bytes, endpoints, requests, incidents; a set */
+    struct json_t *known; /* the set of its events, roots, endpoints, requests, incidents */
     bool found;           /* the ledger has it */
 };
 enum { REPORT_MODEL, REPORT_ENVIRONMENT, REPORT_SCOPES };
@@ -37,7 +37,7 @@ struct report {
     /* Options; those that the kind does not have are zero. */
     bool has_from, has_to;
     uint64_t from_ms, to_ms; /* records with from_ms <= time < to_ms */
-    bool of_moment;          /* it is about report_moment(), and says so */
+    bool of_moment;          /* the report describes report_moment() */
     const char *subject;     /* a version, base or data set */
     uint64_t threshold_ms, max_age_ms;
     struct report_scope scopes[REPORT_SCOPES];
@@ -48,27 +48,26 @@ struct report {
     void *state;              /* in the arena; the kind's own */
     struct report_kept *kept, **kept_end;
     struct report_policy *policies; /* that were published, the newest first */
-    struct json_t *keys;            /* key id -> whose it is */
+    struct json_t *keys;            /* key id -> owner */
     bool found;                     /* the subject is named by an event */
-    struct tally_diag refusal;      /* why there is no report, when a kind says so */
+    struct tally_diag refusal;      /* why the kind refused to produce a report */
     struct pack_work *work;         /* of `report pack` */
 };
 
 struct report_kind {
     const char *command;        /* "report changes" */
     const char *const *columns; /* ends with NULL */
-    uint32_t head;              /* so many of them make the first line of a row */
-    bool uncut;                 /* rows are no records: scopes and intervals leave them */
-    /* Look at the options before anything is read; NULL: nothing is special. Errors are said.
-     */
+    uint32_t head;              /* the number of columns on a row's first line */
+    bool uncut;                 /* rows are not filtered by scope or interval */
+    /* Validate the options before the log is read, and report errors; or NULL. */
     enum tally_err (*begin)(struct report *report);
     /* Errors: TALLY_E_NO_MEMORY. */
     enum tally_err (*record)(struct report *report, const struct replay_item *item);
-    /* The state behind the last record, or, of a moment, behind the last one that is inside;
-     * NULL: it is not asked. Errors: TALLY_E_NO_MEMORY. */
+    /* Receives the state after the last record or, with `state_of_moment`, after the last
+     * record in the interval; or NULL. Errors: TALLY_E_NO_MEMORY. */
     enum tally_err (*state)(struct report *report, struct ledger_replay *replay);
     bool state_of_moment;
-    /* NULL: nothing is left to do. Errors: TALLY_E_NO_MEMORY. */
+    /* Called after the last record; or NULL. Errors: TALLY_E_NO_MEMORY. */
     enum tally_err (*end)(struct report *report);
     void (*close)(struct report *report); /* NULL: nothing is left to free */
 };
@@ -80,7 +79,7 @@ extern const struct report_kind report_live, report_overdue, report_breakglass, 
 
 /* ---- for the kinds ---- */
 
-/* A copy of a record for the end. */
+/* A copy of a record, kept until the end of the audit. */
 struct report_kept {
     struct report_kept *next;
     struct bytes leaf;
@@ -89,17 +88,17 @@ struct report_kept {
 };
 TALLY_NODISCARD enum tally_err report_keep(struct report *report,
                                            const struct replay_item *item);
-/* Learn the names that later rows need: of a policy's rules, and of those who have keys.
- * Errors: TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+/* Collect the names that later rows need: those of policy rules and of key owners. Errors:
+ * TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_learn(struct report *report,
                                             const struct replay_item *item);
 /* The record that published this version of the policy; false: it is not known. */
 bool report_policy_record(const struct report *report, uint64_t version, uint64_t *ret_index);
-/* Decode one again; it borrows from `arena`. */
+/* Decode a kept record. The result borrows from `arena`. */
 TALLY_NODISCARD enum tally_err report_item(const struct report_kept *kept, struct arena *arena,
                                            struct replay_item *ret_item);
 
-/* All that was kept, which must be events. Errors: TALLY_E_NO_MEMORY. */
+/* Return all kept records, which must be events. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_history(struct report *report,
                                               struct history *ret_history);
 
@@ -119,35 +118,35 @@ bool report_allowed(const struct replay_item *item); /* is it an event that was 
     "index", "time", "decision", "event", "subject", "failed_rules", "policy_version",         \
         "actor", "on_behalf_of", "signed_by", REPORT_SIGNERS, "claimed_time", "event_hash",    \
         "details"
-#define REPORT_SIGNERS "signers" /* who they are whose key ids signed_by has */
+#define REPORT_SIGNERS "signers" /* the owners of the key ids in signed_by */
 enum { REPORT_EVENT_HEAD = 5 };
 struct json_t *report_event(const struct report *report, const struct replay_item *item);
-/* What the payload of an event says, as JSON; NULL without memory. */
+/* Return an event's payload as JSON. NULL: out of memory. */
 struct json_t *report_payload(const struct replay_item *item);
 /* An unsigned number of event JSON, 0 when it is absent. */
 uint64_t report_number(const struct json_t *value);
-/* Append a row; it is given away. Errors: TALLY_E_NO_MEMORY (also when it is NULL). */
+/* Append a row, taking ownership of it. Errors: TALLY_E_NO_MEMORY (also if it is NULL). */
 TALLY_NODISCARD enum tally_err report_add(struct report *report, struct json_t *row);
 
 /* ---- for the command ---- */
 
-/* `kind` may be NULL for who only wants names. Close it also after an error, TALLY_E_NO_MEMORY.
- */
+/* Open a report. `kind` may be NULL if the caller only needs names. Close the report even after
+ * an error. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_open(struct cli *cli, const struct report_kind *kind,
                                            struct report *ret_report);
 void report_close(struct report *report);
-/* Learn from every record what belongs to the scopes. Errors: TALLY_E_NO_MEMORY. */
+/* Update the scopes with a record. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_scope_learn(struct report *report,
                                                   const struct replay_item *item);
-/* Drop the rows that are not about them, or whose records are not in the interval. Errors:
- * TALLY_E_NO_MEMORY. */
+/* Drop the rows that are outside the scopes or the interval. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_scope_cut(struct report *report);
 
 struct audit_result;
-/* Rows and what they cover, as text, JSON or CSV. Errors, said: TALLY_E_NO_MEMORY. */
+/* Print the rows and the part of the log that they cover, as text, JSON or CSV. Errors,
+ * reported: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_print(struct report *report, const struct source *source,
                                             const struct audit_result *result);
-/* One field of CSV, quoted, such that no spreadsheet takes it for a formula. */
+/* Write a quoted CSV field, escaped so that a spreadsheet does not evaluate it as a formula. */
 void report_csv_field(FILE *out, const char *text);
 
 #endif

@@ -1,4 +1,5 @@
-/* Who could do what when (access), and what a stolen key signed (compromised). */
+/* The reports `access` (who had which keys and roles, and when) and `compromised` (the events
+ * that depend on a compromised key). */
 #include <jansson.h>
 #include <string.h>
 
@@ -258,7 +259,8 @@ static enum tally_err access_record(struct report *report, const struct replay_i
     }
 }
 
-/* What rests on a stolen key is nobody's, until it is said again. */
+/* Mark the rows that depend on a compromised key; they do not count until they are
+ * confirmed. */
 static enum tally_err access_doubts(struct report *report, struct ledger_replay *replay)
 {
     const struct access *access = report->state;
@@ -339,7 +341,8 @@ static enum tally_err compromised(struct report *report, const struct replay_ite
     return report_keep(report, item);
 }
 
-/* What the thief made others do: their own keys were never stolen. */
+/* Find the events that depend on an attacker's events, even if their own keys were not
+ * compromised. */
 static enum tally_err find_doubts(struct report *report, struct ledger_replay *replay)
 {
     enum tally_err err = TALLY_OK;
@@ -391,7 +394,7 @@ static enum tally_err stolen_row(struct report *report, const struct stolen *sto
                    revocation ? "the revocation" : "signed in the window");
 }
 
-/* What is in doubt, and no stolen key signed. */
+/* Add the events that depend on a compromised key but were not signed by one. */
 static enum tally_err derived_rows(struct report *report, struct arena *arena)
 {
     enum tally_err err = TALLY_OK;

@@ -1,4 +1,5 @@
-/* What was done in emergencies, by whom, and whether others looked at it in time. */
+/* The report `breakglass`: who did what in each emergency, and whether it was reviewed in
+ * time. */
 #include <jansson.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* What fine-tuning took, for each model and the base that it comes from. */
+/* The report `compute`: the compute that fine-tuning used, for each model and its base. */
 #include <jansson.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* What a version is made of, and what is made of a base or data set: bundle, derived. */
+/* The reports `bundle` (the inputs of a version) and `derived` (everything built from a base or
+ * a data set). */
 #include <jansson.h>
 #include <string.h>
 

@@ -1,10 +1,9 @@
-/* pack: a version or an environment, with all that its records rest on, as a folder of
- * evidence.
+/* The report `pack`: writes an evidence pack for a version or an environment.
  *
- * First what was asked for: for a version what `bundle` has, for an environment what
- * --environment leaves. Then the records on which the answers of `tally check` depend, under
- * whatever subject. Then what all these records name (events, subjects, keys, policies), and
- * what those name. */
+ * It first selects the requested records: those of `report bundle` for a version, or those that
+ * --environment matches. It adds the records on which the answers of `tally check` depend,
+ * under whatever subject. Finally it adds, transitively, the events, subjects, keys and
+ * policies that these records refer to. */
 #include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -192,7 +191,8 @@ static enum tally_err choose_all(struct pack_work *work, const json_t *value)
     return err;
 }
 
-/* Keys, whose they are and whether they were stolen; and policies. */
+/* Select the records about the signing keys, their owners and any compromise, and the
+ * policy. */
 static enum tally_err choose_authority(struct pack_work *work, const struct replay_item *item)
 {
     const uint64_t policy = item->record.event.decision.policy_version;

@@ -1,4 +1,4 @@
-/* Rows as text, JSON and CSV, and what they cover. */
+/* Prints a report's rows and their coverage as text, JSON or CSV. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,9 @@
-/* Which rows are about a model, or an environment (--model, --environment).
+/* Filters rows by --model or --environment.
  *
- * What belongs to one is learnt record by record: the versions below a model, their bytes, and
- * so what endpoints did with them; the endpoints of an environment; requests and incidents that
- * name one of these, with all that follows. In doubt a row stays. */
+ * A scope grows record by record. For a model it holds the versions, their artifacts and the
+ * endpoints' events about them; for an environment it holds the endpoints. Requests and
+ * incidents that name one of these belong to it too, with their later events. An ambiguous row
+ * is kept. */
 #include <jansson.h>
 #include <string.h>
 

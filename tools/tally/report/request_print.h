@@ -1,4 +1,4 @@
-/* request_print - a request for approval as text, from its JSON in `tally pending`. One
+/* request_print - Prints an approval request from its JSON form in `tally pending`. One
  * thread. */
 #ifndef REPORT_REQUEST_PRINT_H
 #define REPORT_REQUEST_PRINT_H
@@ -7,9 +7,9 @@
 
 struct json_t;
 
-/* An open request, with the facts to judge it by. */
+/* Print an open request with the facts that an approver needs. */
 void request_print(struct cli *cli, const struct json_t *row);
-/* A request that can no longer be completed. */
+/* Print a request that cannot be completed. */
 void request_print_stuck(struct cli *cli, const struct json_t *row);
 
 #endif

@@ -1,7 +1,8 @@
-/* serving - everything that is serving at a report's moment, each with its eligibility.
+/* serving - Lists everything that is serving at a report's moment, with its eligibility.
  *
- * The records of the audit supply the names of endpoints and aliases, and the replayed state
- * says what they serve. The questions are those of `tally status`. One thread. */
+ * The audited records supply the names of endpoints and aliases, and the replayed state
+ * supplies the artifacts that they serve. The queries are those of `tally status`. One
+ * thread. */
 #ifndef REPORT_SERVING_H
 #define REPORT_SERVING_H
 
