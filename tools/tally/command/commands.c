@@ -56,6 +56,8 @@ static const struct cli_command *const rest[] = {
     &command_cluster_transfer,
     &command_cluster_upgrade,
     &command_cluster_watch,
+    &command_sandbox_start,
+    &command_sandbox_stop,
     &command_help,
     &command_man,
     &command_version,

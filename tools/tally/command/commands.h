@@ -39,6 +39,7 @@ extern const struct cli_command command_report_live, command_report_overdue,
 extern const struct cli_command command_policy_check, command_policy_compile,
     command_policy_explain, command_policy_test;
 extern const struct cli_command command_bench;
+extern const struct cli_command command_sandbox_start, command_sandbox_stop;
 extern const struct cli_command command_version;
 extern const struct cli_command command_help;
 extern const struct cli_command command_man;
