@@ -22,38 +22,44 @@
 enum { EXIT_USAGE = 64 };
 
 static const char usage[] =
-    "tallyd setup --name=NAME --address=HOST [--site=SITE] [--data=DIR] [--config=FILE]\n"
-    "                                              begin a node: its configuration (NAME.yaml) "
-    "and\n"
-    "                                              key, and the line by which a ledger knows "
-    "it;\n"
-    "                                              again: print that line\n"
-    "tallyd keygen --name=NAME --out=FILE          make a node's key: FILE (0600) and "
-    "FILE.pub\n"
-    "tallyd init --genesis=FILE --key=FILE --data=DIR [--member=ID] [--config=FILE]\n"
-    "                                              make a data directory; the key moves into "
-    "it;\n"
-    "                                              FILE says of what, else the options; ID: "
-    "what\n"
-    "                                              `tally cluster add` said, for a node that\n"
-    "                                              genesis does not name\n"
-    "tallyd run --config=FILE [--member=ID]        run a node until SIGTERM or SIGINT; the "
-    "first\n"
-    "                                              start is an init when `init:` says of "
-    "what;\n"
-    "                                              SIGUSR1: read everything stored now\n"
-    "tallyd config --config=FILE                   check a configuration, print what is in "
-    "force\n"
-    "tallyd check --data=DIR [--json]              read all that a stopped node has stored, "
-    "and "
-    "say\n"
-    "                                              whether it is what was written\n"
-    "tallyd recover --data=DIR --accept-loss       a new witness file for a node that lost its "
-    "own\n"
-    "tallyd version\n"
+    "Run and maintain a node of a Tally ledger.\n"
     "\n"
-    "The exit status is 0, the number of an error, or 64 for a wrong command line.\n"
-    "docs/operations.md lists the errors and explains the configuration file.\n";
+    "tallyd setup --name=NAME --address=HOST [--site=SITE] [--data=DIR] [--config=FILE]\n"
+    "    Create a node's configuration file (default: NAME.yaml) and key, and print its\n"
+    "    member line, which `tally setup` and `tally cluster add` use to add the node to a\n"
+    "    ledger. If the configuration file exists, only print the member line.\n"
+    "\n"
+    "tallyd keygen --name=NAME --out=FILE\n"
+    "    Generate a node key. Write the secret key to FILE (mode 0600) and the public key\n"
+    "    to FILE.pub.\n"
+    "\n"
+    "tallyd init --genesis=FILE --key=FILE --data=DIR [--member=ID] [--config=FILE]\n"
+    "    Create a data directory from the ledger's genesis file, and move the node key into\n"
+    "    it. With --config, read the three paths from the configuration file instead. A node\n"
+    "    that is not listed in the genesis file needs --member, with the id that\n"
+    "    `tally cluster add` printed.\n"
+    "\n"
+    "tallyd run --config=FILE [--member=ID]\n"
+    "    Run a node until it receives SIGTERM or SIGINT. If the configuration has an `init:`\n"
+    "    section, the first start also creates the data directory. SIGUSR1 starts a scrub,\n"
+    "    which reads all stored data and checks it for damage.\n"
+    "\n"
+    "tallyd config --config=FILE\n"
+    "    Validate a configuration file and print the effective settings.\n"
+    "\n"
+    "tallyd check --data=DIR [--json]\n"
+    "    Check all data of a stopped node for damage, without changing it.\n"
+    "\n"
+    "tallyd recover --data=DIR --accept-loss\n"
+    "    Recreate the node's safety file (named `witness`) if it is missing or damaged. The\n"
+    "    node forgets any votes and cosignatures that its remaining files do not show. If a\n"
+    "    majority of the members still runs, replace the node with a new member instead.\n"
+    "\n"
+    "tallyd version\n"
+    "    Print the version.\n"
+    "\n"
+    "The exit status is 0 on success, 64 for an invalid command line, and otherwise the\n"
+    "error number. docs/operations.md describes the errors and the configuration file.\n";
 
 struct options {
     char *name, *out, *genesis, *key, *data, *config, *address, *site;
@@ -79,13 +85,14 @@ static int keygen(const struct options *options)
     enum tally_err err = sign_init();
 
     if (options->name == NULL || options->out == NULL) {
-        return wrong_usage("keygen needs --name and --out", NULL);
+        return wrong_usage("keygen requires --name and --out", NULL);
     }
     if (err == TALLY_OK) err = keyfile_node_create(options->out, options->name, &diag);
     if (err != TALLY_OK) return fail(err, &diag);
-    printf("%s: the key of node %s; keep it on the node until `tallyd init` takes it\n",
+    printf("%s: secret key of node %s; keep it on this machine until `tallyd init` moves it "
+           "into the data directory\n",
            options->out, options->name);
-    printf("%s.pub: for the genesis\n", options->out);
+    printf("%s.pub: public key, needed to create the ledger's genesis file\n", options->out);
     return 0;
 }
 
@@ -98,7 +105,7 @@ static enum tally_err read_config(const char *path, struct config **ret_config,
     if (err == TALLY_OK) err = node_config_read(*ret_config, ret_node);
     if (err == TALLY_E_MALFORMED && *ret_config != NULL) {
         fputs(config_faults(*ret_config), stderr);
-        tally_diag_set(diag, "%s cannot be used", path);
+        tally_diag_set(diag, "configuration file %s is invalid", path);
     }
     return err;
 }
@@ -112,7 +119,9 @@ static int init_as_configured(const struct options *options)
     enum tally_err err = read_config(options->config, &config, &node, &diag);
 
     if (err == TALLY_OK && node.init.place.line == 0) {
-        tally_diag_set(&diag, "%s has no 'init': it says of which genesis and key",
+        tally_diag_set(&diag,
+                       "configuration file %s has no 'init' section; add one that names the "
+                       "genesis file and the node key",
                        options->config);
         err = TALLY_E_INVALID;
     }
@@ -129,10 +138,11 @@ static int init(const struct options *options)
     size_t size = 0;
     enum tally_err err;
 
-    if (options->member < 0) return wrong_usage("--member is a positive number", NULL);
+    if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
     if (options->config != NULL) return init_as_configured(options);
     if (options->genesis == NULL || options->key == NULL || options->data == NULL) {
-        return wrong_usage("init needs --genesis, --key and --data, or --config", NULL);
+        return wrong_usage("init requires either --genesis, --key and --data, or --config",
+                           NULL);
     }
     err = file_read(options->genesis, LIMIT_GENESIS_SIZE, &genesis, &size, &diag);
     if (err == TALLY_OK) {
@@ -217,12 +227,14 @@ static void explain_setup(const char *path, const struct node_config *node, bool
 {
     if (!made) return;
     fprintf(stderr,
-            "%s   the configuration: look at it\n"
-            "%s   the key; the first start moves it to %s\n\n"
-            "Give the line below to who begins the ledger, with those of the other nodes:\n"
+            "Created the configuration file %s; review it before starting the node.\n"
+            "The node key is in %s; the first start moves it to %s.\n"
+            "\n"
+            "To create a ledger, pass the member line below and those of the other nodes to:\n"
             "    tally setup --name=LEDGER --people=alice:admin,bob:admin LINE LINE LINE\n"
-            "or to an admin of a ledger that runs:  tally cluster add --key=KEY LINE\n"
-            "When the ledger's genesis is there as %s, start the node:\n"
+            "To join a running ledger, ask one of its administrators to run:\n"
+            "    tally cluster add --key=KEY LINE\n"
+            "Then copy the ledger's genesis file to %s and start the node:\n"
             "    tallyd run --config=%s\n\n",
             path, node->init.key.text, node->data, node->init.genesis.text, path);
 }
@@ -236,13 +248,13 @@ static int setup(const struct options *options)
     enum tally_err err = sign_init();
 
     if (options->name == NULL && options->config == NULL)
-        return wrong_usage("setup needs --name and --address", NULL);
+        return wrong_usage("setup requires --name and --address", NULL);
     (void)snprintf(path, sizeof path, "%s%s",
                    options->config != NULL ? options->config : options->name,
                    options->config != NULL ? "" : ".yaml");
     const bool made = !disk_exists(path);
     if (made && (options->name == NULL || options->address == NULL))
-        return wrong_usage("a new node needs --name and --address", NULL);
+        return wrong_usage("a new node requires --name and --address", NULL);
     if (err == TALLY_OK && made)
         err = setup_write(path, options->name, options->address, options->data, &diag);
     if (err == TALLY_OK) err = read_config(path, &config, &node, &diag);
@@ -262,15 +274,15 @@ static int run_or_print(const struct options *options, bool print)
     enum tally_err err;
     int status;
 
-    if (options->config == NULL) return wrong_usage("--config is missing", NULL);
-    if (options->member < 0) return wrong_usage("--member is a positive number", NULL);
+    if (options->config == NULL) return wrong_usage("--config is required", NULL);
+    if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
     err = read_config(options->config, &config, &node, &diag);
     if (err != TALLY_OK) {
         status = fail(err, &diag);
     } else if (print && node.nowhere != NULL) {
         tally_diag_set(&diag,
-                       "%s: clients cannot reach '%s': name the address that they use, as "
-                       "advertise: tls+tcp://n1.example:7500",
+                       "%s: clients cannot connect to '%s'; set 'advertise' to the address "
+                       "that they should use, such as tls+tcp://n1.example:7500",
                        options->config, node.nowhere);
         status = fail(TALLY_E_INVALID, &diag);
     } else if (print) {
@@ -314,20 +326,22 @@ static void print_checked(const struct run_checked *checked, enum tally_err err,
                (unsigned long long)checked->signed_size,
                (unsigned long long)checked->published);
         if (checked->witness_copies > 0) {
-            printf("%u copies in the witness file are damaged; the next start mends them\n",
+            printf("%u copies in the safety file (`witness`) are damaged; the next start "
+                   "repairs them\n",
                    checked->witness_copies);
         }
         if (!checked->ballast) {
-            puts("the ballast is not there: `tallyd run` makes it when there is space");
+            puts("the reserved disk space (`ballast`) is missing; `tallyd run` recreates it "
+                 "when there is enough free space");
         }
         if (checked->lost_to > 0) {
-            printf("the log should reach block %llu: its journal or the other members have the "
-                   "rest\n",
+            printf("the log should reach block %llu but ends earlier; the node restores the "
+                   "missing blocks from its journal or from the other members\n",
                    (unsigned long long)checked->lost_to);
         }
         if (checked->halted)
-            puts("the node halted: it does not start before a person has looked");
-        if (err == TALLY_OK) puts("all of it is what was written");
+            puts("the node halted and will not start until an operator has investigated");
+        if (err == TALLY_OK) puts("no damage found");
         return;
     }
     object = json_pack(
@@ -352,13 +366,14 @@ static int check(const struct options *options)
     struct tally_diag diag = {{0}};
     enum tally_err err;
 
-    if (options->data == NULL) return wrong_usage("check needs --data", NULL);
+    if (options->data == NULL) return wrong_usage("check requires --data", NULL);
     err = run_check(options->data, &config, &checked, &diag);
     if (checking.what != NULL) fputc('\n', stderr);
     print_checked(&checked, err, diag.text, options->json != 0);
     if (err == TALLY_OK) return 0;
     if (err == TALLY_E_CORRUPT) {
-        fprintf(stderr, "tallyd: `tallyd run` repairs the database from the other members\n");
+        fprintf(stderr, "tallyd: `tallyd run` repairs a damaged database with data from the "
+                        "other members\n");
     }
     return fail(err, &diag);
 }
@@ -369,14 +384,14 @@ static int recover(const struct options *options)
     struct tally_diag diag = {{0}};
 
     if (options->data == NULL || options->accept_loss == 0)
-        return wrong_usage("recover needs --data, and --accept-loss: what the node promised "
-                           "and its log does not show is forgotten",
+        return wrong_usage("recover requires --data and --accept-loss, which confirms that the "
+                           "node may forget votes and cosignatures that its log does not show",
                            NULL);
     const enum tally_err err = run_recover(options->data, &recovered, &diag);
     if (err != TALLY_OK) return fail(err, &diag);
-    printf("%s has a new witness file: log to block %llu, signed up to %llu records\n"
-           "When the ledger runs, record why: tally annotate --subject=ledger/%s "
-           "--kind=witness-lost --file=REPORT --key=KEY\n",
+    printf("created a new safety file in %s: the log ends at block %llu, signed up to %llu "
+           "records\nWhen the ledger is running again, record the reason: tally annotate "
+           "--subject=ledger/%s --kind=witness-lost --file=REPORT --key=KEY\n",
            options->data, (unsigned long long)recovered.last_block,
            (unsigned long long)recovered.signed_size, recovered.ledger);
     return 0;
@@ -399,7 +414,7 @@ static int command(const char *name, const struct options *options)
         fputs(usage, stdout);
         return 0;
     }
-    return wrong_usage("no such command", name);
+    return wrong_usage("unknown command", name);
 }
 
 int main(int argc, char **argv)
@@ -435,7 +450,7 @@ int main(int argc, char **argv)
     if (got < -1) {
         status = wrong_usage(poptBadOption(context, 0), poptStrerror(got));
     } else if (name == NULL || poptPeekArg(context) != NULL) {
-        status = wrong_usage("one command is needed", poptPeekArg(context));
+        status = wrong_usage("expected exactly one command", poptPeekArg(context));
     } else {
         status = command(name, &options);
     }

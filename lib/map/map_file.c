@@ -288,10 +288,11 @@ enum tally_err map_save(struct map *map, const char *path, bool (*goes_on)(void 
     free(saver);
     if (err == TALLY_OK && whole && rename(new_path, path) != 0) err = TALLY_E_IO;
     if (err == TALLY_OK) return whole ? file_sync_directory(path, diag) : TALLY_OK;
-    tally_diag_set(diag, "%s: %s", whole ? new_path : path,
-                   err == TALLY_E_IO     ? strerror(errno)
-                   : err == TALLY_E_BUSY ? "broken off, for want of space or by a stop"
-                                         : "damaged");
+    tally_diag_set(diag, "cannot save the state tree to %s: %s", whole ? new_path : path,
+                   err == TALLY_E_IO ? strerror(errno)
+                   : err == TALLY_E_BUSY
+                       ? "interrupted because disk space is low or the node is stopping"
+                       : "the file is damaged");
     (void)unlink(new_path);
     return err;
 }

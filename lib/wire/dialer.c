@@ -81,7 +81,7 @@ static void give_up(struct dialer *dialer)
         dialer->door = (dialer->door + 1) % DOORS;
         nng_aio_abort(dialer->dialing, NNG_ETIMEDOUT);
     } else {
-        link_end(dialer->link, "it does not answer");
+        link_end(dialer->link, "the handshake timed out");
     }
 }
 
@@ -175,9 +175,9 @@ static struct link *begin(struct dialer *dialer, int rv)
     }
     if (rv == 0) dialer->link = link_new(nng_aio_get_output(dialer->dialing, 0), &config);
     if (dialer->link == NULL) {
-        rest(dialer, rv == 0                  ? "there is no memory"
-                     : rv == NNG_ECONNREFUSED ? "nothing listens there"
-                     : rv == NNG_ETIMEDOUT    ? "it does not answer"
+        rest(dialer, rv == 0                  ? "out of memory"
+                     : rv == NNG_ECONNREFUSED ? "nothing is listening at that address"
+                     : rv == NNG_ETIMEDOUT    ? "the connection attempt timed out"
                                               : nng_strerror(rv));
         return NULL;
     }
@@ -215,7 +215,7 @@ static enum tally_err doors_open(struct dialer *dialer, const char *url,
     if (rv == 0) rv = nng_aio_alloc(&dialer->dialing, on_dialed, dialer);
     if (rv == 0) rv = nng_aio_alloc(&dialer->timer, on_timer, dialer);
     if (rv == 0) return TALLY_OK;
-    tally_diag_set(diag, "cannot dial %.120s: %s", url, nng_strerror(rv));
+    tally_diag_set(diag, "cannot connect to %.120s: %s", url, nng_strerror(rv));
     return rv == NNG_ENOMEM ? TALLY_E_NO_MEMORY : TALLY_E_INVALID;
 }
 
@@ -301,7 +301,7 @@ void dialer_again(struct dialer *dialer)
 {
     struct link *link = hold_link(dialer);
 
-    if (link != NULL) link_end(link, "it does not answer");
+    if (link != NULL) link_end(link, "the other side stopped responding");
     link_release(link);
 }
 

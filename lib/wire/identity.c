@@ -61,7 +61,7 @@ static enum tally_err pem_read(const char *path, char **ret_text, struct tally_d
     enum tally_err err = TALLY_E_IO;
 
     if (file == NULL) {
-        tally_diag_set(diag, "%.120s: %s", path, strerror(errno));
+        tally_diag_set(diag, "cannot open TLS file %.120s: %s", path, strerror(errno));
         return TALLY_E_IO;
     }
     if (text == NULL) {
@@ -70,9 +70,10 @@ static enum tally_err pem_read(const char *path, char **ret_text, struct tally_d
     }
     size_t size = fread(text, 1, LIMIT_CONFIG_FILE_SIZE + 1, file);
     if (ferror(file) != 0) {
-        tally_diag_set(diag, "%.120s: cannot be read", path);
+        tally_diag_set(diag, "cannot read TLS file %.120s", path);
     } else if (size == 0 || size > LIMIT_CONFIG_FILE_SIZE) {
-        tally_diag_set(diag, "%.120s: empty, or over %d bytes", path, LIMIT_CONFIG_FILE_SIZE);
+        tally_diag_set(diag, "TLS file %.120s is empty or larger than %d bytes", path,
+                       LIMIT_CONFIG_FILE_SIZE);
     } else if (lines_tidy((uint8_t *)text, &size, true, &fault) != TALLY_OK) {
         tally_diag_set(diag, "%.120s: %s", path, fault.text);
     } else {
@@ -101,8 +102,8 @@ static enum tally_err take_keys(const char *path, char **text, struct tally_diag
     if (trust == NULL || keys == NULL) {
         err = TALLY_E_NO_MEMORY;
     } else if (trust_parse(*text, strlen(*text), trust, &fault) != TALLY_OK) {
-        tally_diag_set(diag, "%.100s: neither certificates nor a trust file: %.90s", path,
-                       fault.text);
+        tally_diag_set(diag, "%.100s is neither a PEM certificate file nor a trust file: %.80s",
+                       path, fault.text);
         err = TALLY_E_IO;
     } else {
         struct bytes_writer writer =
@@ -112,8 +113,8 @@ static enum tally_err take_keys(const char *path, char **text, struct tally_diag
             certificate_put_public(&writer, trust->tls[i].key);
         if (trust->tls_count == 0) {
             tally_diag_set(diag,
-                           "%.120s names no keys for TLS: the certificates of the nodes "
-                           "are needed",
+                           "trust file %.120s contains no TLS keys; provide the nodes' "
+                           "certificates instead",
                            path);
             err = TALLY_E_INVALID;
         }
@@ -134,16 +135,21 @@ static enum tally_err files_check(const char *url, const struct wire_tls *tls, b
     const bool ca = tls->ca != NULL;
 
     if (cert != (tls->key != NULL)) {
-        tally_diag_set(diag, "%.120s: a certificate and its key go together", url);
+        tally_diag_set(diag, "%.120s: a certificate and its private key must be given together",
+                       url);
         return TALLY_E_INVALID;
     }
     if (!wire_url_tls(url) && (cert || ca)) {
-        tally_diag_set(diag, "%.120s: tcp:// uses no certificates", url);
+        tally_diag_set(
+            diag,
+            "%.120s: certificates cannot be used with tcp://; use tls+tcp:// or omit them",
+            url);
         return TALLY_E_INVALID;
     }
     if (wire_url_tls(url) && (server ? !cert : !ca)) {
-        tally_diag_set(diag, "%.120s: tls+tcp:// needs %s", url,
-                       server ? "a certificate and its key" : "the certificates to believe");
+        tally_diag_set(diag, "%.120s: tls+tcp:// requires %s", url,
+                       server ? "a certificate and its private key"
+                              : "a file of trusted certificates or a trust file");
         return TALLY_E_INVALID;
     }
     return TALLY_OK;

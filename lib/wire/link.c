@@ -54,7 +54,7 @@ void link_flush(struct link *link)
         size_t done = 0;
 
         if (link->waiting.bad) {
-            link_is_over(link, "there is no memory");
+            link_is_over(link, "out of memory");
             return;
         }
         if (link->left == link->leaving.size) {

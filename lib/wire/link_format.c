@@ -90,17 +90,17 @@ static bool begin_message(struct link *link)
     const uint64_t size = bytes_get_u64(&reader);
     if (size < HEAD_SIZE - SIZE_SIZE ||
         size - (HEAD_SIZE - SIZE_SIZE) > link->config.message_max) {
-        link_is_over(link, "it sent a message of a size that none has");
+        link_is_over(link, "the other side sent a message with an invalid size");
         return false;
     }
     if (!take_head(link, HEAD_SIZE)) return false;
     if ((bytes_get_u32(&reader) & NUMBER_BIT) == 0) {
-        link_is_over(link, "it sent a message without a number");
+        link_is_over(link, "the other side sent a message without a request number");
         return false;
     }
     link->message = buffer_new((size_t)size - (HEAD_SIZE - SIZE_SIZE));
     link->message_size = 0;
-    if (link->message == NULL) link_is_over(link, "there is no memory");
+    if (link->message == NULL) link_is_over(link, "out of memory");
     return link->message != NULL;
 }
 
@@ -116,7 +116,7 @@ enum link_event link_next_event(struct link *link, uint32_t *ret_number,
         greeting_of(!link->config.dialed, greeting);
         link->up = memcmp(link->head, greeting, sizeof greeting) == 0;
         link->head_size = 0;
-        if (!link->up) link_is_over(link, "it speaks another protocol");
+        if (!link->up) link_is_over(link, "the other side uses a different protocol");
         return link->up ? LINK_GREETED : LINK_NOTHING;
     }
     if (!begin_message(link)) return LINK_NOTHING;

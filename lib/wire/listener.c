@@ -107,7 +107,7 @@ static void guest_free(struct guest *guest)
 
 static void hang_up(struct guest *guest)
 {
-    link_end(guest->link, "it was silent");
+    link_end(guest->link, "the other side did not complete the handshake in time");
     leave(guest);
     enter(guest, LEAVES); /* until his link is down */
 }

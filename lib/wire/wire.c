@@ -42,8 +42,8 @@ enum tally_err wire_url_check(const char *url, struct tally_diag *diag)
 
     if ((tcp || wire_url_tls(url)) && port && strlen(url) <= LIMIT_URL_SIZE) return TALLY_OK;
     tally_diag_set(diag,
-                   "'%.80s': expected tls+tcp://HOST:PORT or tcp://HOST:PORT, at most %d "
-                   "characters",
+                   "invalid URL '%.80s': expected tls+tcp://HOST:PORT or tcp://HOST:PORT, at "
+                   "most %d characters",
                    url, LIMIT_URL_SIZE);
     return TALLY_E_INVALID;
 }

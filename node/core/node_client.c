@@ -43,9 +43,9 @@ static enum tally_err not_leading(const struct node *node)
 static const char *busy_why(const struct node *node)
 {
     return node_no_space(node)
-               ? "no space on the disk: nothing was recorded; free space on the nodes, the "
-                 "ledger then goes on by itself (tally cluster status)"
-               : "too many requests are in work: try again";
+               ? "the node is out of disk space, so nothing was recorded; free space on the "
+                 "nodes and the ledger resumes automatically (see 'tally cluster status')"
+               : "the node has too many requests in progress; try again";
 }
 
 /* Answer with a code, or with the results when it is OK; takes what `pending` holds. */

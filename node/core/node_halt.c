@@ -60,7 +60,7 @@ void node_halt_blocks(struct node *node, uint64_t index)
         node_log(node->out, "evidence_unsigned", index, message->raft.from);
         return;
     }
-    halt(node, "two blocks are signed for one place in the log",
+    halt(node, "two different blocks were signed for the same log index",
          blocks_text(node, &header, block, message->raft.from));
 }
 
@@ -78,5 +78,5 @@ void node_halt_roots(struct node *node)
     (void)snprintf(text, EVIDENCE_SIZE,
                    "size=%" PRIu64 " member=%" PRIu32 "\nother_root=%s\nother_cosignature=%s\n",
                    other->size, other->member, root, bytes);
-    halt(node, "another member signed another root for the same size", text);
+    halt(node, "another member cosigned a different Merkle root for the same tree size", text);
 }

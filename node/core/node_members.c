@@ -170,7 +170,7 @@ enum tally_err node_members_start(struct node *node, const struct node_start *st
     begin_to_settle(node);
     /* A leader whose removal is applied may have signed blocks that are not. */
     if (start->former.size > 0 && !node_members_decode(node, start->former, &former)) {
-        tally_diag_set(diag, "the Config before the one in force does not decode");
+        tally_diag_set(diag, "the previous cluster configuration cannot be decoded");
         return TALLY_E_CORRUPT;
     }
     for (uint32_t i = 0; i < node->config.publish->members_count; i++)
@@ -182,13 +182,14 @@ enum tally_err node_members_start(struct node *node, const struct node_start *st
         struct raft_members members;
 
         if (!node_members_decode(node, block->config, &members)) {
-            tally_diag_set(diag, "the Config in block %llu does not decode",
+            tally_diag_set(diag, "the cluster configuration in block %llu cannot be decoded",
                            (unsigned long long)block->index);
             return TALLY_E_CORRUPT;
         }
         if (block->index <= commit) count = 0;
         if (count == RAFT_CONFIGS_MAX) {
-            tally_diag_set(diag, "too many Configs above the commit index");
+            tally_diag_set(diag,
+                           "the log has too many uncommitted cluster configuration changes");
             return TALLY_E_CORRUPT;
         }
         ret_configs[count++] =

@@ -80,8 +80,7 @@ static enum tally_err start_raft(struct node *node, const struct node_start *sta
     core.entries = entries;
     if (err == TALLY_OK) err = raft_open(&config, &core, &node->raft);
     free(entries);
-    if (err == TALLY_E_INVALID)
-        tally_diag_set(diag, "the log above the commit index is too long");
+    if (err == TALLY_E_INVALID) tally_diag_set(diag, "the log has too many uncommitted blocks");
     node->durable = last;
     node->checked = node->unchecked_to = commit;
     return err;
@@ -114,7 +113,8 @@ enum tally_err node_open(const struct node_setup *setup, const struct node_start
     if (start->boundary.size > 0 &&
         publish_boundary(node->publish, start->boundary.size, &start->boundary.root) ==
             PUBLISH_DIVERGENT) {
-        tally_diag_set(diag, "the stored checkpoint has another root than the records");
+        tally_diag_set(diag,
+                       "the root of the stored checkpoint does not match the stored records");
         err = TALLY_E_CORRUPT;
         goto out;
     }

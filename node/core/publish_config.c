@@ -48,9 +48,10 @@ static enum tally_err find_self(const struct node_keys *keys, uint32_t join_as,
             memcmp(member->cosign_key, own.cosign, 32) != 0 ||
             memcmp(member->peer_key, own.peer, 32) != 0 ||
             member->incarnation != own.incarnation) {
-            tally_diag_set(
-                diag, "member %s of this ledger has other keys: a new node needs a new name",
-                own.name);
+            tally_diag_set(diag,
+                           "the ledger already has a member named %s with different keys; give "
+                           "the new node a new name",
+                           own.name);
             return TALLY_E_MISMATCH;
         }
         config->self = member->id;
@@ -149,7 +150,7 @@ static enum tally_err follow(const struct publish_config *now, struct bytes proo
     if (err != TALLY_OK) return err;
     if (config->version != now->version + 1 ||
         memcmp(&config->previous_digest, &now->digest, sizeof now->digest) != 0) {
-        tally_diag_set(diag, "Config %llu does not follow Config %llu",
+        tally_diag_set(diag, "cluster configuration version %llu does not follow version %llu",
                        (unsigned long long)config->version, (unsigned long long)now->version);
         return TALLY_E_STALE;
     }

@@ -298,7 +298,8 @@ static enum tally_err restore(struct ledger *ledger, struct tally_diag *diag)
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK;
     if (err != TALLY_OK) return err;
     if (ledger->applied.block > store_last(ledger->store)) {
-        tally_diag_set(diag, "more was applied than the %" PRIu64 " blocks that are stored",
+        tally_diag_set(diag,
+                       "the applied index is beyond the %" PRIu64 " blocks that are stored",
                        store_last(ledger->store));
         return TALLY_E_CORRUPT;
     }
@@ -322,7 +323,7 @@ enum tally_err ledger_open(struct store *store, struct ledger **ret_ledger,
     enum tally_err err;
 
     if (store_last(store) == 0) {
-        tally_diag_set(diag, "no ledger was created here");
+        tally_diag_set(diag, "the database contains no ledger");
         return TALLY_E_NOT_FOUND;
     }
     err = store_whole(store, diag);
@@ -361,7 +362,7 @@ static enum tally_err create_block(struct store *store, struct bytes data,
     enum tally_err err;
 
     if (store_last(store) != 0) {
-        tally_diag_set(diag, "the store holds a ledger already");
+        tally_diag_set(diag, "the database already contains a ledger");
         return TALLY_E_CONFLICT;
     }
     err = store_append(store, &append, diag);
@@ -381,7 +382,7 @@ enum tally_err ledger_create_block(struct store *store, const struct tally_hash 
         hash_leaf(block_body(block).data, block_body(block).size, &hash);
     }
     if (!hash_equal(&hash, ledger_id) || header.kind != BLOCK_GENESIS || header.index != 1) {
-        tally_diag_set(diag, "it is not the genesis block of this ledger");
+        tally_diag_set(diag, "the block is not the genesis block of this ledger");
         return TALLY_E_CORRUPT;
     }
     return create_block(store, block, diag);

@@ -60,7 +60,7 @@ static enum tally_err split(uint32_t number, struct arena *arena, struct ledger_
                              : block_body_split(leaf->body, arena, &batches, &count, diag);
 
     if (err != TALLY_OK) return as_damage(err);
-    if (number >= count) return lost(leaf->index, "its batch is gone", diag);
+    if (number >= count) return lost(leaf->index, "its batch is missing from the block", diag);
     err = batch_split(batches[number], arena, &batch->events, &batch->events_count,
                       &batch->signers, &batch->signers_count, diag);
     batch->number = number;
@@ -148,7 +148,7 @@ static enum tally_err rebuild_event(struct store *store, const struct locator *l
         err = split(locator->batch, arena, leaf, diag);
     if (err != TALLY_OK) return err;
     if (locator->place >= leaf->batch->events_count)
-        return lost(leaf->index, "its event is gone", diag);
+        return lost(leaf->index, "its event is missing from the batch", diag);
     leaf->place = locator->place;
     err = find_policy(store, locator->policy, arena, leaf, diag);
     return err == TALLY_OK ? encode_event(locator, arena, leaf) : err;
@@ -251,7 +251,8 @@ static enum tally_err locate(struct store *store, uint64_t index, bool follows,
     if (err != TALLY_E_CORRUPT || ledger_read_size(store, &size, NULL) != TALLY_OK ||
         index < size)
         return err;
-    tally_diag_set(diag, "there are %" PRIu64 " records; the last is one less", size);
+    tally_diag_set(diag, "no such record: the ledger has %" PRIu64 " records, numbered from 0",
+                   size);
     return TALLY_E_NOT_FOUND;
 }
 
@@ -284,7 +285,7 @@ enum tally_err ledger_read_next_leaf(struct store *store, uint64_t index, struct
     if (err != TALLY_OK) return err;
     hash_leaf(leaf.record.data, leaf.record.size, &leaf.hash);
     if (!hash_equal(&leaf.hash, &locator.hash))
-        return lost(index, "it is not what was hashed", diag);
+        return lost(index, "the result does not match the stored leaf hash", diag);
     *ret_leaf = leaf;
     return TALLY_OK;
 }

@@ -10,8 +10,8 @@ static enum tally_err take_level(struct ledger *ledger, uint32_t level, struct t
     if (level >= LEVEL_STANDING) store_new_forms(ledger->store);
     if (level_known(level)) return TALLY_OK;
     tally_diag_set(diag,
-                   "the ledger is at feature level %u, and this program knows level %d: "
-                   "install a newer version of it",
+                   "the ledger is at feature level %u, but this program supports levels up to "
+                   "%d; install a newer version",
                    (unsigned)level, LEVEL_NEWEST);
     return TALLY_E_LEVEL;
 }

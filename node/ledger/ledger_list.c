@@ -29,7 +29,7 @@ static enum tally_err read_chunk(struct list *list, uint64_t chunk, struct tally
         store_value_free(&value);
     }
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
-        tally_diag_set(diag, "a part of a list of records is lost or damaged");
+        tally_diag_set(diag, "part of a record index is missing or damaged");
         return TALLY_E_CORRUPT;
     }
     if (err == TALLY_OK) list->chunk = chunk;

@@ -173,7 +173,8 @@ static enum tally_err check_map(struct ledger *ledger, struct tally_diag *diag)
     if (err != TALLY_OK) return err;
     map_root(ledger->map, &root);
     if (!hash_equal(&noted, &root)) {
-        tally_diag_set(diag, "the entries of the ledger are not those that were written");
+        tally_diag_set(
+            diag, "the stored state entries do not match the stored root of the state tree");
         return TALLY_E_CORRUPT;
     }
     keep_boundary(ledger);

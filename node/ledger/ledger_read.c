@@ -10,7 +10,8 @@
 
 static enum tally_err lost(uint32_t level, uint64_t index, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "tree node %u/%" PRIu64 " is lost or damaged", (unsigned)level, index);
+    tally_diag_set(diag, "Merkle tree node %u/%" PRIu64 " is missing or damaged",
+                   (unsigned)level, index);
     return TALLY_E_CORRUPT;
 }
 
@@ -111,7 +112,7 @@ enum tally_err ledger_read_applied(struct store *store, struct applied *ret_appl
 
     if (err != TALLY_OK) return err;
     if (!codec_applied_get(bytes_of(value.data, value.size), ret_applied)) {
-        tally_diag_set(diag, "what was applied is damaged");
+        tally_diag_set(diag, "the stored applied index is damaged");
         err = TALLY_E_CORRUPT;
     }
     store_value_free(&value);
@@ -136,8 +137,9 @@ static enum tally_err check_size(struct store *store, uint64_t size, struct tall
 
     if (err != TALLY_OK) return err;
     if (size >= 1 && size <= records) return TALLY_OK;
-    tally_diag_set(diag, "size %" PRIu64 " is not between 1 and the %" PRIu64 " records", size,
-                   records);
+    tally_diag_set(diag,
+                   "tree size %" PRIu64 " is out of range: the ledger has %" PRIu64 " records",
+                   size, records);
     return TALLY_E_INVALID;
 }
 

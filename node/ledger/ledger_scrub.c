@@ -9,7 +9,7 @@ enum { ARENA_KEPT = 4 * 1024 * 1024 }; /* a large block and its leaves */
 
 static enum tally_err damaged(struct tally_diag *diag, const char *what, uint64_t index)
 {
-    tally_diag_set(diag, "%s of record %" PRIu64 " is not what was written", what, index);
+    tally_diag_set(diag, "%s of record %" PRIu64 " is damaged", what, index);
     return TALLY_E_CORRUPT;
 }
 
@@ -29,7 +29,7 @@ enum tally_err ledger_scrub_next(struct store *store, struct ledger_scrub *scrub
         scrub->leaf = (struct ledger_leaf){0};
     }
     err = ledger_read_next_leaf(store, index, arena, &scrub->leaf, diag);
-    if (err == TALLY_E_NOT_FOUND) return damaged(diag, "the entry", index);
+    if (err == TALLY_E_NOT_FOUND) return damaged(diag, "the stored location", index);
     if (err != TALLY_OK) return err;
     count = merkle_append(&scrub->frontier, &scrub->leaf.hash, nodes);
     for (uint32_t i = LOCATORS_LEVEL; i < count; i++) { /* lower ones are made of the leaves */
@@ -37,7 +37,8 @@ enum tally_err ledger_scrub_next(struct store *store, struct ledger_scrub *scrub
 
         err = ledger_read_node(store, nodes[i].level, nodes[i].index, &stored, diag);
         if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
-        if (!hash_equal(&stored, &nodes[i].hash)) return damaged(diag, "a tree node", index);
+        if (!hash_equal(&stored, &nodes[i].hash))
+            return damaged(diag, "a Merkle tree node", index);
     }
     scrub->size += scrub->leaf.record.size;
     return TALLY_OK;

@@ -58,7 +58,7 @@ static enum tally_err load(struct store *store, struct bytes key, struct state_t
     ret_topic->found = topic_decode(bytes_of(value.data, value.size), &ret_topic->topic);
     store_value_free(&value);
     if (ret_topic->found) return TALLY_OK;
-    tally_diag_set(diag, "the stored subject does not decode");
+    tally_diag_set(diag, "the stored state of a subject cannot be decoded");
     return TALLY_E_CORRUPT;
 }
 

@@ -42,8 +42,8 @@ enum tally_err locators_get(const struct entries *entries, uint64_t index,
     }
     if (err != TALLY_OK || (value.data != NULL && codec_locator_get(value, ret_locator)))
         return err;
-    tally_diag_set(entries->diag, "where record %" PRIu64 " is was %s", index,
-                   value.data != NULL ? "damaged" : "lost");
+    tally_diag_set(entries->diag, "the stored location of record %" PRIu64 " is %s", index,
+                   value.data != NULL ? "damaged" : "missing");
     return TALLY_E_CORRUPT;
 }
 

@@ -78,7 +78,7 @@ void keeper_give_up(struct map_keeper *keeper, struct tally_diag *diag)
 {
     break_off(keeper);
     (void)unlink(keeper->path);
-    tally_diag_set(diag, "%s was damaged, and is made again", keeper->path);
+    tally_diag_set(diag, "the state tree file %s is damaged and will be rebuilt", keeper->path);
 }
 
 bool keeper_failed(struct map_keeper *keeper, struct tally_diag *ret_why)

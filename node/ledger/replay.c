@@ -34,7 +34,8 @@ enum tally_err replay_decode_known(struct bytes leaf, const struct tally_hash *h
     err = record_decode(leaf, arena, &ret_item->record, diag);
     if (err != TALLY_OK) return err;
     if (ret_item->record.index != index) {
-        tally_diag_set(diag, "it says that it is number %" PRIu64, ret_item->record.index);
+        tally_diag_set(diag, "the record contains the wrong index %" PRIu64,
+                       ret_item->record.index);
         return TALLY_E_MISMATCH;
     }
     if (ret_item->record.kind != RECORD_EVENT) return TALLY_OK;
@@ -125,7 +126,7 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
     enum tally_err err;
 
     if (item->record.kind != RECORD_EVENT || item->event.type != EVENT_LEDGER_GENESIS) {
-        tally_diag_set(diag, "a ledger begins with its ledger.genesis event");
+        tally_diag_set(diag, "the first record is not a ledger.genesis event");
         return TALLY_E_MISMATCH;
     }
     file = genesis_unseal(&item->record, &item->event, replay->arena);
@@ -135,7 +136,9 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
         err = genesis_seal(genesis, replay->arena, &record, &ledger_id, &block, diag);
     if (err != TALLY_OK) return err;
     if (!bytes_equal(record, item->leaf)) {
-        tally_diag_set(diag, "it is not the record that its genesis file seals to");
+        tally_diag_set(
+            diag,
+            "the record does not match the genesis record computed from its own contents");
         return TALLY_E_MISMATCH;
     }
     err = ledger_create_block(replay->store, &ledger_id, block, diag);
@@ -151,7 +154,7 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
 
 static enum tally_err differs(struct tally_diag *diag, const char *expected)
 {
-    tally_diag_set(diag, "it should be %s", expected);
+    tally_diag_set(diag, "the record should be %s", expected);
     return TALLY_E_MISMATCH;
 }
 
@@ -166,8 +169,9 @@ static enum tally_err check_member(struct ledger_replay *replay, uint32_t id,
     if (err == TALLY_OK) err = ledger_read_next_member(replay->store, &next, diag);
     if (err != TALLY_OK) return err;
     if (id > 0 && id < next) return TALLY_OK;
-    tally_diag_set(diag, "its leader is member %u; there were members 1 to %u", (unsigned)id,
-                   (unsigned)(next - 1));
+    tally_diag_set(diag,
+                   "the record names member %u as leader, but only members 1 to %u had joined",
+                   (unsigned)id, (unsigned)(next - 1));
     return TALLY_E_MISMATCH;
 }
 
@@ -181,7 +185,7 @@ static enum tally_err push_state(struct apply *apply, const struct replay_item *
                    "a StateRoot that covers %" PRIu64 " records, not %" PRIu64,
                    item->record.index, item->record.state.covers);
     if (item->record.state.covers == item->record.index)
-        return differs(apply->diag, "a StateRoot without a map root, subjects and taint");
+        return differs(apply->diag, "a StateRoot whose contents match the replayed state");
     return differs(apply->diag, text);
 }
 
@@ -197,10 +201,15 @@ static enum tally_err push_config(struct apply *apply, const struct replay_item 
     err = apply_config(apply);
     if (err != TALLY_OK || hash_equal(&apply->ledger->leaf, &item->hash)) return err;
     if (pending.size == 0)
-        tally_diag_set(apply->diag, "no event authorised a new Config here");
+        tally_diag_set(
+            apply->diag,
+            "no event authorised a change of the cluster configuration at this point");
     else
-        tally_diag_set(apply->diag,
-                       "it should be the Config that record %" PRIu64 " authorised", by);
+        tally_diag_set(
+            apply->diag,
+            "the record should contain the cluster configuration that record %" PRIu64
+            " authorised",
+            by);
     return TALLY_E_MISMATCH;
 }
 
@@ -211,7 +220,8 @@ static enum tally_err push_term(struct ledger_replay *replay, struct apply *appl
 
     if (record.term.term <= replay->term) {
         tally_diag_set(apply->diag,
-                       "its term %" PRIu64 " should be above the one before, %" PRIu64,
+                       "the record's term %" PRIu64
+                       " should be greater than the previous term %" PRIu64,
                        record.term.term, replay->term);
         return TALLY_E_MISMATCH;
     }
@@ -260,15 +270,15 @@ static enum tally_err push_next(struct ledger_replay *replay, const struct repla
     if (replay->ledger == NULL) return push_genesis(replay, item, diag);
     if (item->record.time_ms < replay->ledger->applied.time_ms) {
         tally_diag_set(diag,
-                       "its time %" PRIu64 " should not be before %" PRIu64 ", of the record "
-                       "before it",
+                       "the record's time %" PRIu64 " is earlier than the time %" PRIu64
+                       " of the previous record",
                        item->record.time_ms, replay->ledger->applied.time_ms);
         return TALLY_E_MISMATCH;
     }
     if (!event && replay->pending_count > 0) {
         tally_diag_set(diag,
-                       "it should be event %u of the batch of %" PRIu64 " that began at record "
-                       "%" PRIu64,
+                       "the record should be event %u of the batch of %" PRIu64
+                       " events that began at record %" PRIu64,
                        (unsigned)replay->pending_count,
                        replay->pending[0]->record.event.signers[0].batch_size,
                        replay->pending[0]->record.index);

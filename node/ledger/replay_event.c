@@ -35,12 +35,14 @@ static enum tally_err check_place(const struct ledger_replay *replay,
 
     if (same_batch(&first->record, &item->record, place)) return TALLY_OK;
     if (place == 0) {
-        tally_diag_set(diag, "it should be the first event of its batch, not number %" PRIu64,
-                       item->record.event.signers[0].batch_index);
+        tally_diag_set(
+            diag,
+            "the record should be the first event of its batch, but has batch index %" PRIu64,
+            item->record.event.signers[0].batch_index);
     } else {
         tally_diag_set(diag,
-                       "it should be event %u of the batch of %" PRIu64 " that began at record "
-                       "%" PRIu64,
+                       "the record should be event %u of the batch of %" PRIu64
+                       " events that began at record %" PRIu64,
                        (unsigned)place, first->record.event.signers[0].batch_size,
                        first->record.index);
     }
@@ -55,7 +57,8 @@ static enum tally_err check_signers(const struct ledger_replay *replay,
     const struct event *event = &item->event;
 
     if (!hash_equal(&event->ledger_id, &replay->ledger->govern.ledger_id)) {
-        tally_diag_set(diag, "it was made for another ledger, and should be void");
+        tally_diag_set(
+            diag, "the event was created for a different ledger, so the record should be void");
         return TALLY_E_WRONG_LEDGER;
     }
     for (uint32_t i = 0; i < event->signers_count; i++) {
@@ -64,7 +67,8 @@ static enum tally_err check_signers(const struct ledger_replay *replay,
             event->signers[i].meaning == record->event.signers[i].meaning) {
             continue;
         }
-        tally_diag_set(diag, "its signers are not those that it requires: it should be void");
+        tally_diag_set(diag, "the signers differ from those that the event requires, so the "
+                             "record should be void");
         return TALLY_E_SIGNERS;
     }
     return TALLY_OK;
@@ -98,7 +102,8 @@ static enum tally_err find_keys(struct ledger_replay *replay, const struct repla
         if (err != TALLY_OK) return err;
         if (!found) {
             bytes_hex(from->key_id.bytes, 32, key_id);
-            tally_diag_set(diag, "key %s was not enrolled: it should be void", key_id);
+            tally_diag_set(diag, "key %s was not enrolled, so the record should be void",
+                           key_id);
             return TALLY_E_UNKNOWN_KEY;
         }
         signers[i].key_id = from->key_id;
@@ -170,13 +175,14 @@ static enum tally_err check_authentic(struct ledger_replay *replay, const struct
         one.events = &batch->events[i];
         one.events_count = 1;
         if ((one.events->actor[0] == '\0') != (batch->events[0].actor[0] == '\0')) {
-            tally_diag_set(diag, "some events of its batch have an actor, and others none");
+            tally_diag_set(diag, "the batch mixes events with an actor and events without one");
             return TALLY_E_SIGNERS;
         }
         if (!replay->pending[i]->record.event.cut || one.events->actor[0] == '\0') {
             err = ingress_authentic(entries, &one);
         } else if (!cut_authentic(&batch->events[i], batch, keys)) {
-            tally_diag_set(diag, "its actor, or who it is on behalf of, has not signed");
+            tally_diag_set(diag, "the event is not signed by its actor, or by the principal on "
+                                 "whose behalf the actor acts");
             err = TALLY_E_SIGNERS;
         }
     }
@@ -194,7 +200,8 @@ static enum tally_err check_new(struct ledger_replay *replay, const struct batch
     arena_reset(replay->ledger->scratch, 0);
     err = ingress_known(entries, batch, &ids);
     if (err != TALLY_OK || ids == INGRESS_NEW) return err;
-    tally_diag_set(diag, "an event id of its batch was used before: it should have no record");
+    tally_diag_set(diag, "an event id in the batch was already used, so the batch should not "
+                         "have been recorded");
     return TALLY_E_CONFLICT;
 }
 
@@ -229,14 +236,14 @@ static enum tally_err explain(const struct record *record, const struct decide_v
          memcmp(said->failed_rules, verdict->failed,
                 sizeof *verdict->failed * verdict->failed_count) == 0)) {
         tally_diag_set(diag,
-                       "the decision is right; its policy should be another, or its event cut "
-                       "to %d bytes",
+                       "the decision is correct, but the record names the wrong policy, or its "
+                       "event should have been truncated to %d bytes",
                        (int)LIMIT_DENIED_LEAF_SIZE);
         return TALLY_E_MISMATCH;
     }
     put_rules(verdict->failed, verdict->failed_count, give, sizeof give);
     put_rules(said->failed_rules, said->failed_rules_count, say, sizeof say);
-    tally_diag_set(diag, "its decision should be '%s', not '%s'", give, say);
+    tally_diag_set(diag, "the recorded decision should be '%s', not '%s'", give, say);
     return TALLY_E_MISMATCH;
 }
 
@@ -259,13 +266,13 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
                         hash_equal(&facts->facts.subject.head, &event->expected_head));
 
     if (item->leaf.size > LIMIT_DENIED_LEAF_SIZE) {
-        tally_diag_set(diag, "a denied record should have at most %d bytes",
+        tally_diag_set(diag, "the record of a denied event should have at most %d bytes",
                        (int)LIMIT_DENIED_LEAF_SIZE);
     } else if (failed(said, RULE_KEY_REVOKED) != facts->facts.signer_revoked) {
-        tally_diag_set(diag,
-                       "a key of it was %srevoked: the rule key_revoked should%s have failed",
-                       facts->facts.signer_revoked ? "" : "not ",
-                       facts->facts.signer_revoked ? "" : " not");
+        tally_diag_set(
+            diag, "a signing key was %srevoked, so the rule key_revoked should%s have failed",
+            facts->facts.signer_revoked ? "" : "not ",
+            facts->facts.signer_revoked ? "" : " not");
     } else if (failed(said, RULE_SUSPENDED) != facts->facts.trust.suspended) {
         tally_diag_set(diag, "the rule suspended should%s have failed",
                        facts->facts.trust.suspended ? "" : " not");
@@ -273,12 +280,15 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
         tally_diag_set(diag, "the rule head_mismatch should%s have failed", head ? "" : " not");
     } else if (said->policy_version != policy->version ||
                (policy->version > 0 && !hash_equal(&said->policy_digest, &policy->digest))) {
-        tally_diag_set(diag, "the policy in force was version %" PRIu64, policy->version);
+        tally_diag_set(
+            diag, "the record names the wrong policy: the policy in force was version %" PRIu64,
+            policy->version);
     } else if (policy->version == 0 && facts->facts.actor_roles_count == 0 &&
                !facts->facts.root.speaks && !failed(said, RULE_ROLE_MISSING) &&
                event_subject_kind(event->subject, NULL) != SUBJECT_PRINCIPAL) {
         /* Of principals, there are events that take no role: key.rotated. */
-        tally_diag_set(diag, "its actor had no role: the rule role_missing should have failed");
+        tally_diag_set(diag,
+                       "the actor had no role, so the rule role_missing should have failed");
     } else {
         return TALLY_OK;
     }
@@ -362,7 +372,8 @@ enum tally_err replay_event(struct ledger_replay *replay, const struct replay_it
     if (err != TALLY_OK) return err;
     replay->pending_size += item->record.event.event.size;
     if (replay->pending_size > LIMIT_BLOCK_SIZE) {
-        tally_diag_set(diag, "its batch should fit a block of %d bytes", (int)LIMIT_BLOCK_SIZE);
+        tally_diag_set(diag, "the batch exceeds the block size limit of %d bytes",
+                       (int)LIMIT_BLOCK_SIZE);
         return TALLY_E_MISMATCH;
     }
     ASSERT(replay->pending_count < LIMIT_BLOCK_EVENTS);

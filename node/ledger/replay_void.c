@@ -41,9 +41,8 @@ enum tally_err replay_void(struct ledger_replay *replay, const struct replay_ite
     /* Signatures and keys are looked at when every event of the batch was found to be
      * well-formed and for this ledger. */
     if ((reason == REASON_SIGNATURE || reason == REASON_UNKNOWN_KEY) && !ours) {
-        tally_diag_set(
-            diag, "a Void for a signature or a key should hold the beginning of an event of "
-                  "this ledger");
+        tally_diag_set(diag, "a record that is void because of a bad signature or an unknown "
+                             "key should contain the start of an event of this ledger");
         return TALLY_E_MISMATCH;
     }
     return TALLY_OK;
@@ -64,8 +63,10 @@ enum tally_err replay_void_run(struct ledger_replay *replay, const struct replay
     run->open = false;
     if (!needs || run->shown) return TALLY_OK;
     replay->fault = run->first;
-    tally_diag_set(diag, "none of the Voids in a row shows their reason: %s",
-                   run->reason == REASON_LEDGER ? "an event for another ledger"
-                                                : "an event of this ledger with wrong signers");
+    tally_diag_set(
+        diag,
+        "none of these consecutive void records contains evidence for their stated reason: %s",
+        run->reason == REASON_LEDGER ? "an event for a different ledger"
+                                     : "an event of this ledger with the wrong signers");
     return TALLY_E_MISMATCH;
 }

@@ -63,13 +63,13 @@ static enum tally_err check_authentic(struct ledger_replay *replay, const struct
     enum tally_err err;
 
     if (!hash_equal(&batch->events[0].ledger_id, &replay->ledger->govern.ledger_id)) {
-        tally_diag_set(diag, "it is made for another ledger");
+        tally_diag_set(diag, "the event was created for a different ledger");
         return TALLY_E_WRONG_LEDGER;
     }
     err = ingress_authentic(entries, batch);
     if (err == TALLY_OK) err = ingress_known(entries, batch, &ids);
     if (err != TALLY_OK || ids == INGRESS_NEW) return err;
-    tally_diag_set(diag, "its event id was used before");
+    tally_diag_set(diag, "the event id was already used");
     return TALLY_E_CONFLICT;
 }
 
@@ -106,8 +106,7 @@ enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal
     err = principal_get(entries, principal, &is_there, found);
     if (err != TALLY_OK) return err;
     if (!is_there || found->keys_count == 0) {
-        tally_diag_set(diag,
-                       is_there ? "%s has no key that speaks for it" : "%s is not registered",
+        tally_diag_set(diag, is_there ? "%s has no valid key" : "%s is not registered",
                        principal);
         return TALLY_E_UNKNOWN_KEY;
     }

@@ -29,7 +29,7 @@ struct client_net {
 /* What the table gave back. */
 static void hang_up(struct link *victim)
 {
-    if (victim != NULL) link_end(victim, "others need its place");
+    if (victim != NULL) link_end(victim, "closed to free resources for other clients");
     link_release(victim);
 }
 
@@ -59,7 +59,7 @@ static void on_message(void *context, struct link *link, uint32_t number,
     if (may_ask(net, link)) request = malloc(sizeof *request);
     if (request == NULL) {
         buffer_release(message);
-        link_end(link, "it asks for too much at once");
+        link_end(link, "the client sent too many concurrent requests");
         return;
     }
     *request = (struct client_request){net, link_hold(link), number, message};

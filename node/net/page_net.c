@@ -45,7 +45,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     (void)body_size;
     (void)state;
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
-        text_put(&page, "only GET and HEAD\n");
+        text_put(&page, "only GET and HEAD are supported\n");
         return answer(connection, MHD_HTTP_METHOD_NOT_ALLOWED, &page);
     }
     return answer(connection, net->page(net->context, path, &page), &page);
@@ -59,7 +59,7 @@ enum tally_err page_net_open(const char *address, page_net_page *page, void *con
     int fd;
 
     if (!address_parse(address, &parsed)) {
-        tally_diag_set(diag, "'%.80s' is no address:port", address);
+        tally_diag_set(diag, "invalid address '%.80s': expected ADDRESS:PORT", address);
         return TALLY_E_INVALID;
     }
     net = calloc(1, sizeof *net);

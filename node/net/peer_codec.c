@@ -202,8 +202,9 @@ static enum tally_err take_append(const Tally__RaftMessage *from, struct peer_me
                                   struct tally_diag *diag)
 {
     if (from->prev_hash.len != sizeof to->raft.prev_hash.bytes)
-        return refuse(diag, "prev_hash has 32 bytes");
-    if (from->n_blocks > RAFT_BATCH_MAX) return refuse(diag, "too many blocks");
+        return refuse(diag, "prev_hash must be 32 bytes long");
+    if (from->n_blocks > RAFT_BATCH_MAX)
+        return refuse(diag, "the message contains too many blocks");
     to->raft.prev_index = from->prev_index;
     to->raft.prev_term = from->prev_term;
     memcpy(to->raft.prev_hash.bytes, from->prev_hash.data, sizeof to->raft.prev_hash.bytes);
@@ -256,7 +257,7 @@ static enum tally_err take_raft(const Tally__RaftMessage *from, struct peer_mess
         return TALLY_OK;
     case TALLY__RAFT_TYPE__RAFT_TYPE_UNSPECIFIED:
     default:
-        return refuse(diag, "no such raft message");
+        return refuse(diag, "unknown Raft message type");
     }
 }
 
@@ -265,9 +266,9 @@ static enum tally_err take_cosignature(const Tally__Cosignature *from, struct pe
 {
     to->kind = PEER_MESSAGE_COSIGNATURE;
     if (from->root.len != sizeof to->cosignature.root.bytes)
-        return refuse(diag, "a root has 32 bytes");
+        return refuse(diag, "the root must be 32 bytes long");
     if (from->signature.len != sizeof to->cosignature.bytes)
-        return refuse(diag, "a cosignature has 72 bytes");
+        return refuse(diag, "the cosignature must be 72 bytes long");
     to->cosignature.member = from->member;
     to->cosignature.size = from->size;
     memcpy(to->cosignature.root.bytes, from->root.data, sizeof to->cosignature.root.bytes);
@@ -283,8 +284,9 @@ static enum tally_err take_introduction(const Tally__Introduction *from,
     to->kind = PEER_MESSAGE_INTRODUCTION;
     if (from->peer_key.len != sizeof introduction->public_key ||
         (from->tls_key.len != 0 && from->tls_key.len != sizeof introduction->tls_key))
-        return refuse(diag, "a key has 32 bytes");
-    if (strlen(from->url) >= sizeof introduction->url) return refuse(diag, "a URL is too long");
+        return refuse(diag, "a key must be 32 bytes long");
+    if (strlen(from->url) >= sizeof introduction->url)
+        return refuse(diag, "the URL is too long");
     introduction->member = from->member;
     introduction->incarnation = from->incarnation;
     memcpy(introduction->public_key, from->peer_key.data, sizeof introduction->public_key);
@@ -307,7 +309,7 @@ static enum tally_err take_log_key(const Tally__LogKey *from, struct peer_log_ke
         from->fresh_key.len != (asks ? sizeof to->fresh_key : 0) ||
         from->signature.len != (asks ? sizeof to->signature : 0) ||
         from->sealed.len != (gives ? sizeof to->sealed : 0))
-        return refuse(diag, "a part of a log key's message has another size");
+        return refuse(diag, "a field of the log key message has the wrong size");
     memcpy(to->public_key, from->public_key.data, sizeof to->public_key);
     if (asks) memcpy(to->fresh_key, from->fresh_key.data, sizeof to->fresh_key);
     if (asks) memcpy(to->signature, from->signature.data, sizeof to->signature);
@@ -343,7 +345,7 @@ static enum tally_err take(const Tally__PeerMessage *from, struct peer_message *
         return TALLY_OK;
     case TALLY__PEER_MESSAGE__BODY__NOT_SET:
     default:
-        return refuse(diag, "a message of no kind");
+        return refuse(diag, "the message has no body");
     }
 }
 
@@ -363,7 +365,7 @@ enum tally_err peer_message_decode(struct bytes bytes, uint32_t from, uint32_t s
     /* A field that is not of its type was passed over: then our encoding is shorter. */
     fill(&message, &wire);
     if (protobuf_c_message_get_packed_size(&wire.message.base) != bytes.size)
-        return refuse(diag, "a field that this type of message does not have");
+        return refuse(diag, "the message contains a field that is not valid for its type");
     message.raft.from = from;
     message.raft.to = self;
     *ret_message = message;

@@ -67,7 +67,7 @@ static enum tally_err config_check(const struct peer_net_config *config,
     ASSERT(config->self != 0);
     ASSERT(config->peers_count <= LIMIT_MEMBERS);
     if (wire_url_tls(config->listen_url) && config->tls.cert == NULL) {
-        tally_diag_set(diag, "%.120s: a certificate is needed", config->listen_url);
+        tally_diag_set(diag, "listening on %.120s requires a certificate", config->listen_url);
         return TALLY_E_INVALID;
     }
     return TALLY_OK;

@@ -57,8 +57,9 @@ static enum tally_err peer_open(struct peer_net *net, struct peer *peer,
 {
     ASSERT(config->id != 0 && config->id != net->config.self);
     if (wire_url_tls(config->url) != wire_url_tls(net->config.listen_url)) {
-        tally_diag_set(diag, "%.80s and %.80s: all members use the same scheme",
-                       net->config.listen_url, config->url);
+        tally_diag_set(
+            diag, "%.80s and %.80s use different schemes; all members must use the same one",
+            net->config.listen_url, config->url);
         return TALLY_E_INVALID;
     }
 
@@ -132,7 +133,8 @@ enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *co
         atomic_store(&peer->removed, true); /* a Config that was taken back had another one */
     }
     if (net->peers_count == PEER_NET_PEERS_MAX) {
-        tally_diag_set(diag, "too many members came and went: restart this node");
+        tally_diag_set(
+            diag, "too many members have joined and left since this node started; restart it");
         return TALLY_E_BUSY;
     }
     peer = calloc(1, sizeof *peer);

@@ -51,7 +51,7 @@ bool job_verify(const struct tally_hash *ledger_id, const struct node_action *ve
 
     if (block_header_decode(block, &header, diag) != TALLY_OK) return false;
     if (!verify->verify.leader_known) {
-        tally_diag_set(diag, "block %llu names a leader that is no member",
+        tally_diag_set(diag, "block %llu names a leader that is not a member",
                        (unsigned long long)header.index);
         return false;
     }
@@ -63,7 +63,7 @@ bool job_verify(const struct tally_hash *ledger_id, const struct node_action *ve
     case BLOCK_CONFIG: /* only the one that an event authorised gets as far as this */
         return true;
     case BLOCK_GENESIS:
-        tally_diag_set(diag, "block %llu is of a kind that nobody may append",
+        tally_diag_set(diag, "block %llu is a genesis block, which cannot be appended",
                        (unsigned long long)header.index);
         return false;
     case BLOCK_EVENTS:
@@ -336,7 +336,8 @@ static enum tally_err make_receipt(struct store *store, uint64_t index, struct b
     enum tally_err err = checkpoint_size(checkpoint, &size, diag);
 
     if (err == TALLY_OK && index >= size) {
-        tally_diag_set(diag, "the checkpoint has %llu records", (unsigned long long)size);
+        tally_diag_set(diag, "the checkpoint covers only %llu records",
+                       (unsigned long long)size);
         return TALLY_E_NOT_FOUND;
     }
     if (err == TALLY_OK) err = ledger_read_next_leaf(store, index, arena, leaf, diag);

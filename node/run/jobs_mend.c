@@ -39,7 +39,8 @@ static enum tally_err mend_one(struct store *store, uint64_t index, job_ask *ask
         const struct store_block block = {index, buffer_bytes(found)};
         err = store_mend(store, &block, diag);
     } else {
-        tally_diag_set(diag, "no other member gave block %llu", (unsigned long long)index);
+        tally_diag_set(diag, "no other member supplied a valid copy of block %llu",
+                       (unsigned long long)index);
         err = TALLY_E_NOT_FOUND;
     }
     buffer_release(found);

@@ -202,8 +202,8 @@ enum tally_err job_signed_before(struct store *store, const struct witness_data 
     err = ledger_read_root(store, witness->signed_size, &root, diag);
     if (err != TALLY_OK || hash_equal(&root, &witness->signed_root)) return err;
     tally_diag_set(diag,
-                   "the tree of %llu records has another root than the one that this node "
-                   "signed",
+                   "the Merkle root of the first %llu records differs from the root that this "
+                   "node cosigned earlier",
                    (unsigned long long)witness->signed_size);
     return TALLY_E_SPLIT_VIEW;
 }

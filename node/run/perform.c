@@ -131,7 +131,7 @@ static void perform(struct run *run, struct node_action *action)
             run_log(run, RUN_LOG_ERROR, "halt_not_kept", "error=%s why=\"%s\" evidence=\"%s\"",
                     tally_err_name(err), diag.text, action->halt.evidence);
         }
-        tally_diag_set(&diag, "%s: docs/operations.md", action->halt.why);
+        tally_diag_set(&diag, "%s; see docs/operations.md", action->halt.why);
         run_fatal(run, "halted", TALLY_E_SPLIT_VIEW, &diag);
     }
     }

@@ -253,7 +253,8 @@ static enum tally_err open_peers(struct run *run, struct tally_diag *diag)
     if (err != TALLY_OK) return err;
     if (others > 0 && config.peers_count == 0 &&
         (run->config->peers_count == 0 || !run_names_keys(run))) {
-        tally_diag_set(diag, "the configuration has no address of any other member: peers");
+        tally_diag_set(diag, "no address is known for any other member; add one under 'peers' "
+                             "in the configuration file");
         return TALLY_E_INVALID;
     }
     memcpy(config.ledger_id, run->publish.ledger_id.bytes, sizeof config.ledger_id);
@@ -354,8 +355,8 @@ enum tally_err run_open(const struct run_config *config, struct run **ret_run,
             (unsigned long long)records);
     if (config->advertise[0] == '\0')
         run_log(run, RUN_LOG_WARNING, "not_advertised",
-                "why=\"clients are not told where this node is: it listens everywhere, and "
-                "'advertise' is missing\"");
+                "why=\"clients cannot be redirected to this node because it listens on a "
+                "wildcard address; set 'advertise' in the configuration file\"");
     *ret_run = run;
     return TALLY_OK;
 
@@ -376,8 +377,8 @@ bool run_signal(struct run *run, int signal)
     case SIGHUP:
     case SIGUSR2:
         run_log(run, RUN_LOG_WARNING, "signal_ignored",
-                "signal=SIG%s why=\"the configuration is read at the start; SIGTERM ends the "
-                "node\"",
+                "signal=SIG%s why=\"the configuration is read only at startup; send SIGTERM to "
+                "stop the node\"",
                 sigabbrev_np(signal));
         return false;
     case SIGUSR1:

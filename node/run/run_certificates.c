@@ -27,8 +27,8 @@ enum tally_err run_certificate(struct run *run, const char *url, const char *sec
     if (!wire_url_tls(url) || tls->cert != NULL) return TALLY_OK;
     if (!run_names_keys(run)) {
         tally_diag_set(diag,
-                       "'%.80s' needs the section tls.%s: this ledger does not name the key of "
-                       "this node for TLS",
+                       "'%.80s' requires the configuration section tls.%s, because the ledger "
+                       "has no TLS key for this node",
                        url, section);
         return TALLY_E_MALFORMED;
     }

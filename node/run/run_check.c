@@ -76,7 +76,7 @@ static enum tally_err check_marker(const struct check *check)
         memcpy(why, text, size);
     }
     free(text);
-    tally_diag_set(check->diag, "found while the node ran: %s", why);
+    tally_diag_set(check->diag, "the node found damage while it was running: %s", why);
     return TALLY_E_CORRUPT;
 }
 
@@ -94,7 +94,7 @@ static enum tally_err check_files(struct check *check)
         if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT;
     }
     if (err == TALLY_OK && check->witness.incarnation != check->keys.incarnation) {
-        tally_diag_set(check->diag, "%s belongs to another node", path);
+        tally_diag_set(check->diag, "safety file %s belongs to a different node", path);
         err = TALLY_E_MISMATCH;
     }
     return err;
@@ -114,7 +114,8 @@ static enum tally_err check_open(struct check *check)
     if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT; /* node.key says that it was there */
     if (err != TALLY_OK) return err;
     if (hash_equal(&check->identity.ledger_id, &check->witness.ledger_id)) return TALLY_OK;
-    tally_diag_set(check->diag, "database and witness are of two ledgers");
+    tally_diag_set(check->diag,
+                   "the database and the safety file (`witness`) belong to different ledgers");
     return TALLY_E_WRONG_LEDGER;
 }
 
@@ -129,7 +130,7 @@ static enum tally_err check_genesis(struct check *check, struct bytes block)
     if (err == TALLY_OK) err = file_read(path, GENESIS_FILE_MAX, &file, &size, check->diag);
     if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT;
     if (err == TALLY_OK && !bytes_equal(bytes_of(file, size), block)) {
-        tally_diag_set(check->diag, "%s is not the first block", path);
+        tally_diag_set(check->diag, "%s does not match the first block of the log", path);
         err = TALLY_E_CORRUPT;
     }
     free(file);
@@ -172,7 +173,8 @@ static enum tally_err verify_block(struct check *check, struct bytes block,
         err = block_verify(block, header, signer->key, check->diag);
     }
     if (err == TALLY_OK) return TALLY_OK;
-    tally_diag_set(check->diag, "block %llu is not as its leader %u made it",
+    tally_diag_set(check->diag,
+                   "block %llu does not match the signature of its leader, member %u",
                    (unsigned long long)header->index, (unsigned)header->leader);
     return TALLY_E_CORRUPT;
 }
@@ -187,7 +189,7 @@ static enum tally_err check_first(struct check *check, struct bytes block)
 
     hash_leaf(block_body(block).data, block_body(block).size, &hash);
     if (!hash_equal(&hash, id)) {
-        tally_diag_set(check->diag, "block 1 is not the genesis of this ledger");
+        tally_diag_set(check->diag, "block 1 is not the genesis block of this ledger");
         return TALLY_E_CORRUPT;
     }
     err = record_decode(block_body(block), check->arena, &record, check->diag);
@@ -288,8 +290,8 @@ static enum tally_err end_records(struct check *check, struct records *records)
         return records->err;
     }
     if (*done != all) {
-        tally_diag_set(check->diag, "%llu of %llu records are there", (unsigned long long)*done,
-                       (unsigned long long)all);
+        tally_diag_set(check->diag, "only %llu of %llu records are present",
+                       (unsigned long long)*done, (unsigned long long)all);
         return TALLY_E_CORRUPT;
     }
     return ledger_scrub_rest(check->store, NULL, NULL, &check->checked->keys, check->diag);
@@ -321,8 +323,8 @@ static enum tally_err check_root(struct check *check, const char *who, uint64_t 
     err = ledger_read_root(check->store, size, &found, check->diag);
     if (err != TALLY_OK || hash_equal(&found, root)) return err;
     tally_diag_set(check->diag,
-                   "the tree of %llu records has another root than the one that %s: keep this "
-                   "directory for whoever has to find out why",
+                   "the Merkle root of the first %llu records differs from the root that %s; "
+                   "keep this data directory for investigation",
                    (unsigned long long)size, who);
     return TALLY_E_SPLIT_VIEW;
 }

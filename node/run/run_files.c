@@ -94,7 +94,8 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
     if (err == TALLY_OK && !run->read_only) err = ledger_renew(run->store, &renewed, diag);
     if (renewed)
         run_log(run, RUN_LOG_INFO, "state_renewed",
-                "blocks=%llu why=\"an older tallyd kept less of them\"",
+                "blocks=%llu why=\"an older tallyd stored less derived state, so the blocks "
+                "are applied again\"",
                 (unsigned long long)store_last(run->store));
     if (err == TALLY_OK) err = ledger_open(run->store, &run->ledger, diag);
     if (err == TALLY_OK && !run->read_only) err = apply_committed(run, diag);
@@ -118,7 +119,7 @@ static enum tally_err open_database(struct run *run, struct arena *arena,
     enum tally_err err = TALLY_E_CORRUPT;
 
     if (run_rebuild_wanted(run->config->data)) {
-        tally_diag_set(diag, "damage was found while the node ran");
+        tally_diag_set(diag, "the node found damage during its previous run");
     } else {
         err = try_database(run, arena, ret_identity, diag);
     }
@@ -126,7 +127,8 @@ static enum tally_err open_database(struct run *run, struct arena *arena,
     close_database(run);
     if (run->read_only) {
         run_log(run, RUN_LOG_ERROR, "database_damaged", "why=\"%s\"", diag->text);
-        tally_diag_set(diag, "the database is damaged, and the disk has no space to mend it");
+        tally_diag_set(diag, "the database is damaged and there is not enough disk space to "
+                             "repair it; free space and start the node again");
         return TALLY_E_IO;
     }
     err = run_rebuild(run, diag->text, diag);
@@ -141,11 +143,11 @@ static enum tally_err open_witness(struct run *run, struct tally_diag *diag)
 
     if (err == TALLY_OK) err = witness_open(path, &run->witness, diag);
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
-        tally_diag_set(
-            diag,
-            "%s or its journal is missing or damaged: what this node promised is not known. "
-            "It comes back as a new member, or see `tallyd recover` in docs/operations.md",
-            path);
+        tally_diag_set(diag,
+                       "safety file %s or its journal is missing or damaged, so this node's "
+                       "votes and cosignatures are unknown; replace it with a new member, or "
+                       "see `tallyd recover` in docs/operations.md",
+                       path);
         return TALLY_E_CORRUPT;
     }
     if (err == TALLY_OK && witness_repaired(run->witness) > 0) {
@@ -164,7 +166,7 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
 
     if (err == TALLY_OK) err = keyfile_node_load(path, &run->keys, diag);
     if (err == TALLY_E_NOT_FOUND) {
-        tally_diag_set(diag, "%s is no data directory: `tallyd init` makes one",
+        tally_diag_set(diag, "%s is not a data directory; create one with `tallyd init`",
                        run->config->data);
     }
     if (err == TALLY_OK) err = run_halt_check(run->config->data, diag);
@@ -182,8 +184,9 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
     atomic_store(&run->applied, ledger_applied(run->ledger));
     if (memcmp(&data.ledger_id, &run->publish.ledger_id, 32) != 0 ||
         data.node_id != run->publish.self || data.incarnation != run->keys.incarnation) {
-        tally_diag_set(diag, "the witness file in %s belongs to another ledger or node",
-                       run->config->data);
+        tally_diag_set(
+            diag, "the safety file (`witness`) in %s belongs to a different ledger or node",
+            run->config->data);
         return TALLY_E_WRONG_LEDGER;
     }
     if (run->read_only || ledger_level(run->ledger) < LEVEL_STANDING) return TALLY_OK;

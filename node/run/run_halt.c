@@ -33,14 +33,13 @@ enum tally_err run_halt_check(const char *data, struct tally_diag *diag)
 
     if (err != TALLY_OK) return err;
     if (lstat(path, &status) == 0) {
-        tally_diag_set(
-            diag,
-            "this node halted, and must not run before somebody did what \"When a node halts\" "
-            "in docs/operations.md says; the evidence is in %s",
-            path);
+        tally_diag_set(diag,
+                       "this node halted and must not run until an operator has followed "
+                       "\"When a node halts\" in docs/operations.md; the evidence is in %s",
+                       path);
         return TALLY_E_SPLIT_VIEW;
     }
     if (errno == ENOENT) return TALLY_OK;
-    tally_diag_set(diag, "%s: %s", path, strerror(errno));
+    tally_diag_set(diag, "cannot access %s: %s", path, strerror(errno));
     return TALLY_E_IO;
 }

@@ -35,8 +35,8 @@ enum tally_err run_stopped(const char *data, struct tally_diag *diag)
     if (fd < 0) return TALLY_OK; /* a lost LOCK is made anew, and nobody holds it */
     if (fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK) {
         tally_diag_set(diag,
-                       "process %d works in %s: stop it first; a running node checks itself "
-                       "all the time (`scrubbed` in its log)",
+                       "process %d is using %s; stop it first (a running node checks its own "
+                       "data periodically and logs `scrubbed`)",
                        (int)lock.l_pid, data);
         err = TALLY_E_BUSY;
     }
@@ -120,7 +120,8 @@ static enum tally_err move_key(const char *data, const char *key_path, struct ta
     free(text);
     if (err != TALLY_OK) return err;
     if (unlink(key_path) != 0) {
-        tally_diag_set(diag, "%s was copied to %s, but cannot be removed (%s): remove it",
+        tally_diag_set(diag,
+                       "%s was copied to %s but cannot be removed (%s); remove it manually",
                        key_path, path, strerror(errno));
         return TALLY_E_IO;
     }
@@ -140,8 +141,8 @@ enum tally_err run_init(const char *data, struct bytes genesis, const char *key_
     if (err == TALLY_OK && mkdir(data, 0700) != 0) {
         const int why = errno;
 
-        tally_diag_set(diag, "%s: %s%s", data, strerror(why),
-                       why == ENOENT ? ": make the folder that it shall be in first" : "");
+        tally_diag_set(diag, "cannot create data directory %s: %s%s", data, strerror(why),
+                       why == ENOENT ? "; create its parent directory first" : "");
         err = why == EEXIST ? TALLY_E_CONFLICT : TALLY_E_IO;
     }
     if (err == TALLY_OK) err = run_ballast_init(data, diag);

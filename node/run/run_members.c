@@ -22,7 +22,8 @@ bool run_member_address(const struct run *run, const struct publish_member *memb
 
     if (url == NULL) {
         run_log(run, RUN_LOG_ERROR, "member_without_address",
-                "member=%s remedy=\"add it to peers: in the configuration\"", member->name);
+                "member=%s remedy=\"add its address under 'peers' in the configuration file\"",
+                member->name);
         return false;
     }
     ret_peer->id = member->id;

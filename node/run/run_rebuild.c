@@ -59,7 +59,7 @@ static enum tally_err remove_unfinished(const char *path, struct tally_diag *dia
     }
     (void)closedir(directory);
     if (rmdir(path) == 0) return TALLY_OK;
-    tally_diag_set(diag, "%s cannot be removed: %s", path, strerror(errno));
+    tally_diag_set(diag, "cannot remove %s: %s", path, strerror(errno));
     return TALLY_E_IO;
 }
 
@@ -81,13 +81,13 @@ static enum tally_err set_aside(const char *data, char ret_aside[4096], struct t
     if (err != TALLY_OK || !exists(db)) return err;
     if (number > ASIDE_MAX) {
         tally_diag_set(diag,
-                       "%s: %d damaged databases were set aside already; look at the disk and "
-                       "remove them (docs/operations.md)",
+                       "%s already contains %d damaged databases (db.damaged-N); check the "
+                       "disk, then remove them (see docs/operations.md)",
                        data, ASIDE_MAX);
         return TALLY_E_CORRUPT;
     }
     if (rename(db, path) != 0) {
-        tally_diag_set(diag, "%s cannot be set aside: %s", db, strerror(errno));
+        tally_diag_set(diag, "cannot rename the damaged database %s: %s", db, strerror(errno));
         return TALLY_E_IO;
     }
     strcpy(ret_aside, path);
@@ -156,7 +156,7 @@ static enum tally_err make(const char *data, const struct tally_hash *ledger_id,
     if (err == TALLY_OK) *ret_last = store_last(store);
     store_close(store);
     if (err == TALLY_OK && rename(unfinished, db) != 0) {
-        tally_diag_set(diag, "%s: %s", db, strerror(errno));
+        tally_diag_set(diag, "cannot move the rebuilt database to %s: %s", db, strerror(errno));
         err = TALLY_E_IO;
     }
     return err == TALLY_OK ? file_sync_directory(db, diag) : err;
@@ -178,8 +178,9 @@ enum tally_err run_rebuild(struct run *run, const char *why, struct tally_diag *
     if (err != TALLY_OK) return err;
     (void)unlink(marker);
     err = file_sync_directory(marker, diag);
-    run_log(run, RUN_LOG_WARNING, "database_rebuilt",
-            "aside=\"%s\" blocks=%llu rest=\"from the other members\"", aside,
-            (unsigned long long)last);
+    run_log(
+        run, RUN_LOG_WARNING, "database_rebuilt",
+        "aside=\"%s\" blocks=%llu rest=\"any later blocks are fetched from the other members\"",
+        aside, (unsigned long long)last);
     return err;
 }

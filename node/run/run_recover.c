@@ -84,7 +84,7 @@ enum tally_err run_recover(const char *data, struct run_recovered *ret_recovered
     if (err != TALLY_OK) return err;
     err = run_stopped(data, diag);
     if (err == TALLY_OK && witness_read(path, &witness, &damaged, NULL) == TALLY_OK) {
-        tally_diag_set(diag, "%s is whole: there is nothing to recover", path);
+        tally_diag_set(diag, "safety file %s is intact, so there is nothing to recover", path);
         err = TALLY_E_INVALID;
     }
     if (err == TALLY_OK) err = from_database(data, &keys, &witness, ret_recovered, diag);

@@ -35,8 +35,9 @@ static unsigned long long mib(uint64_t size)
 static enum tally_err too_little(const char *data, uint64_t available, uint64_t needed,
                                  const char *what, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "%s: %s needs %llu MiB of free space, and there are %llu MiB", data,
-                   what, mib(needed), mib(available));
+    tally_diag_set(diag,
+                   "%s: %s requires %llu MiB of free space, but only %llu MiB are available",
+                   data, what, mib(needed), mib(available));
     return TALLY_E_IO;
 }
 
@@ -86,7 +87,7 @@ static enum tally_err make(const char *data, struct tally_diag *diag)
     if (fd >= 0) close(fd);
     if (good) return TALLY_OK;
     (void)unlink(path);
-    tally_diag_set(diag, "%s cannot be made: %s", path, strerror(why));
+    tally_diag_set(diag, "cannot reserve disk space in %s: %s", path, strerror(why));
     return TALLY_E_IO;
 }
 
@@ -140,7 +141,7 @@ enum tally_err run_space_for_copy(const char *data, const char *folder, struct t
     if (err != TALLY_OK) return err;
     needed += size_of_folder(path);
     if (available >= needed) return TALLY_OK;
-    return too_little(data, available, needed, "to build its database anew it", diag);
+    return too_little(data, available, needed, "rebuilding the database", diag);
 }
 
 static void say_released(const struct run *run, uint64_t available)
@@ -308,7 +309,8 @@ static void look_read_only(struct run *run)
         return;
     run_log(run, RUN_LOG_INFO, "space_good", "available=%lluMiB", mib(available));
     run_again(run);
-    tally_diag_set(&diag, "there is space again, and the node cannot start itself anew");
+    tally_diag_set(&diag, "disk space is available again, but the node could not restart "
+                          "itself; restart it manually");
     run_fatal(run, "read_only", TALLY_E_IO, &diag);
 }
 

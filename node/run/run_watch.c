@@ -109,7 +109,7 @@ static unsigned on_page(void *context, const char *path, struct text *page)
         return watch_lives(&watch, now_ms, page) ? STATUS_GOOD : STATUS_NOT_NOW;
     if (strcmp(path, "/readyz") == 0) return ready(&watch, now_ms, page);
     if (strcmp(path, "/metrics") != 0) {
-        text_put(page, "there are /metrics, /livez and /readyz\n");
+        text_put(page, "not found; the available paths are /metrics, /livez and /readyz\n");
         return STATUS_NO_PAGE;
     }
     gather(run, &watch, &figures);

@@ -49,7 +49,8 @@ void serve_error(struct run *run, struct served_request *request, enum tally_err
 
 void serve_busy(struct client_request *client)
 {
-    struct buffer *bytes = rpc_error_encode(TALLY_E_BUSY, "the node is busy or stops", NULL);
+    struct buffer *bytes =
+        rpc_error_encode(TALLY_E_BUSY, "the node is overloaded or shutting down", NULL);
 
     client_net_reply(client, bytes == NULL ? (struct bytes){0} : buffer_bytes(bytes));
     buffer_release(bytes);
@@ -138,7 +139,8 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
 
     if (err == TALLY_OK && append->ack == TALLY_ACK_PROOF &&
         ingress.events_count > NODE_PROOF_EVENTS_MAX) {
-        tally_diag_set(&diag, "at most %d events can be answered with proofs at once",
+        tally_diag_set(&diag,
+                       "a request for receipts can contain at most %d events; split the batch",
                        (int)NODE_PROOF_EVENTS_MAX);
         err = TALLY_E_TOO_LARGE;
     }
@@ -193,11 +195,12 @@ void serve_append_answer(struct run *run, const struct node_action *action)
                       checkpoint == NULL ? (struct bytes){0} : buffer_bytes(checkpoint));
         return;
     case TALLY_E_NOT_LEADER:
-        response.message = "another member leads";
+        response.message = "this node is not the leader";
         response.leader_url = leader_url(run, action->answer_append.leader, url);
         break;
     case TALLY_E_TIMEOUT:
-        response.message = "whether it was recorded is unknown: send the same bytes again";
+        response.message = "it is unknown whether the events were recorded; send the identical "
+                           "request again, which cannot record them twice";
         break;
     case TALLY_E_BUSY:
         response.message = action->answer_append.why;
@@ -301,12 +304,13 @@ static void answer_not_now(struct run *run, struct served_request *request,
     char url[LIMIT_URL_SIZE + 1] = "";
 
     if (response.code == TALLY_E_NOT_LEADER) {
-        response.message = "another member leads";
+        response.message = "this node is not the leader";
         response.leader_url = leader_url(run, action->answer_wait.leader, url);
     } else if (response.code == TALLY_E_BUSY) {
         response.message = action->answer_wait.why;
     } else {
-        response.message = "no majority confirmed that this node still leads";
+        response.message =
+            "this node could not confirm with a quorum that it is still the leader";
     }
     serve_answer(request, &response);
 }
@@ -331,7 +335,9 @@ void serve_wait_answer(struct run *run, const struct node_action *action)
         enum tally_err err = action->answer_wait.code;
 
         if (request->rpc.kind == RPC_PROVE && err == TALLY_E_TIMEOUT) err = TALLY_E_QUORUM;
-        tally_diag_set(&diag, "no published checkpoint with enough cosignatures covers it yet");
+        tally_diag_set(
+            &diag,
+            "the record is not yet covered by a published checkpoint with enough cosignatures");
         serve_error(run, request, err, &diag);
     } else if (request->rpc.kind == RPC_CHECK || request->rpc.kind == RPC_SUBJECT) {
         serve_prove_present_answer(run, request, buffer_bytes(checkpoint));

@@ -14,7 +14,7 @@ void serve_prove(struct run *run, struct served_request *request)
     enum tally_err err = ledger_read_size(run->store, &size, &diag);
 
     if (err == TALLY_OK && prove->index >= size) {
-        tally_diag_set(&diag, "there is no record %llu; this node has %llu",
+        tally_diag_set(&diag, "record %llu does not exist; this node has %llu records",
                        (unsigned long long)prove->index, (unsigned long long)size);
         err = TALLY_E_NOT_FOUND;
     }
@@ -105,8 +105,8 @@ void serve_prove_present(struct run *run, struct served_request *request)
     if (err == TALLY_OK) err = ledger_read_level(run->store, &level, &diag);
     if (err == TALLY_OK && level < LEVEL_STANDING) {
         tally_diag_set(&diag,
-                       "the ledger is at feature level %u: proofs of the present begin "
-                       "with level %d ('tally cluster upgrade')",
+                       "the ledger is at feature level %u, but status proofs require level %d; "
+                       "run 'tally cluster upgrade'",
                        (unsigned)level, LEVEL_STANDING);
         err = TALLY_E_LEVEL;
     }

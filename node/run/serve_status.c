@@ -42,24 +42,26 @@ const char *serve_trouble(enum tally_trouble trouble)
     case TALLY_TROUBLE_NONE:
         return "";
     case TALLY_TROUBLE_READ_ONLY:
-        return "its disk was full when it started: it only answers reads until there is space";
+        return "its disk was full at startup, so it serves only reads until space is freed";
     case TALLY_TROUBLE_DISK_FULL:
-        return "its disk is full: it takes no blocks until there is space";
+        return "its disk is full, so it accepts no blocks until space is freed";
     case TALLY_TROUBLE_LOG_LOST:
-        return "its log was longer once: an old copy of its data was brought back, or its disk "
-               "lost blocks; it gets them from the others";
+        return "its log was rolled back (an old copy of its data was restored, or its disk "
+               "lost blocks); it is fetching the missing blocks from the other members";
     case TALLY_TROUBLE_CLOCK_LATE:
-        return "its clock is behind the leader's: it takes no blocks before their time comes";
+        return "its clock is behind the leader's, so it rejects blocks until its clock reaches "
+               "their timestamps";
     case TALLY_TROUBLE_DISK_LOW:
-        return "its disk is nearly full: it does not lead until there is space";
+        return "its disk is nearly full, so it cannot be the leader until space is freed";
     case TALLY_TROUBLE_CLOCK_WRONG:
-        return "its clock is not that of the other members";
+        return "its clock differs from the clocks of the other members";
     case TALLY_TROUBLE_BLOCK_EARLY:
-        return "its newest block is from the future";
+        return "its newest block has a timestamp in the future";
     case TALLY_TROUBLE_ASKS:
-        return "it waits for what the other members remember of it";
+        return "it is waiting for the other members to confirm that its log was not rolled "
+               "back";
     case TALLY_TROUBLE_READS:
-        return "it has just started, and reads its ledger before it goes on";
+        return "it has just started and is still loading the ledger's state";
     }
     UNREACHABLE("trouble");
 }
@@ -175,8 +177,10 @@ void serve_transfer(struct run *run, struct served_request *request)
     }
     if (err == TALLY_OK && (!may || transfer->time_ms > now_ms + TRANSFER_MS ||
                             transfer->time_ms + TRANSFER_MS < now_ms)) {
-        tally_diag_set(&diag, may ? "it was signed more than a minute ago, or will be"
-                                  : "the key is not one of a principal with the role admin");
+        tally_diag_set(&diag,
+                       may ? "the leadership transfer request was signed more than a minute "
+                             "before or after this node's time; check the clocks"
+                           : "the key does not belong to a principal with the admin role");
         err = TALLY_E_SIGNERS;
     }
     if (err != TALLY_OK) {

@@ -15,32 +15,34 @@ enum { CONFIG_TEXT_SIZE = 4096 };
 
 /* name, data, key, address, address */
 static const char config_text[] =
-    "# The node %s: `tallyd run --config=FILE`. `tallyd config` checks this file.\n"
-    "# docs/operations.md explains each key. A relative path begins at this file's folder.\n"
+    "# Configuration of node %s. Start the node with `tallyd run --config=FILE`, and\n"
+    "# validate this file with `tallyd config --config=FILE`. docs/operations.md describes\n"
+    "# every key. Relative paths are resolved from the directory of this file.\n"
     "\n"
-    "# All that the node stores. Never run a copy of it.\n"
+    "# The data directory. Never start a node from a copy of it.\n"
     "data: %s\n"
     "\n"
-    "# What the first start makes `data` of: the ledger's genesis, from `tally setup`, and\n"
-    "# this node's key, which moves into `data`. Later starts need neither.\n"
+    "# The first start creates the data directory from the ledger's genesis file (written by\n"
+    "# `tally setup`) and moves this node's key into it. Later starts need neither file.\n"
     "init: {genesis: ledger.genesis, key: %s.key}\n"
     "\n"
-    "# Where the other members and clients connect. Both are encrypted; the ledger names the\n"
-    "# keys, so there are no certificates to make.\n"
+    "# The addresses on which the node accepts other members and clients. Both use TLS with\n"
+    "# keys that are recorded in the ledger, so you do not need to create certificates.\n"
     "listen:\n"
     "  peers: tls+tcp://%s:7400\n"
     "  clients: tls+tcp://%s:7500\n"
     "\n"
-    "# Where the other members are, the ledger says. Name one here if it moved:\n"
+    "# The ledger records the addresses of the other members. List a member here only if its\n"
+    "# address has changed, for example:\n"
     "#   - {name: n2, peer: tls+tcp://10.0.1.1:7400, client: tls+tcp://10.0.1.1:7500}\n"
     "peers: []\n"
     "\n"
-    "# What may be added, with what holds without it:\n"
-    "# advertise: tls+tcp://n1.example:7500   what clients are told, if not listen.clients\n"
-    "# profile: lan                 or wan, when sites are more than 50 ms apart\n"
-    "# future_ms: 5000              so far ahead of this clock a block may be\n"
-    "# log: info                    or debug, warning, error\n"
-    "# watch: 127.0.0.1:7600        pages for Prometheus and health checks; none\n";
+    "# Optional settings:\n"
+    "# advertise: tls+tcp://n1.example:7500   address for clients (default: listen.clients)\n"
+    "# profile: lan           lan (default), or wan if sites are more than 50 ms apart\n"
+    "# future_ms: 5000        how far a block's time may be ahead of this node's clock\n"
+    "# log: info              debug, info (default), warning or error\n"
+    "# watch: 127.0.0.1:7600  endpoint for Prometheus and health checks (default: off)\n";
 
 /* "etc/n1.yaml" without its ending. */
 static int stem_size(const char *path)
@@ -61,14 +63,17 @@ static enum tally_err check_address(const char *address, struct tally_diag *diag
                      strspn(address + 1, "0123456789abcdefABCDEF:.") == size - 2;
 
     if (size == 0 || size > LIMIT_URL_SIZE / 2 || (!six && strspn(address, letters) != size)) {
-        tally_diag_set(diag,
-                       "'%.80s' is no address: a host or IP address without a port, such as "
-                       "10.0.0.1 or [2001:db8::1]; ports stand in the configuration",
-                       address);
+        tally_diag_set(
+            diag,
+            "invalid address '%.80s': give a host name or IP address without a port, such as "
+            "10.0.0.1 or [2001:db8::1]; ports are set in the configuration file",
+            address);
         return TALLY_E_INVALID;
     }
     if (strspn(address, "[]0.:") == size) {
-        tally_diag_set(diag, "'%s' is everywhere: name the address at which others reach it",
+        tally_diag_set(diag,
+                       "'%s' is a wildcard address; give the address at which other nodes and "
+                       "clients reach this node",
                        address);
         return TALLY_E_INVALID;
     }
@@ -87,11 +92,11 @@ enum tally_err setup_write(const char *path, const char *name, const char *addre
 
     if (err != TALLY_OK) return err;
     if (disk_exists(path)) {
-        tally_diag_set(diag, "%s is there already", path);
+        tally_diag_set(diag, "configuration file %s already exists", path);
         return TALLY_E_CONFLICT;
     }
     if (snprintf(key, sizeof key, "%.*s.key", stem_size(path), path) >= (int)sizeof key) {
-        tally_diag_set(diag, "the path of the configuration is too long");
+        tally_diag_set(diag, "the path of the configuration file is too long");
         return TALLY_E_INVALID;
     }
     (void)snprintf(stem, sizeof stem, "%.*s", stem_size(file), file);
@@ -138,11 +143,13 @@ enum tally_err setup_line(const struct node_config *config, const char *site,
     enum tally_err err = address == NULL ? TALLY_OK : check_address(address, diag);
 
     if (err == TALLY_OK && site != NULL && !event_segment_valid(site)) {
-        tally_diag_set(diag, "'%.80s' is no name of a site: use a-z 0-9 . _ -", site);
+        tally_diag_set(diag, "invalid site name '%.80s': use only a-z 0-9 . _ -", site);
         err = TALLY_E_INVALID;
     }
     if (err == TALLY_OK && address == NULL && node_config_everywhere(config->peer_listen)) {
-        tally_diag_set(diag, "%s is everywhere: say with --address where others reach the node",
+        tally_diag_set(diag,
+                       "%s is a wildcard address; use --address to give the address at which "
+                       "others reach this node",
                        config->peer_listen);
         err = TALLY_E_INVALID;
     }
@@ -169,26 +176,25 @@ enum tally_err setup_data(const struct node_config *config, uint32_t member,
     (void)snprintf(path, sizeof path, "%s/node.key", config->data);
     if (config->init.place.line == 0 || disk_exists(path)) return TALLY_OK;
     if (disk_exists(config->data)) {
-        tally_diag_set(
-            diag,
-            "%s is there without a key: its first start was cut short. Remove it, and "
-            "start again",
-            config->data);
+        tally_diag_set(diag,
+                       "data directory %s has no node key, so the first start did not finish; "
+                       "remove the directory and start the node again",
+                       config->data);
         return TALLY_E_CONFLICT;
     }
     if (!disk_exists(key)) {
         tally_diag_set(diag,
-                       "neither %s nor %s is there. The key moved into the data directory when "
-                       "the node first started: is its disk mounted? A node whose disk is lost "
-                       "comes back as a new member",
+                       "neither %s nor %s exists; the first start moves the key into the data "
+                       "directory, so check that its disk is mounted; if the disk is lost, add "
+                       "the node as a new member",
                        config->data, key);
         return TALLY_E_NOT_FOUND;
     }
     if (!disk_exists(genesis_path)) {
         tally_diag_set(
             diag,
-            "%s is not there: `tally setup` makes it of the lines of all nodes; copy "
-            "it here, and start again",
+            "genesis file %s does not exist; `tally setup` creates it from the member lines of "
+            "all nodes; copy it to that path and start the node again",
             genesis_path);
         return TALLY_E_NOT_FOUND;
     }

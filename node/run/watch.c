@@ -27,9 +27,9 @@ bool watch_lives(const struct watch *watch, uint64_t now_ms, struct text *to)
     const bool lives = now_ms < watch->looked_ms + WATCH_DEAD_MS;
 
     if (lives)
-        text_put(to, "it works\n");
+        text_put(to, "the node is alive\n");
     else
-        text_put(to, "its loop has not answered for %llu s\n",
+        text_put(to, "the node's event loop has not responded for %llu s\n",
                  (unsigned long long)(now_ms - watch->looked_ms) / 1000);
     return lives;
 }
@@ -40,23 +40,25 @@ bool watch_ready(const struct watch *watch, uint64_t now_ms, struct text *to)
 
     if (now_ms >= watch->looked_ms + WATCH_DEAD_MS) return watch_lives(watch, now_ms, to);
     if (status->leader == RAFT_NOBODY) {
-        text_put(to, "no leader is known\n");
+        text_put(to, "the node has no leader\n");
         return false;
     }
     if (status->trouble == TALLY_TROUBLE_READS) {
-        text_put(to, "it still reads its ledger\n");
+        text_put(to, "the node is still loading the ledger's state\n");
         return false;
     }
     if (watch->caught_ms == 0 && watch->goal == 0) {
-        text_put(to, "it has just started, and does not know yet how far the leader is\n");
+        text_put(to, "the node has just started and has not yet learned how many records the "
+                     "leader has\n");
         return false;
     }
     if (watch->caught_ms == 0 || now_ms >= watch->caught_ms + WATCH_BEHIND_MS) {
-        text_put(to, "it is behind: it has %llu records, the leader at least %llu\n",
+        text_put(to,
+                 "the node is behind: it has %llu records and the leader has at least %llu\n",
                  (unsigned long long)status->size, (unsigned long long)watch->goal);
         return false;
     }
-    text_put(to, "it is ready\n");
+    text_put(to, "the node is ready\n");
     return true;
 }
 
@@ -101,7 +103,7 @@ static void put_syncs(struct text *to, const struct watch_figures *figures)
     uint64_t count = 0;
 
     put_head(to, name, "histogram",
-             "How long writes of blocks to the disk took, with the sync.");
+             "Time taken to write blocks to disk, including the sync, in seconds.");
     for (size_t i = 0; i < WATCH_SYNC_BOUNDS; i++) {
         count += figures->syncs[i];
         text_put(to, "%s_bucket{le=\"%u.%03u\"} %llu\n", name, (1U << i) / 1000,
@@ -122,28 +124,30 @@ static void put_ledger(struct text *to, const struct watch *watch,
     const struct node_status *status = &watch->status;
 
     put_one(to, "tally_server_has_leader", "gauge", status->leader != RAFT_NOBODY,
-            "1 when this node knows who leads.");
+            "1 if this node has a leader, otherwise 0.");
     put_one(to, "tally_server_is_leader", "gauge", status->role == RAFT_LEADER,
-            "1 when this node leads.");
+            "1 if this node is the leader, otherwise 0.");
     put_one(to, "tally_server_leader_changes_seen_total", "counter", watch->leader_changes,
-            "Leaders that this node has seen since its start.");
+            "Number of leader changes that this node has seen since it started.");
     put_one(to, "tally_server_blocks_committed_total", "counter", status->commit,
-            "Blocks of the log on the disks of a majority, as far as this node knows.");
+            "Number of log blocks that are committed, according to this node.");
     put_one(to, "tally_server_blocks_applied_total", "counter", status->applied,
-            "Blocks of the log that this node has applied.");
+            "Number of log blocks that this node has applied.");
     put_one(to, "tally_server_records_applied_total", "counter", status->size,
-            "Records that this node has.");
+            "Number of records that this node has applied.");
     put_one(to, "tally_server_records_published_total", "counter", status->published,
-            "Records that the newest checkpoint covers: they have receipts.");
+            "Number of records covered by the newest checkpoint, for which receipts are "
+            "available.");
     put_head(to, events, "counter",
-             "Events that this node applied since its start, by verdict.");
+             "Number of events that this node has applied since it started, by verdict.");
     for (size_t i = 0; i < WATCH_VERDICTS; i++)
         put_labelled(to, events, "verdict", verdicts[i], figures->verdicts[i]);
     put_one(to, "tally_server_checkpoint_age_seconds", "gauge", figures->checkpoint_age_s,
-            "Since the newest checkpoint. Without new records there is no new one.");
-    put_one(
-        to, "tally_server_scrub_age_seconds", "gauge", figures->scrub_age_s,
-        "Since everything stored was last read and found whole; at first, since the start.");
+            "Seconds since the newest checkpoint was published. It grows while the ledger is "
+            "idle.");
+    put_one(to, "tally_server_scrub_age_seconds", "gauge", figures->scrub_age_s,
+            "Seconds since the last successful scrub (a check of all stored data), or since "
+            "startup if none has finished.");
 }
 
 static void put_machine(struct text *to, const struct watch *watch,
@@ -154,25 +158,27 @@ static void put_machine(struct text *to, const struct watch *watch,
     static const char reachable[] = "tally_network_member_reachable";
     static const char waiting[] = "tally_server_queue_length";
 
-    put_head(to, reachable, "gauge", "1 when this node hears the member, or is it.");
+    put_head(to, reachable, "gauge",
+             "1 if the member is this node or is reachable from it, otherwise 0.");
     for (uint32_t i = 0; i < watch->status.members_count; i++)
         put_labelled(to, reachable, "member", watch->status.members[i].name,
                      figures->reachable[i]);
     put_one(to, "tally_server_requests_in_work", "gauge", figures->requests,
-            "Requests of clients that are not answered yet.");
-    put_head(to, waiting, "gauge", "What waits for a thread of this node, by queue.");
+            "Number of client requests that have not been answered yet.");
+    put_head(to, waiting, "gauge", "Number of items waiting in each internal work queue.");
     for (size_t i = 0; i < WATCH_QUEUES; i++)
         put_labelled(to, waiting, "queue", queues[i], figures->queues[i]);
     put_one(to, "tally_disk_free_bytes", "gauge", figures->free_size,
-            "Free for everyone in the file system of the data directory.");
+            "Bytes available to unprivileged users on the file system of the data directory.");
     if (figures->certificate_end_s > 0)
         put_one(to, "tally_network_certificate_expiry_timestamp_seconds", "gauge",
                 figures->certificate_end_s,
-                "When the first of the configured certificates ends.");
+                "Earliest expiry time of the configured certificates, in seconds since the "
+                "Unix epoch.");
     put_one(to, "process_start_time_seconds", "gauge", figures->started_s,
-            "When the process started, in seconds since 1970.");
+            "Start time of the process, in seconds since the Unix epoch.");
     put_one(to, "process_resident_memory_bytes", "gauge", figures->memory_size,
-            "Memory of the process that is not swapped out.");
+            "Resident memory of the process, in bytes.");
 }
 
 void watch_metrics(const struct watch *watch, const struct watch_figures *figures,

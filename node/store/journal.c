@@ -83,7 +83,7 @@ enum tally_err journal_read(const char *path, struct arena *arena,
     }
     free(file);
     if (ret_entries->count > 0) return TALLY_OK;
-    tally_diag_set(diag, "%s is cut short, or none of its copies is whole", path);
+    tally_diag_set(diag, "journal %s is truncated or contains no intact entry", path);
     return TALLY_E_CORRUPT;
 }
 
@@ -96,6 +96,6 @@ enum tally_err journal_write(int fd, size_t place, struct bytes entry, struct ta
     if (pwrite(fd, bytes, size, (off_t)(place * PLACE_SIZE)) == (ssize_t)size &&
         fdatasync(fd) == 0)
         return TALLY_OK;
-    tally_diag_set(diag, "write the journal: %s", strerror(errno));
+    tally_diag_set(diag, "cannot write the journal: %s", strerror(errno));
     return TALLY_E_IO;
 }

@@ -161,7 +161,7 @@ void scattered_load(struct scattered *scattered, struct store *store)
     const enum tally_err err = store_scan_back(
         store, STORE_META, bytes_of(heap_name, HEAP_NAME_SIZE), take_heap, scattered, NULL);
 
-    if (err != TALLY_OK) store->lacks = "where the newest events are cannot be read";
+    if (err != TALLY_OK) store->lacks = "the index of the newest events cannot be read";
 }
 
 /* ---- a put ---- */

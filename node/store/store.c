@@ -58,14 +58,15 @@ enum tally_err store_unframe(uint64_t index, struct bytes framed, struct bytes *
 
     if (reader.bad || (version != FRAME_SHA256 && version != FRAME_SIPHASH) ||
         stored_index != index) {
-        tally_diag_set(diag, "what is stored as block %llu is another thing",
+        tally_diag_set(diag, "stored block %llu has an invalid header or the wrong index",
                        (unsigned long long)index);
         return TALLY_E_CORRUPT;
     }
     data = bytes_of(framed.data + STORE_FRAME_SIZE, framed.size - STORE_FRAME_SIZE);
     frame_check(version, index, data, check);
     if (memcmp(check, stored_check, CHECK_SIZE) != 0) {
-        tally_diag_set(diag, "block %llu is damaged on the disk", (unsigned long long)index);
+        tally_diag_set(diag, "stored block %llu is damaged: its checksum does not match",
+                       (unsigned long long)index);
         return TALLY_E_CORRUPT;
     }
     *ret_data = data;
@@ -212,7 +213,7 @@ static enum tally_err collect_read(struct store *store, uint64_t from, size_t co
         enum tally_err err;
 
         if (from == 0 || from > last) {
-            tally_diag_set(diag, "block %llu is not here; the last one is %llu",
+            tally_diag_set(diag, "block %llu does not exist; the log ends at block %llu",
                            (unsigned long long)from, (unsigned long long)last);
             return TALLY_E_NOT_FOUND;
         }

@@ -257,7 +257,7 @@ static enum tally_err get_mem(struct store *store, enum store_family family, str
     unlock(self);
     if (copy != NULL) return TALLY_OK;
     if (item == NULL) return TALLY_E_NOT_FOUND;
-    tally_diag_set(diag, "no memory for a value");
+    tally_diag_set(diag, "out of memory while reading a stored value");
     return TALLY_E_NO_MEMORY;
 }
 

@@ -133,7 +133,7 @@ static enum tally_err append_rocksdb(struct store *store, const struct store_app
     }
     if (append->hard_state != NULL) add_hard_state(self, batch, append->hard_state);
     return write_batch(self, batch, append->unsynced ? self->unsynced : self->synced,
-                       "append blocks", diag);
+                       "cannot append blocks", diag);
 }
 
 /* Reads take the newest value of a key, whatever is wrong with the file that has an older one.
@@ -145,7 +145,7 @@ static enum tally_err mend_rocksdb(struct store *store, const struct store_block
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
 
     add_block(self, batch, block);
-    return write_batch(self, batch, self->synced, "mend a block", diag);
+    return write_batch(self, batch, self->synced, "cannot repair a block", diag);
 }
 
 /* Blocks of one read of RocksDB. */
@@ -183,10 +183,10 @@ static enum tally_err take_block(struct got *got, size_t place, struct store_col
     enum tally_err err;
 
     got->messages[place] = NULL;
-    err = store_rocksdb_error(message, "read blocks", diag);
+    err = store_rocksdb_error(message, "cannot read blocks", diag);
     if (err != TALLY_OK) return err;
     if (got->values[place] == NULL) {
-        tally_diag_set(diag, "block %llu is missing on the disk", index);
+        tally_diag_set(diag, "block %llu is missing from the database", index);
         return TALLY_E_CORRUPT;
     }
     value = rocksdb_pinnableslice_value(got->values[place], &size);
@@ -265,7 +265,7 @@ static enum tally_err put_rocksdb(struct store *store, const struct store_put *p
         }
     }
     return write_batch(self, batch, number % PUT_PLACES == 0 ? self->synced : self->unsynced,
-                       "write derived data", diag);
+                       "cannot write derived data", diag);
 }
 
 /* One batch, however many keys there are. */
@@ -282,7 +282,7 @@ static enum tally_err clear_rocksdb(struct store *store, struct tally_diag *diag
     for (int i = 0; i < STORE_FAMILIES; i++)
         rocksdb_writebatch_delete_range_cf(batch, self->families[STORE_FIRST_FAMILY + i], "", 0,
                                            last, sizeof last);
-    return write_batch(self, batch, self->synced, "forget derived data", diag);
+    return write_batch(self, batch, self->synced, "cannot delete derived data", diag);
 }
 
 enum tally_err store_rocksdb_get(struct store_rocksdb *self, int family, struct bytes key,
@@ -294,7 +294,7 @@ enum tally_err store_rocksdb_get(struct store_rocksdb *self, int family, struct 
 
     value = rocksdb_get_cf(self->db, self->read, self->families[family], (const char *)key.data,
                            key.size, &size, &message);
-    err = store_rocksdb_error(message, "read", diag);
+    err = store_rocksdb_error(message, "cannot read the database", diag);
     if (err != TALLY_OK) return err;
     if (value == NULL) return TALLY_E_NOT_FOUND;
     *ret_value = (struct store_value){.data = (uint8_t *)value, .size = size, .handle = value};
@@ -330,7 +330,7 @@ static enum tally_err scan_rocksdb(struct store *store, enum store_family family
     }
     rocksdb_iter_get_error(iterator, &message);
     rocksdb_iter_destroy(iterator);
-    return store_rocksdb_error(message, "scan", diag);
+    return store_rocksdb_error(message, "cannot scan the database", diag);
 }
 
 /* To the last key that starts with the prefix, or the one before all of those. */
@@ -374,7 +374,7 @@ static enum tally_err scan_back_rocksdb(struct store *store, enum store_family f
     }
     rocksdb_iter_get_error(iterator, &message);
     rocksdb_iter_destroy(iterator);
-    return store_rocksdb_error(message, "scan", diag);
+    return store_rocksdb_error(message, "cannot scan the database", diag);
 }
 
 /* What was read last from the disk may still be in memory: forget all of it. */
@@ -429,7 +429,8 @@ static enum tally_err load_number(struct store_rocksdb *self, struct bytes key,
 
     *ret_number = bytes_get_u64(&reader);
     if (!bytes_reader_done(&reader) || version != NUMBER_VERSION) {
-        tally_diag_set(diag, "the number of the last block, or of a put, is damaged");
+        tally_diag_set(
+            diag, "the stored index of the last block, or a write sequence number, is damaged");
         err = TALLY_E_CORRUPT;
     }
     store_value_free(&value);
@@ -449,7 +450,8 @@ static enum tally_err load_puts(struct store_rocksdb *self, struct tally_diag *d
     }
     for (uint64_t number = self->puts; number > 0 && self->puts - number < PUT_PLACES; number--)
         if (numbers[number % PUT_PLACES] != number)
-            self->store.lacks = "a power cut took a part of what was derived from the blocks";
+            self->store.lacks =
+                "some writes of derived data are missing, probably because of a power failure";
     return err;
 }
 
@@ -470,7 +472,7 @@ static enum tally_err load_hard_state(struct store_rocksdb *self, struct tally_d
     self->store.hard_state.vote = bytes_get_u32(&reader);
     self->store.hard_state.commit = bytes_get_u64(&reader);
     if (!bytes_reader_done(&reader) || version != HARD_STATE_VERSION) {
-        tally_diag_set(diag, "the hard state is damaged");
+        tally_diag_set(diag, "the stored Raft term and vote are damaged");
         err = TALLY_E_CORRUPT;
     }
     store_value_free(&value);

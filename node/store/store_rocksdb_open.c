@@ -47,7 +47,7 @@ static enum tally_err take_open_error(char *message, const char *path, struct ta
                          strstr(message, "No such file or directory") != NULL;
 
     if (locked) {
-        tally_diag_set(diag, "%s is locked: a running node has it open", path);
+        tally_diag_set(diag, "database %s is locked by a running node", path);
         rocksdb_free(message);
         return TALLY_E_IO;
     }
@@ -244,7 +244,7 @@ enum tally_err store_rocksdb_create(const char *path, struct tally_diag *diag)
     enum tally_err err;
 
     if (stat(path, &status) == 0) {
-        tally_diag_set(diag, "%s is there already", path);
+        tally_diag_set(diag, "database %s already exists", path);
         return TALLY_E_CONFLICT;
     }
     err = open_database(path, OPEN_CREATE, &store, diag);
@@ -259,7 +259,7 @@ static enum tally_err open_existing(const char *path, enum open_mode mode,
     struct stat status;
 
     if (stat(path, &status) != 0) {
-        tally_diag_set(diag, "there is no store at %s", path);
+        tally_diag_set(diag, "database %s does not exist", path);
         return TALLY_E_NOT_FOUND;
     }
     return open_database(path, mode, ret_store, diag);

@@ -172,7 +172,8 @@ enum tally_err witness_check(const struct witness_data *data, uint64_t size,
     if (size > data->signed_size) return TALLY_OK;
     if (size == data->signed_size && hash_equal(root, &data->signed_root)) return TALLY_OK;
     tally_diag_set(diag,
-                   "a tree of %llu records was signed already; another one of %llu never is",
+                   "this node already cosigned a tree of size %llu; refusing to cosign a "
+                   "conflicting tree of size %llu",
                    (unsigned long long)data->signed_size, (unsigned long long)size);
     return TALLY_E_SPLIT_VIEW;
 }

@@ -11,7 +11,7 @@
 
 enum tally_err witness_refuse(const char *doing, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "%s the witness file: %s", doing, strerror(errno));
+    tally_diag_set(diag, "cannot %s the safety file (`witness`): %s", doing, strerror(errno));
     return TALLY_E_IO;
 }
 
@@ -22,10 +22,10 @@ static enum tally_err read_file(int fd, const char *path, uint8_t file[WITNESS_F
 {
     struct stat status;
 
-    if (fstat(fd, &status) != 0) return witness_refuse("look at", diag);
+    if (fstat(fd, &status) != 0) return witness_refuse("inspect", diag);
     if (status.st_size != WITNESS_FILE_SIZE) {
-        tally_diag_set(diag, "%s has %lld bytes instead of %d", path, (long long)status.st_size,
-                       WITNESS_FILE_SIZE);
+        tally_diag_set(diag, "safety file %s has %lld bytes instead of %d", path,
+                       (long long)status.st_size, WITNESS_FILE_SIZE);
         return TALLY_E_CORRUPT;
     }
     if (pread(fd, file, WITNESS_FILE_SIZE, 0) != WITNESS_FILE_SIZE)
@@ -116,7 +116,7 @@ static enum tally_err read_journal(const char *witness_path, struct arena *arena
     for (size_t i = 0; i < entries.count; i++) {
         read_blocks(entries.items[i], &counted);
         if (read_promise(entries.items[i], content)) continue;
-        tally_diag_set(diag, "%s belongs to another witness", path);
+        tally_diag_set(diag, "journal %s belongs to a different node", path);
         return TALLY_E_CORRUPT;
     }
     content->carried.items = arena_zalloc(arena, counted.count, sizeof *counted.items);
@@ -139,7 +139,7 @@ enum tally_err witness_read_content(int fd, const char *path, struct arena *aren
     if (ret_content->sequence >= HAS_JOURNAL)
         return read_journal(path, arena, ret_content, diag);
     if (ret_content->found) return TALLY_OK;
-    tally_diag_set(diag, "%s: none of its four copies is whole", path);
+    tally_diag_set(diag, "safety file %s is damaged: none of its four copies is intact", path);
     return TALLY_E_CORRUPT;
 }
 
@@ -151,7 +151,7 @@ enum tally_err witness_open_file(const char *path, int flags, int *ret_fd,
     if (fd < 0) {
         const enum tally_err err = errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO;
 
-        tally_diag_set(diag, "%s: %s", path, strerror(errno));
+        tally_diag_set(diag, "cannot open %s: %s", path, strerror(errno));
         return err;
     }
     *ret_fd = fd;

@@ -166,10 +166,11 @@ static const char *read_own(struct tls_config *config, const char *cert, const c
         config->key = PEM_read_bio_PrivateKey(keys, NULL, pem_no_passphrase, NULL);
     BIO_free(certs);
     BIO_free(keys);
-    if (config->cert == NULL) return "it has no certificate";
-    if (config->key == NULL) return "its key file has no private key, or one with a passphrase";
+    if (config->cert == NULL) return "the file contains no certificate";
+    if (config->key == NULL)
+        return "its key file contains no private key, or the key is protected by a passphrase";
     if (X509_check_private_key(config->cert, config->key) != 1)
-        return "the private key is not that of the certificate";
+        return "the private key does not match the certificate";
     return NULL;
 }
 
@@ -194,7 +195,7 @@ static const char *read_keys(struct tls_config *config, const char *pem)
         OPENSSL_free(der);
     }
     BIO_free(bio);
-    return bio == NULL || config->keys == NULL ? "there is no memory" : NULL;
+    return bio == NULL || config->keys == NULL ? "out of memory" : NULL;
 }
 
 static const char *read_believed(struct tls_config *config, const char *pem)
@@ -205,7 +206,7 @@ static const char *read_believed(struct tls_config *config, const char *pem)
     X509 *cert = NULL;
 
     config->trusted = X509_STORE_new();
-    if (bio == NULL || config->trusted == NULL) why = "there is no memory";
+    if (bio == NULL || config->trusted == NULL) why = "out of memory";
     while (why == NULL &&
            (cert = PEM_read_bio_X509(bio, NULL, pem_no_passphrase, NULL)) != NULL) {
         (void)X509_STORE_add_cert(config->trusted, cert);
@@ -215,7 +216,8 @@ static const char *read_believed(struct tls_config *config, const char *pem)
     BIO_free(bio);
     /* The file may have the members' own certificates, which others issued. */
     if (why == NULL) (void)X509_STORE_set_flags(config->trusted, X509_V_FLAG_PARTIAL_CHAIN);
-    if (why == NULL && count + config->keys_count == 0) why = "it has no certificates";
+    if (why == NULL && count + config->keys_count == 0)
+        why = "the file contains no certificates or public keys";
     return why;
 }
 
@@ -223,7 +225,7 @@ struct tls_config *tls_config_new(bool server, const struct tls_texts *texts,
                                   struct tls_fault *ret_fault)
 {
     struct tls_config *config = calloc(1, sizeof *config);
-    const char *why = "there is no memory for TLS, or OpenSSL lacks something";
+    const char *why = "out of memory, or OpenSSL lacks a required feature";
 
     *ret_fault = (struct tls_fault){.why = why};
     if (config == NULL) return NULL;

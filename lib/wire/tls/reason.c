@@ -74,16 +74,14 @@ void tls_reason_fault(int error, X509 *cert, const char *name, char ret_text[TLS
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
         if (put_key(cert, detail)) {
             (void)snprintf(ret_text, TLS_REASON_SIZE,
-                           "its certificate %s has the key %s, which is not among those that "
-                           "are believed",
-                           subject, detail);
+                           "its certificate %s has the key %s, which is not trusted", subject,
+                           detail);
             return;
         }
         (void)X509_NAME_oneline(X509_get_issuer_name(cert), detail, sizeof detail);
         (void)snprintf(ret_text, TLS_REASON_SIZE,
-                       "its certificate %s comes from %s, which is not among those that are "
-                       "believed",
-                       subject, detail);
+                       "its certificate %s was issued by %s, which is not trusted", subject,
+                       detail);
         return;
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
@@ -92,7 +90,7 @@ void tls_reason_fault(int error, X509 *cert, const char *name, char ret_text[TLS
                        "its certificate is for '%s', not for '%.60s'", detail, name);
         return;
     default:
-        (void)snprintf(ret_text, TLS_REASON_SIZE, "its certificate %s: %s", subject,
+        (void)snprintf(ret_text, TLS_REASON_SIZE, "its certificate %s is invalid: %s", subject,
                        X509_verify_cert_error_string(error));
     }
 }
@@ -101,18 +99,20 @@ const char *tls_reason_alert(int alert)
 {
     switch (alert) {
     case SSL_AD_CERTIFICATE_EXPIRED:
-        return "it refuses our certificate: expired";
+        return "it rejected our certificate as expired";
     case SSL_AD_UNKNOWN_CA:
-        return "it refuses our certificate: it does not believe who issued it, nor its key";
+        return "it rejected our certificate because it trusts neither the issuer nor the key";
     case SSL_AD_BAD_CERTIFICATE:
-        return "it refuses our certificate: wrong name, not valid yet, or unusable";
+        return "it rejected our certificate as having the wrong name, not yet valid, or "
+               "unusable";
     case SSL_AD_CERTIFICATE_REVOKED:
-        return "it refuses our certificate: revoked";
+        return "it rejected our certificate as revoked";
     case SSL_AD_CERTIFICATE_REQUIRED:
     case SSL_AD_HANDSHAKE_FAILURE:
-        return "it wants a certificate of ours, or nothing that both sides speak";
+        return "it requires a client certificate, or the two sides have no TLS parameters in "
+               "common";
     case SSL_AD_PROTOCOL_VERSION:
-        return "it speaks another version of TLS";
+        return "it uses an incompatible TLS version";
     default:
         return NULL;
     }

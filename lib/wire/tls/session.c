@@ -110,9 +110,9 @@ static void fail(struct tls_session *session)
     } else if (alert != NULL) {
         tell_alert(session, alert);
     } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
-        tell(session, "it shows no certificate");
+        tell(session, "it presented no certificate");
     } else if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST) {
-        tell(session, "it does not speak TLS");
+        tell(session, "it does not use TLS");
     } else if (error != 0) {
         ERR_error_string_n(error, text, sizeof text);
         tell(session, text);

@@ -73,15 +73,15 @@ static enum tally_err find_end(struct asking *asking, const struct tally_hash *n
     else if (subject->topic.ended)
         row->stuck = "the version is retired";
     else if (subject->stage.approved && !renewable)
-        row->stuck = "the version is approved there already";
+        row->stuck = "the version is already approved for this environment";
     row->again = row->stuck[0] == '\0';
     if (row->again && superseded)
-        row->stuck = "it is older than the last approval or withdrawal";
+        row->stuck = "the request is older than the last approval or withdrawal";
     else if (row->again && row->expires_ms != 0 &&
              asking->gate.govern.time_ms >= row->expires_ms)
-        row->stuck = "it expired";
+        row->stuck = "the request expired";
     else if (row->again && !hash_equal(&subject->request.policy_digest, &asking->gate.digest))
-        row->stuck = "another policy is in force";
+        row->stuck = "the policy changed after the request was made";
     return TALLY_OK;
 }
 
@@ -320,7 +320,8 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
         return TALLY_E_NOT_FOUND;
     }
     if (place.size > LIMIT_NAME_SIZE) { /* nor would it fit a key */
-        tally_diag_set(entries->diag, "no environment has a name over %d bytes",
+        tally_diag_set(entries->diag,
+                       "the environment name is longer than the limit of %d bytes",
                        LIMIT_NAME_SIZE);
         return TALLY_E_NOT_FOUND;
     }

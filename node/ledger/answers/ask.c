@@ -58,7 +58,7 @@ static enum tally_err decode(struct store *store, struct bytes bytes, struct are
 
     if (err == TALLY_OK) err = ledger_read_identity(store, arena, &identity, diag);
     if (err != TALLY_OK || hash_equal(&event->ledger_id, &identity.ledger_id)) return err;
-    tally_diag_set(diag, "the event was made for another ledger");
+    tally_diag_set(diag, "the event was created for a different ledger");
     return TALLY_E_WRONG_LEDGER;
 }
 
@@ -85,6 +85,7 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
         if (err == TALLY_OK && after.block == before.block) return asked;
     }
     if (err != TALLY_OK) return err;
-    tally_diag_set(diag, "the ledger changes faster than can be looked at");
+    tally_diag_set(diag,
+                   "the ledger kept changing while the event was being evaluated; try again");
     return TALLY_E_BUSY;
 }

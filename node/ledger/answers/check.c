@@ -160,7 +160,7 @@ enum tally_err ledger_prove_check(struct store *store, struct map *map, struct a
     err = consistent_read(store, arena, read_proven, proving, diag);
     if (err != TALLY_OK) return err;
     if (status_outdated(&proving->found, now_ms)) {
-        tally_diag_set(diag, "the answer can have changed since this checkpoint");
+        tally_diag_set(diag, "the answer may have changed since this checkpoint");
         return TALLY_E_BUSY;
     }
     *ret_answer = proving->found.eligibility.answer;

@@ -73,6 +73,8 @@ enum tally_err consistent_read(struct store *store, struct arena *arena,
         if (err == TALLY_OK && !changed) return result;
     }
     if (err != TALLY_OK) return err;
-    tally_diag_set(diag, "the entries of this answer changed while they were read; ask again");
+    tally_diag_set(
+        diag,
+        "the state entries for this answer changed while they were being read; try again");
     return TALLY_E_BUSY;
 }

@@ -231,7 +231,8 @@ static enum tally_err judge_votes(struct gate *gate, const struct policy_approva
         if (sound && !lapsed && gate->person != NULL && strcmp(votes[i].by, gate->person) == 0)
             *ret_voted = true;
         if (sound && given[i].stale && !lapsed)
-            approval->stuck = "a result that it lists failed since, or was taken back";
+            approval->stuck =
+                "a result that the request lists has since failed or been retracted";
         if (err != TALLY_OK || counts(gate, &given[i], &clause) || clause == NULL) continue;
         (void)policy_text_approval(clause, &gate->facts->view.view, &given[i], text);
         votes[i].lost = lapsed ? "the voter lost the role or was suspended after voting"

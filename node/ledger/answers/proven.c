@@ -21,8 +21,10 @@ enum tally_err ledger_prove_notes(struct map *map, uint64_t size,
     for (uint32_t i = 0; i < notes->count; i++)
         entries_size += notes->items[i].key.size + notes->items[i].part.size + 8;
     if (err == TALLY_E_TOO_LARGE || writer.at + entries_size > MAP_PROOF_MAX - 1024) {
-        tally_diag_set(diag, "the answer rests on %u entries: too many for one proof",
-                       (unsigned)notes->count);
+        tally_diag_set(
+            diag,
+            "the answer depends on %u state entries, which is too many for one status proof",
+            (unsigned)notes->count);
         return TALLY_E_TOO_LARGE;
     }
     extra->shown = notes->items;

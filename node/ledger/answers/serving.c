@@ -288,7 +288,9 @@ static enum tally_err add_endpoints(struct listing *listing, const char *after)
         return only != NULL ? add_endpoint(listing, only)
                             : visit_keys(listing, 'd', "endpoint/", after, add_endpoint);
     if (!decimal_parse(space + 1, strlen(space + 1), INT64_MAX, &last)) {
-        tally_diag_set(listing->place.diag, "'%s' is not the `next` of a page", after);
+        tally_diag_set(listing->place.diag,
+                       "invalid page position '%s': pass the `next` value of the previous page",
+                       after);
         return TALLY_E_INVALID;
     }
     (void)snprintf(name, sizeof name, "%.*s", (int)(space - after), after);
