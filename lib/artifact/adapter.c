@@ -1,4 +1,4 @@
-/* What lies in the directory; adapter_config.c reads a configuration. */
+/* Inspects the files of an adapter directory. adapter_config.c parses the configuration. */
 #include "artifact/adapter.h"
 
 #include <errno.h>

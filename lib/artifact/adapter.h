@@ -1,7 +1,8 @@
-/* adapter - what an adapter directory says of itself: its configuration file, by content, its
- * safetensors headers, and the files that can run code when they are loaded.
+/* adapter - Inspects an adapter directory.
  *
- * Thread-safe: no shared state. */
+ * It reads the configuration file, which it recognises by content, and the safetensors headers,
+ * and it finds the files that can run code when they are loaded. Thread-safe: no shared
+ * state. */
 #ifndef ARTIFACT_ADAPTER_H
 #define ARTIFACT_ADAPTER_H
 
@@ -18,25 +19,26 @@
 
 enum { ADAPTER_CONFIG_SIZE_MAX = 4 * 1024 * 1024 };
 
-/* A member of the configuration that has no field of its own, as its text says. */
+/* A configuration entry that has no field of its own in struct adapter_view. */
 struct adapter_setting {
-    const char *name, *text; /* the text of any size; "yes" or "no" for true and false */
-    bool plain;              /* it says only that nothing was asked for */
+    const char *name, *text; /* of any length; "yes" or "no" for true and false */
+    bool plain;              /* the value only means that the feature is unused */
 };
 
-/* A member that makes programs import a module, run code or load files of elsewhere. */
+/* A configuration entry that makes a loader import a module, run code or load other files. */
 struct adapter_call {
     const char *name, *value, *what;
 };
 
-/* Texts live in the arena and are never NULL. The ConfigView of proto/event.proto has those
- * from `schema` to `target_pattern`. */
+/* The parsed configuration. Strings live in the arena and are never NULL. The fields from
+ * `schema` to `target_pattern` correspond to ConfigView in proto/event.proto. */
 struct adapter_view {
     bool found;       /* there is a configuration */
     const char *file; /* its path */
-    /* Files that look like one: at the top, or those in folders if there is none at the top. */
+    /* The number of candidate configuration files at the top level or, if there is none, in
+     * subfolders. */
     uint32_t configs;
-    const char *other; /* a file that says something else than `file`; NULL: none does */
+    const char *other; /* a candidate that disagrees with `file`, or NULL */
 
     const char *schema; /* peft, adapterhub, mlx-lm, unknown */
     struct tally_hash raw_digest;
@@ -52,23 +54,23 @@ struct adapter_view {
     const char *exclude_pattern;
     enum object_choice rslora, dora;
     uint32_t settings_count, calls_count;
-    const struct adapter_setting *settings; /* all that are not null */
+    const struct adapter_setting *settings; /* all other entries that are not null */
     const struct adapter_call *calls;
 };
 
 struct adapter_pickle {
-    const char *path; /* of the manifest */
+    const char *path; /* borrowed from the manifest */
     enum pickle_kind kind;
 };
 
 struct adapter_weights {
-    const char *path; /* of the manifest */
+    const char *path; /* borrowed from the manifest */
     enum tally_err err;
-    const char *fault;                   /* what is wrong with it, when `err` is not OK */
-    const struct safetensors_view *view; /* when it is */
+    const char *fault;                   /* the reason, if `err` is not TALLY_OK */
+    const struct safetensors_view *view; /* set if `err` is TALLY_OK */
 };
 
-/* All that is understood of a directory. */
+/* The result of inspecting a directory. */
 struct adapter {
     struct adapter_view config;
     uint32_t pickles_count, weights_count;
@@ -76,36 +78,40 @@ struct adapter {
     const struct adapter_weights *weights;
 };
 
-/* What the files of `directory` say, whose manifest was read before; the result refers to the
- * manifest. Values that do not fit their field are left out, never cut; a safetensors file that
- * is broken is no error, but has one. Errors: TALLY_E_MALFORMED (adapter_config.json is no JSON
- * object), TALLY_E_MISMATCH (a file is not that of the manifest any more), TALLY_E_TOO_LARGE,
- * TALLY_E_NOT_FOUND, TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Inspect `directory`, whose manifest has already been read. The result borrows from the
+ * manifest. A value that does not fit its field is omitted, never truncated. A broken
+ * safetensors file does not fail the call; its error is stored in its entry. Errors:
+ * TALLY_E_MALFORMED (adapter_config.json is not a JSON object), TALLY_E_MISMATCH (a file
+ * differs from the manifest), TALLY_E_TOO_LARGE, TALLY_E_NOT_FOUND, TALLY_E_IO,
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err adapter_read(const char *directory,
                                             const struct tally_manifest *manifest,
                                             struct arena *arena, struct adapter *ret_adapter,
                                             struct tally_diag *diag);
 
-/* The view of no file. */
+/* Return the view for a directory without a configuration file. */
 struct adapter_view adapter_nothing(void);
-/* The view of one file's bytes (fuzzed): schema unknown if it is some other JSON object.
- * Errors: TALLY_E_MALFORMED (no JSON object). */
+/* Parse one configuration file. The schema is "unknown" for an unrecognised JSON object. This
+ * function is fuzzed. Errors: TALLY_E_MALFORMED (not a JSON object). */
 TALLY_NODISCARD enum tally_err adapter_parse(struct bytes json, struct arena *arena,
                                              struct adapter_view *ret_view,
                                              struct tally_diag *diag);
 
-/* The calls of any configuration, valid JSON. Errors: TALLY_E_NO_MEMORY. */
+/* Find the entries that run code or load other files in any configuration, which must be valid
+ * JSON. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err adapter_calls(struct bytes json, struct arena *arena,
                                              const struct adapter_call **ret_calls,
                                              uint32_t *ret_count);
 
-/* What kind of name a configuration gives its base; none of them names bytes. */
+/* How a configuration names its base model. None of these forms identifies an artifact. */
 enum adapter_base { ADAPTER_BASE_NONE, ADAPTER_BASE_NAME, ADAPTER_BASE_PATH };
 enum adapter_base adapter_base_kind(const char *name);
-/* A subject base/<name> that one could register for it; false: no part of it can be a name. */
+/* Suggest a subject base/<name> for a base model's name. Returns false if no part of the name
+ * is usable. */
 bool adapter_base_subject(const char *name, char *to, size_t to_size);
-/* Is it plain that the two cannot be one model? Letters and digits are compared; a part of the
- * other, as "llama-3-8b" of "org/Llama-3-8B-4bit", does not differ. */
+/* Do the subject and the name clearly denote different models? Only letters and digits are
+ * compared. A name that is part of the other, as "llama-3-8b" is of "org/Llama-3-8B-4bit", does
+ * not count as different. */
 bool adapter_base_differs(const char *subject, const char *name);
 
 #endif

@@ -1,4 +1,4 @@
-/* Names of base models: what a configuration says is a hint and never an identity. */
+/* Interprets the base model name in a configuration. The name is a hint, never an identity. */
 #include "artifact/adapter.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
-/* Configuration files of several programs share a name and differ in everything else: the
- * members tell which one it is. Nothing is passed over: a member that no field takes is a
- * setting. */
+/* Parses adapter configurations. Several libraries use the same file name for different
+ * formats, so the format is recognised by its keys. An entry without a field of its own is kept
+ * as a setting. */
 #include "artifact/adapter.h"
 
 #include <string.h>

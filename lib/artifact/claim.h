@@ -1,7 +1,7 @@
-/* claim - digests of files that somebody else wrote, compared while a manifest is read.
+/* claim - Verifies third-party file digests while a manifest is being hashed.
  *
- * A file is read once, whatever its digests are, and what is compared are the bytes that its
- * place in the manifest names. */
+ * Each file is read once, whatever the digest algorithm, so a claim is compared with exactly
+ * the data that the manifest entry covers. */
 #ifndef ARTIFACT_CLAIM_H
 #define ARTIFACT_CLAIM_H
 
@@ -16,29 +16,29 @@ struct claim {
     const char *path; /* relative, as in the manifest */
     const struct digest_kind *kind;
     uint64_t piece_size;  /* bytes; 0: one digest of the whole file */
-    struct bytes digests; /* of its pieces, one after the other */
-    bool holds;           /* set when the file was read: these are its digests */
+    struct bytes digests; /* the digests of its pieces, concatenated */
+    bool holds;           /* set after reading: the digests match */
 };
 
-/* By path in raw byte order, each path once. */
+/* Claims sorted by path in raw byte order, without duplicates. */
 struct claims {
     struct claim *items;
     size_t count;
 };
 
-/* One file while it is read, by one thread. */
+/* The state of checking one file. It belongs to the thread that reads the file. */
 struct claim_check {
-    struct claim *claim; /* NULL: nobody claims anything about it, or it was found wrong */
+    struct claim *claim; /* NULL if there is no claim, or it has already failed */
     struct digest *digest;
-    uint64_t left; /* bytes of the present piece that are to come */
-    size_t at;     /* of the claimed digests, so many bytes were found right */
+    uint64_t left; /* bytes remaining in the current piece */
+    size_t at;     /* bytes of the claimed digests matched so far */
 };
 
-/* Begin with the file at `path`; false without memory. `claims` may be NULL. */
+/* Start checking the file at `path`. Returns false if out of memory. `claims` may be NULL. */
 bool claim_begin(const struct claims *claims, const char *path, struct claim_check *ret_check);
 void claim_update(struct claim_check *check, const uint8_t *data, size_t size);
-/* Needed after every begin. `complete`: all of the file was seen, so tell whether the claim
- * holds. */
+/* Finish a check; call it after every claim_begin(). If `complete`, the whole file was read,
+ * and the claim's `holds` is set. */
 void claim_end(struct claim_check *check, bool complete);
 
 #endif

@@ -1,4 +1,4 @@
-/* What a file says of itself is faults_file.c; here is what files say of each other. */
+/* Finds inconsistencies between the files of a folder. faults_file.c checks single files. */
 #include "artifact/faults.h"
 
 #include <stdarg.h>

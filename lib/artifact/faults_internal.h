@@ -1,4 +1,4 @@
-/* faults_internal - what faults.c and faults_file.c share. */
+/* faults_internal - Declarations shared by faults.c and faults_file.c. */
 #ifndef ARTIFACT_FAULTS_INTERNAL_H
 #define ARTIFACT_FAULTS_INTERNAL_H
 
@@ -9,22 +9,22 @@
 struct search {
     const char *directory;
     const struct tally_manifest *manifest;
-    struct arena *arena; /* for what stays */
+    struct arena *arena; /* holds the results */
     struct faults *faults;
     struct tally_diag *diag;
 };
 
-/* Add one, unless the path has one. */
+/* Add a fault, unless the path already has one. */
 void faults_add(struct search *search, enum tally_err err, const char *path, const char *format,
                 ...) __attribute__((format(printf, 4, 5)));
-/* Does a path end so, in any case? */
+/* Does `path` end with `end`, ignoring case? */
 bool faults_ends(const char *path, const char *end);
-/* Is it a file of weights, by its name? */
+/* Does the name indicate a weights file? */
 bool faults_are_weights(const char *path);
-/* Is it an index of shards, by its name? */
+/* Does the name indicate a shard index? */
 bool faults_is_index(const char *path);
 
-/* What a file says of itself. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Check the content of a single file. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err faults_file(struct search *search,
                                            const struct tally_manifest_file *file);
 

@@ -1,8 +1,9 @@
-/* file_list - the files behind a manifest root, kept beside a receipt as RECEIPT.files.
+/* file_list - Writes and reads RECEIPT.files, the list of files behind a manifest root.
  *
- * It is there to name the file when a folder is not the one that was recorded. No verdict needs
- * it, and it is believed only as far as its root is the recorded one. One line for each file:
- * SHA-256, size, path; "\n" and "\\" stand for a new line and a backslash. One thread. */
+ * The list lets Tally name the differing file when a folder does not match its record. No
+ * verdict depends on it, and it is trusted only if it hashes to the recorded root. Each line
+ * has a file's SHA-256, size and path; "\n" and "\\" stand for a newline and a backslash. Use
+ * it from one thread. */
 #ifndef ARTIFACT_FILE_LIST_H
 #define ARTIFACT_FILE_LIST_H
 
@@ -16,8 +17,8 @@
 
 enum { FILE_LIST_SIZE_MAX = 32 * 1024 * 1024 };
 
-/* The list of a manifest. data is NULL when it would be larger than FILE_LIST_SIZE_MAX, or
- * without memory. */
+/* Format the list for a manifest. `data` is NULL if the list would exceed FILE_LIST_SIZE_MAX,
+ * or if out of memory. */
 struct bytes file_list_of(const struct tally_manifest *manifest, struct arena *arena);
 
 /* Read a list whose root is `root` (32 bytes). Errors, with the path in the diag: as file_read;

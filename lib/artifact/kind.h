@@ -1,8 +1,8 @@
-/* kind - what the files of a folder are: an adapter, or a whole model.
+/* kind - Determines whether a folder holds an adapter or a whole model.
  *
- * How a whole model came to be is mostly not in its files: one that an adapter was merged into
- * looks like a full fine-tune. So people may say more, and nothing that the files deny.
- * Thread-safe: no shared state. */
+ * The files rarely show how a whole model was made: a model with a merged adapter looks like a
+ * full fine-tune. A user may therefore state a more specific kind, unless the files contradict
+ * it. Thread-safe: no shared state. */
 #ifndef ARTIFACT_KIND_H
 #define ARTIFACT_KIND_H
 
@@ -16,25 +16,26 @@
 /* The values of VersionKind in event.proto. */
 enum kind { KIND_UNKNOWN, KIND_ADAPTER, KIND_FULL, KIND_MERGE, KIND_QUANTISED, KIND_DISTILLED };
 
-/* The file that shows each, of the manifest; NULL: none does. */
+/* For each kind, the manifest path of the file that indicates it, or NULL. */
 struct kind_view {
     const char *adapter, *whole, *merged, *quantised;
     const char *gguf; /* an adapter's weights in the format of llama.cpp */
-    /* What the configuration of a whole model has besides (adapter.h). */
+    /* A whole model's configuration file, and its entries that run code (adapter.h). */
     const char *config;
     uint32_t calls_count;
     const struct adapter_call *calls;
 };
 
-/* `adapter` is what was read of the same directory. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Find the indicating files. `adapter` must have been read from the same directory. Errors:
+ * TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err kind_find(const char *directory,
                                          const struct tally_manifest *manifest,
                                          const struct adapter *adapter, struct arena *arena,
                                          struct kind_view *ret_view, struct tally_diag *diag);
 
-/* KIND_UNKNOWN: the files show nothing, or both an adapter and a whole model. */
+/* Returns KIND_UNKNOWN if the files indicate nothing, or both an adapter and a whole model. */
 enum kind kind_of(const struct kind_view *view);
-/* The file that denies that they are of this kind; NULL: they may be. */
+/* Return a file that contradicts `kind`, or NULL if there is none. */
 const char *kind_denied(const struct kind_view *view, enum kind kind);
 
 /* Is this one of the file names under which libraries save and load a model or an adapter? */

@@ -1,8 +1,9 @@
-/* leftovers - what programs leave beside a model: no part of it, and different on each machine.
+/* leftovers - The list of files that a manifest ignores.
  *
- * The list is part of what a recorded root means. It never changes: a better one would be a
- * second list, tried beside it. docs/artifacts.md has it for people. Thread-safe: no shared
- * state. */
+ * A leftover is a file that programs create beside a model, such as a cache. It is not part of
+ * the model and differs between machines. The list is part of the meaning of a recorded root,
+ * so it must never change; an improved list would have to be a second one, tried in addition.
+ * docs/artifacts.md documents it. Thread-safe: no shared state. */
 #ifndef ARTIFACT_LEFTOVERS_H
 #define ARTIFACT_LEFTOVERS_H
 
@@ -10,17 +11,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Is it one?
- *   path       relative, with '/'
- *   is_folder  with all that is in it
- *   size       of a file */
+/* Is this a leftover? `path` is relative and uses '/'. A leftover folder is ignored with all
+ * its content. `size` is the size of a file. */
 bool leftover(const char *path, bool is_folder, uint64_t size);
-/* Is it one of those at the top that no root ever counted: git's, and receipts? */
+/* Is this a top-level entry that every manifest ignores (git's files and receipts)? */
 bool leftover_always(const char *path);
-/* One that Python may run in the place of the files beside it. */
+/* Is this a leftover that Python may run instead of the source files beside it? */
 bool leftover_runs(const char *path);
 
-/* The rows of the list, as docs/artifacts.md has them; NULL behind the last one. */
+/* Return pattern number `n` as docs/artifacts.md shows it, or NULL past the last one. */
 const char *leftover_pattern(size_t n);
 
 #endif

@@ -1,4 +1,4 @@
-/* The walk is iterative: directories wait in a list, opened one after another. */
+/* The directory walk is iterative: directories are queued and opened one at a time. */
 #include "artifact/manifest.h"
 
 #include <dirent.h>

@@ -1,7 +1,7 @@
-/* manifest - the manifest root with a number of threads that the caller chooses.
+/* manifest - Computes manifests, with options that the public API does not offer.
  *
- * The result does not depend on it. Memory: one read buffer per thread. Thread-safe: no shared
- * state. */
+ * The result does not depend on the number of threads. Each thread uses one read buffer.
+ * Thread-safe: no shared state. */
 #ifndef ARTIFACT_MANIFEST_H
 #define ARTIFACT_MANIFEST_H
 
@@ -12,14 +12,14 @@
 
 enum { MANIFEST_PATH_MAX = 4096 }; /* bytes */
 
-/* As tally_manifest_read(), with at most `threads` threads; 0: one per processor that this
- * process may use, and none besides the caller's where there is little to read. */
+/* As tally_manifest_read(), with at most `threads` threads. 0 means one per available
+ * processor, or only the calling thread if there is little to read. */
 TALLY_NODISCARD enum tally_err manifest_read(const char *directory, unsigned threads,
                                              tally_manifest_progress *progress, void *context,
                                              struct tally_manifest *ret_manifest,
                                              struct tally_diag *diag);
 
-/* As tally_manifest_read_model(), and compare what others claim about the files on the way. */
+/* As tally_manifest_read_model(), and verify `claims` in the same pass. */
 TALLY_NODISCARD enum tally_err manifest_read_claims(
     const char *directory, const struct claims *claims, tally_manifest_progress *progress,
     void *context, struct tally_manifest *ret_manifest, struct tally_diag *diag);
@@ -36,8 +36,8 @@ TALLY_NODISCARD enum tally_err manifest_read_with(const char *directory,
 const struct tally_manifest_file *manifest_find(const struct tally_manifest *manifest,
                                                 const char *path);
 
-/* As tally_manifest_read(), leftovers included, with the digests of those files that `known`
- * has: the same folder, read a moment ago by tally_manifest_read_model(). */
+/* As tally_manifest_read(), leftovers included, but reuse the digests in `known`, which
+ * tally_manifest_read_model() has just read from the same folder. */
 TALLY_NODISCARD enum tally_err manifest_read_whole(const char *directory,
                                                    const struct tally_manifest *known,
                                                    struct tally_manifest *ret_manifest,

@@ -1,5 +1,5 @@
-/* Copies of what was hashed. A mark is in the target while it is unfinished, so that the next
- * call knows what an end in the middle left. */
+/* Copies the files of a manifest. The target contains a marker file until the copy is complete,
+ * so that the next call can recognise an interrupted copy. */
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>

@@ -1,5 +1,5 @@
-/* Each thread takes the biggest file that nobody has taken and reads it from start to end: one
- * SHA-256 cannot be split, so the longest ones must not begin last. */
+/* Each thread takes the largest remaining file and reads it from start to end. A SHA-256
+ * computation cannot be split, so the largest files must not start last. */
 #include "artifact/manifest_hash.h"
 
 #include <errno.h>

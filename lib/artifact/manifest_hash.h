@@ -1,4 +1,4 @@
-/* manifest_hash - SHA-256 of many files, several at a time, the biggest first.
+/* manifest_hash - Computes the SHA-256 of many files in parallel, largest first.
  *
  * Thread-safe: no shared state. */
 #ifndef ARTIFACT_MANIFEST_HASH_H
@@ -27,17 +27,17 @@ struct manifest_hash {
     const char *directory;                /* its name, for messages */
     const struct claims *claims;          /* about the files, to be compared; may be NULL */
     const struct manifest_reader *reader; /* may be NULL */
-    unsigned threads;                     /* 0: as many as there is use for */
-    uint64_t size; /* bytes of all files, as far as one knows: for `progress` */
-    tally_manifest_progress *progress; /* may be NULL; called by the calling thread only */
+    unsigned threads;                     /* 0: choose automatically */
+    uint64_t size;                        /* estimated total bytes, for `progress` */
+    tally_manifest_progress *progress;    /* may be NULL; called by the calling thread only */
     void *context;
 };
 
-/* Read `count` > 0 files. `files` come with path and size, which orders them, and get size and
- * digest of what was read. When several cannot be read, the error is that of the first in
- * `files`, whatever the threads did.
- * Errors: TALLY_E_INVALID (no regular file), TALLY_E_IO, TALLY_E_MISMATCH (it changed while it
- * was read), TALLY_E_NO_MEMORY. */
+/* Hash `count` > 0 files. On entry each has a path and a size, which sets the order of work. On
+ * return each has the size and digest of the data read. If several files fail, the error is
+ * that of the first in `files`, regardless of thread timing. Errors: TALLY_E_INVALID (not a
+ * regular file), TALLY_E_IO, TALLY_E_MISMATCH (a file changed while it was being read),
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err manifest_hash(const struct manifest_hash *how,
                                              struct tally_manifest_file *files, size_t count,
                                              struct tally_diag *diag);

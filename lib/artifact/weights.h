@@ -1,7 +1,7 @@
-/* weights - digests that identify the weights in a folder, independent of their packaging.
+/* weights - Computes digests that identify a folder's weights regardless of packaging.
  *
- * docs/artifacts.md, "Weight digests", says which files get a digest, and docs/formats.md says
- * how it is computed. Thread-safe: no shared state. */
+ * docs/artifacts.md, "Weight digests", lists which files get a digest, and docs/formats.md
+ * defines how it is computed. Thread-safe: no shared state. */
 #ifndef ARTIFACT_WEIGHTS_H
 #define ARTIFACT_WEIGHTS_H
 
@@ -46,7 +46,7 @@ TALLY_NODISCARD enum tally_err weights_of_data(const struct tally_manifest *mani
  * suffix), without a trainer's state (optimizer.pt, training_args.bin, ...).
  * False: there is no such file, or no memory; the manifest root stands for the weights then. */
 bool weights_name(const struct tally_manifest *manifest, struct tally_hash *ret_name);
-/* The same of the digests, which are sorted; count > 0. */
+/* Compute the same alias from `count` > 0 file digests, sorting them in place. */
 void weights_name_of(struct tally_hash *digests, size_t count, struct tally_hash *ret_name);
 
 #endif

@@ -1,6 +1,6 @@
-/* base/address - where to listen, as people write it: 127.0.0.1:7600 or [::1]:7600.
+/* base/address - Parses listening addresses such as 127.0.0.1:7600 and [::1]:7600.
  *
- * No names are looked up. Thread-safe. */
+ * Host names are not resolved. Thread-safe. */
 #ifndef BASE_ADDRESS_H
 #define BASE_ADDRESS_H
 
@@ -12,10 +12,10 @@ struct address {
     socklen_t size;
 };
 
-/* False: it is no such address, or its port is not one of 1 to 65535. */
+/* Returns false if the text is not such an address, or the port is not in 1 to 65535. */
 bool address_parse(const char *text, struct address *ret_address);
-/* A socket that listens there and never blocks, with so many connections in its queue; -1 and
- * errno when there can be none. */
+/* Open a non-blocking listening socket with a backlog of `queue_max`. Returns -1 and sets errno
+ * on failure. */
 int address_listen(const struct address *address, int queue_max);
 
 #endif

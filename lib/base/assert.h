@@ -1,7 +1,7 @@
-/* base/assert - checks for a wrong program. On in every build.
+/* base/assert - Assertions for programming errors, enabled in every build.
  *
- * ASSERT stops the process: it is for what no input can cause. Whatever a file, a
- * peer or a user can cause is an error value instead (tally/err.h). */
+ * ASSERT aborts the process, so use it only for conditions that no input can cause. A failure
+ * that a file, a peer or a user can cause must be an error value instead (tally/err.h). */
 #ifndef BASE_ASSERT_H
 #define BASE_ASSERT_H
 
@@ -10,7 +10,7 @@
 #define UNREACHABLE(text) base_assert_fail(text, __FILE__, __LINE__)
 #define IMPLIES(a, b)     (!(a) || (b))
 
-/* Print `text` with its place on stderr and abort. */
+/* Print `text` and its source location on stderr, and abort. */
 _Noreturn void base_assert_fail(const char *text, const char *file, int line);
 
 #endif

@@ -1,8 +1,8 @@
-/* base/base64 - RFC 4648 section 4, in its one canonical form.
+/* base/base64 - Encodes and decodes canonical base64 (RFC 4648 section 4).
  *
- * Padding is required, no other character than the alphabet's is accepted and the
- * spare bits of the last digit must be zero: one byte string has one text, so a text
- * that decodes also re-encodes to itself. Nothing here allocates. Thread-safe. */
+ * Padding is required, characters outside the alphabet are rejected, and the spare bits of the
+ * last digit must be zero. Each byte string therefore has exactly one encoding. Nothing here
+ * allocates. Thread-safe. */
 #ifndef BASE_BASE64_H
 #define BASE_BASE64_H
 
@@ -15,8 +15,8 @@
 /* Write BASE64_TEXT_SIZE(size) characters to `to`, without a NUL. */
 void base64_encode(const void *data, size_t size, char *to);
 
-/* Bytes that `text` stands for if it is well formed: from its length and padding only.
- * 0 for a length that is no multiple of 4. */
+/* Compute the decoded size of well-formed `text` from its length and padding. Returns 0 if the
+ * length is not a multiple of 4. */
 size_t base64_decoded_size(const char *text, size_t text_size);
 
 /* Decode all of `text` into `to`, which has room for base64_decoded_size() bytes. False,

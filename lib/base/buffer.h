@@ -1,8 +1,8 @@
-/* base/buffer - an immutable byte string shared by counting its holders.
+/* base/buffer - An immutable, reference-counted byte string.
  *
- * A block is held at once by the log cache, the writer, several sends and the verify pool; each
- * keeps one reference. Thread-safe: the count is atomic and the bytes do not change after the
- * first share. */
+ * The log cache, the writer, several sends and the verify pool can hold one block at the same
+ * time, each with its own reference. Thread-safe: the count is atomic, and the content does not
+ * change once it is shared. */
 #ifndef BASE_BUFFER_H
 #define BASE_BUFFER_H
 
@@ -18,15 +18,16 @@ struct buffer {
     uint8_t data[];
 };
 
-/* A buffer of `size` bytes with one holder, its bytes not yet set; NULL without memory. */
+/* Allocate an uninitialised buffer of `size` bytes with one reference. Returns NULL if out of
+ * memory. */
 struct buffer *buffer_new(size_t size);
 /* The same with a copy of `bytes`. */
 struct buffer *buffer_copy(struct bytes bytes);
-/* One more holder; returns `buffer`. */
+/* Add a reference and return `buffer`. */
 struct buffer *buffer_hold(struct buffer *buffer);
-/* One holder less; the last one frees it. NULL is accepted. */
+/* Drop a reference; the last one frees the buffer. NULL is accepted. */
 void buffer_release(struct buffer *buffer);
-/* Its bytes, borrowed from a holder. */
+/* Return the content, which is valid while the caller holds a reference. */
 struct bytes buffer_bytes(const struct buffer *buffer);
 
 #endif

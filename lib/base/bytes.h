@@ -1,9 +1,9 @@
-/* base/bytes - bounds-checked reading and writing of byte strings, big-endian.
+/* base/bytes - Bounds-checked big-endian readers and writers for byte strings.
  *
- * A reader or writer that runs past its end turns bad and stays bad: every later
- * call does nothing (a read gives zeros), so a caller checks once, at the end.
- * Nothing here allocates. Thread-safe: no shared state. What moves a few bytes is
- * inline: all that is stored is read and written with it. */
+ * A reader or writer that runs past its end sets `bad` permanently. Every later call does
+ * nothing (a read returns zeros), so the caller checks once, at the end. The small functions
+ * are inline because all stored data passes through them. Nothing here allocates. Thread-safe:
+ * no shared state. */
 #ifndef BASE_BYTES_H
 #define BASE_BYTES_H
 
@@ -23,14 +23,14 @@ struct bytes_reader {
     const uint8_t *data;
     size_t size; /* bytes in all */
     size_t at;   /* bytes consumed, <= size */
-    bool bad;    /* something was asked for that is not there */
+    bool bad;    /* a read went past the end */
 };
 
 struct bytes_writer {
     uint8_t *data;
-    size_t size; /* room in bytes */
+    size_t size; /* capacity in bytes */
     size_t at;   /* bytes written, <= size */
-    bool bad;    /* something did not fit */
+    bool bad;    /* a write did not fit */
 };
 
 static inline struct bytes bytes_of(const void *data, size_t size)
@@ -62,7 +62,8 @@ static inline const uint8_t *bytes_get(struct bytes_reader *reader, size_t size)
         reader->bad = true;
         return NULL;
     }
-    from = reader->at == 0 ? reader->data : reader->data + reader->at; /* no sum with NULL */
+    /* No arithmetic on NULL. */
+    from = reader->at == 0 ? reader->data : reader->data + reader->at;
     reader->at += size;
     return from;
 }
@@ -95,7 +96,7 @@ static inline uint64_t bytes_get_u64(struct bytes_reader *reader)
 }
 /* Copy the next `size` bytes to `to`; zeros when they are not there. */
 void bytes_get_copy(struct bytes_reader *reader, void *to, size_t size);
-/* Everything was there and nothing is left. */
+/* Did every read succeed, and was all input consumed? */
 bool bytes_reader_done(const struct bytes_reader *reader);
 
 static inline struct bytes_writer bytes_writer(void *data, size_t size)
@@ -143,7 +144,7 @@ static inline void bytes_put_u64(struct bytes_writer *writer, uint64_t value)
     bytes_put_number(writer, value, 8);
 }
 
-/* A number of `size` <= 8 bytes, least first, as the formats of others have it. */
+/* Read a little-endian number of `size` <= 8 bytes, as third-party formats use. */
 static inline uint64_t bytes_little(const uint8_t *at, size_t size)
 {
     uint64_t value = 0;

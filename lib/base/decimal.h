@@ -1,6 +1,7 @@
-/* base/decimal - unsigned numbers as text, in their one canonical form.
+/* base/decimal - Parses and formats unsigned numbers in canonical decimal form.
  *
- * ASCII digits without sign, spaces or leading zeros; zero is "0". Thread-safe. */
+ * The form is ASCII digits without a sign, spaces or leading zeros; zero is "0".
+ * Thread-safe. */
 #ifndef BASE_DECIMAL_H
 #define BASE_DECIMAL_H
 

@@ -1,4 +1,6 @@
-/* base/disk - whole files as base/file.h reads them, in an arena; free space. Thread-safe. */
+/* base/disk - Reads whole files into an arena, removes files and reports free space.
+ *
+ * Reading uses base/file.h. Thread-safe. */
 #ifndef BASE_DISK_H
 #define BASE_DISK_H
 
@@ -14,8 +16,8 @@ enum { DISK_PATH_MAX = 4096 };
 /* Read a file of at most `size_max` bytes. Errors: as file_read. */
 TALLY_NODISCARD enum tally_err disk_read(const char *path, size_t size_max, struct arena *arena,
                                          struct bytes *ret_data, struct tally_diag *diag);
-/* The same for a trust file or a part of one, as lines_tidy() leaves it. Also
- * TALLY_E_MALFORMED. */
+/* Read a trust file or a part of one, and normalise it with lines_tidy(). Errors: as
+ * disk_read(), and TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err disk_read_trust(const char *path, size_t size_max,
                                                struct arena *arena, struct bytes *ret_text,
                                                struct tally_diag *diag);
@@ -23,10 +25,11 @@ TALLY_NODISCARD enum tally_err disk_read_trust(const char *path, size_t size_max
 TALLY_NODISCARD enum tally_err disk_read_note(const char *path, size_t size_max,
                                               struct arena *arena, struct bytes *ret_text,
                                               struct tally_diag *diag);
-/* Remove a file so that it stays removed; one that is not there is fine. Errors: TALLY_E_IO. */
+/* Remove a file durably. A missing file is not an error. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err disk_remove(const char *path, struct tally_diag *diag);
 bool disk_exists(const char *path);
-/* Bytes that are free for everyone in the file system of `path`. Errors: TALLY_E_IO. */
+/* Get the bytes available to unprivileged users in the file system of `path`. Errors:
+ * TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err disk_available(const char *path, uint64_t *ret_available,
                                               struct tally_diag *diag);
 

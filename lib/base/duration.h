@@ -1,7 +1,7 @@
-/* base/duration - spans of time as text: 30d, 1h30m, 29d23h59m59s999ms.
+/* base/duration - Parses and formats durations such as 30d, 1h30m and 29d23h59m59s999ms.
  *
- * Whole numbers with a unit each (d, h, m, s, ms), larger units first, each at most once; 0s is
- * nothing. Thread-safe. */
+ * A duration is a sequence of integers with units (d, h, m, s, ms), largest first, each at most
+ * once. Zero is 0s. Thread-safe. */
 #ifndef BASE_DURATION_H
 #define BASE_DURATION_H
 
@@ -11,9 +11,9 @@
 enum { DURATION_TEXT_SIZE = 64 };
 #define DURATION_MAX_MS (UINT64_C(1000) * 366 * 24 * 3600 * 1000) /* a thousand years */
 
-/* False when it is no such text, or more than DURATION_MAX_MS. */
+/* Returns false if the text is not a duration, or exceeds DURATION_MAX_MS. */
 bool duration_parse(const char *text, uint64_t *ret_ms);
-/* The shortest text of a span of time. Returns `to`. */
+/* Format a duration in its shortest form. Returns `to`. */
 const char *duration_format(uint64_t ms, char to[DURATION_TEXT_SIZE]);
 
 #endif

@@ -1,9 +1,9 @@
-/* base/json_scan - JSON (RFC 8259) one value after the other, without a tree in memory.
+/* base/json_scan - A streaming JSON (RFC 8259) scanner that builds no tree.
  *
- * For headers of files that others made, which may be large and hostile, and for numbers whose
- * text must not be lost. Nothing here allocates; nesting is limited. A scan that met a fault
- * stays at it. Keys may repeat: whoever reads an object looks for that. Thread-safe: no shared
- * state. */
+ * It is for third-party file headers, which may be large or hostile, and for numbers whose
+ * exact text matters. Nothing here allocates, and nesting is limited. An error is permanent for
+ * the scan. Duplicate keys are not detected; the caller must check for them. Thread-safe: no
+ * shared state. */
 #ifndef BASE_JSON_SCAN_H
 #define BASE_JSON_SCAN_H
 
@@ -30,9 +30,9 @@ enum json_kind {
 
 struct json_item {
     enum json_kind kind;
-    uint32_t depth;    /* containers around it; an END has the depth of its beginning */
-    struct bytes key;  /* of a member, else empty: as written between the quotes */
-    struct bytes text; /* of a string: as written between the quotes; of a number: all of it */
+    uint32_t depth;    /* nesting depth; an END has that of its opening item */
+    struct bytes key;  /* a member's undecoded key; otherwise empty */
+    struct bytes text; /* an undecoded string without its quotes, or a number */
 };
 
 struct json_scan {
@@ -40,10 +40,10 @@ struct json_scan {
     size_t size, at;
     uint32_t depth;
     bool first, complete, bad;
-    bool spaced; /* white space stood before, in or between the values so far */
-    /* May be set before the first item: also what Python's json writes and RFC 8259 has not.
-     * NaN, Infinity and -Infinity are numbers; "\\u0000" and halves of surrogate pairs are
-     * characters that nothing can show, and decode as U+FFFD. */
+    bool spaced; /* white space has occurred before or within the value */
+    /* Set this before the first item to accept Python's extensions to RFC 8259. NaN, Infinity
+     * and -Infinity are then numbers, and "\\u0000" and unpaired surrogates decode as
+     * U+FFFD. */
     bool python;
     bool objects[JSON_SCAN_DEPTH];
 };
@@ -51,14 +51,14 @@ struct json_scan {
 struct json_scan json_scan(struct bytes json);
 /* The next item, in the order of the text. Strings are valid UTF-8 without NUL. */
 enum json_kind json_scan_next(struct json_scan *scan, struct json_item *ret_item);
-/* Pass over what is inside an OBJECT or ARRAY that json_scan_next() just gave, its END
- * included; nothing for another item. False: a fault is in it. */
+/* Skip the content and END of the OBJECT or ARRAY that json_scan_next() just returned. Does
+ * nothing for other items. Returns false on a syntax error. */
 bool json_scan_skip(struct json_scan *scan, const struct json_item *item);
 
-/* Is this string, as written, exactly `want`? */
+/* Does this undecoded string decode to exactly `want`? */
 bool json_string_is(struct bytes written, const char *want);
-/* Write what it stands for, without a NUL; `to` has written.size bytes of room, or is the
- * written string itself. Returns how many bytes. */
+/* Decode a string without adding a NUL, and return its size. `to` must hold written.size bytes,
+ * and may be the input itself. */
 size_t json_string_decode(struct bytes written, uint8_t *to);
 
 #endif

@@ -1,8 +1,7 @@
-/* base/limits - every limit of the system and the relations between them.
+/* base/limits - Defines every system limit and checks the relations between them.
  *
- * A limit is checked before anything is allocated for what it limits. Sizes are
- * bytes, counts are things. docs/formats.md and docs/operations.md name the ones
- * that users meet. */
+ * Code checks a limit before it allocates memory for the limited object. Sizes are in bytes.
+ * docs/formats.md and docs/operations.md list the limits that users can reach. */
 #ifndef BASE_LIMITS_H
 #define BASE_LIMITS_H
 
@@ -13,11 +12,11 @@ enum {
     LIMIT_LEARNERS = 16, /* non-voting members */
     LIMIT_MEMBERS = LIMIT_VOTERS + LIMIT_LEARNERS,
 
-    LIMIT_EVENT_SIZE = 48 * 1024, /* encoded event */
-    LIMIT_EVENT_SIGNERS = 8,      /* required signers of one event */
-    LIMIT_GENESIS_SIGNERS = 16,   /* root keys, the signers of event 0 */
-    LIMIT_ROOT_THRESHOLD = 4,  /* root keys that must sign together: old and new ones at once */
-    LIMIT_PRINCIPAL_KEYS = 16, /* that speak for one principal at the same time */
+    LIMIT_EVENT_SIZE = 48 * 1024,      /* encoded event */
+    LIMIT_EVENT_SIGNERS = 8,           /* required signers of one event */
+    LIMIT_GENESIS_SIGNERS = 16,        /* root keys, the signers of event 0 */
+    LIMIT_ROOT_THRESHOLD = 4,          /* root threshold; a rotation needs old and new keys */
+    LIMIT_PRINCIPAL_KEYS = 16,         /* valid keys of one principal at a time */
     LIMIT_DENIED_LEAF_SIZE = 4 * 1024, /* leaf of a denied event */
     LIMIT_RECORD_SIZE = 65535,         /* leaf; a u16 prefixes it in entry bundles */
     LIMIT_FAILED_RULES = 1024,         /* rule ids in one decision */
@@ -32,13 +31,13 @@ enum {
     LIMIT_RESPONSE_SIZE = 4 * 1024 * 1024,
     LIMIT_PEER_MESSAGE_SIZE = 2 * 1024 * 1024,
 
-    LIMIT_INFLIGHT_BLOCKS = 16, /* AppendEntries on the way to one follower */
+    LIMIT_INFLIGHT_BLOCKS = 16, /* AppendEntries in flight to one follower */
     LIMIT_INFLIGHT_SIZE = 8 * 1024 * 1024,
     LIMIT_UNCOMMITTED_SIZE = 64 * 1024 * 1024,
     LIMIT_UNCOMMITTED_BLOCKS = 2048, /* a leader proposes no more above its commit index */
 
     LIMIT_REQUESTS_IN_WORK = 1024,  /* appends admitted and not yet answered */
-    LIMIT_REQUESTS_WAITING = 20480, /* rep contexts: so many that busy can be answered */
+    LIMIT_REQUESTS_WAITING = 20480, /* rep contexts; enough to answer "busy" */
 
     LIMIT_CHECKPOINT_SIGNATURES = 16, /* signature lines on a note */
     LIMIT_NOTE_SIZE = 64 * 1024,
@@ -50,8 +49,8 @@ enum {
 
     LIMIT_NAME_SIZE = 64,                         /* member, site, key and ledger names */
     LIMIT_ORIGIN_SIZE = LIMIT_NAME_SIZE + 1 + 32, /* <name>/<32 hex digits> */
-    LIMIT_KEY_NAME_SIZE = 192,                    /* <origin>/<node>, and those of others */
-    LIMIT_NOTE_SIGNATURES = 64,                   /* lines that the note parser accepts */
+    LIMIT_KEY_NAME_SIZE = 192,  /* <origin>/<node>, and third-party key names */
+    LIMIT_NOTE_SIGNATURES = 64, /* lines that the note parser accepts */
     LIMIT_URL_SIZE = 256,
 
     LIMIT_ARENA_FLAT = 64 * 1024, /* unpacking may use this much ... */

@@ -1,12 +1,13 @@
-/* base/moment - times as people write them. Thread-safe. */
+/* base/moment - Parses dates and times that users type. Thread-safe. */
 #ifndef BASE_MOMENT_H
 #define BASE_MOMENT_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* "2026-03-01", "2026-03-01T12:00", "...:05", "...:05.250113", also with a space for the T. UTC
- * without a zone: "Z", "+01:00", " +0100". False: it is no such text. */
+/* Parse "2026-03-01", "2026-03-01T12:00", "...:05" or "...:05.250113"; a space may replace the
+ * T. An optional zone is "Z", "+01:00" or " +0100", and the default is UTC. Returns false for
+ * any other text. */
 bool moment_parse(const char *text, uint64_t *ret_time_ms);
 
 #endif

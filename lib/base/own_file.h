@@ -1,7 +1,7 @@
-/* base/own_file - open files of this process alone.
+/* base/own_file - Opens files that are closed automatically in a forked child.
  *
- * A child of fork() has the open files of its parent, and with them the parent's locks, even
- * when the parent is long dead. These are closed in the child. Thread-safe. */
+ * A child of fork() inherits its parent's open files, and with them the parent's locks, which
+ * then outlive the parent. Thread-safe. */
 #ifndef BASE_OWN_FILE_H
 #define BASE_OWN_FILE_H
 

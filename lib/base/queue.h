@@ -1,7 +1,7 @@
-/* base/queue - a bounded first-in first-out queue of pointers between threads.
+/* base/queue - A bounded FIFO queue of pointers between threads.
  *
- * A full queue refuses: it never grows and never blocks the pusher. Thread-safe. Whoever pops
- * an item owns it. */
+ * A push to a full queue fails; the queue never grows and never blocks the producer. The thread
+ * that pops an item owns it. Thread-safe. */
 #ifndef BASE_QUEUE_H
 #define BASE_QUEUE_H
 
@@ -23,9 +23,9 @@ bool queue_push(struct queue *queue, void *item);
 /* Take the oldest item, waiting at most `wait_ms` (UINT64_MAX: for ever); NULL when none came
  * in time, or when the queue is closed and empty. */
 void *queue_pop(struct queue *queue, uint64_t wait_ms);
-/* Refuse what comes from now on and wake everyone who waits. */
+/* Reject all further pushes and wake all waiting threads. */
 void queue_close(struct queue *queue);
-/* Closed, whether or not items are left. */
+/* Is the queue closed? It may still hold items. */
 bool queue_closed(struct queue *queue);
 /* Items in it at this moment. */
 size_t queue_count(struct queue *queue);

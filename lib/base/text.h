@@ -1,5 +1,4 @@
-/* text - a text that is put together piece by piece, until its room is full; and one that is
- * taken apart. */
+/* text - A fixed-size string builder, and helpers that split and clean up option values. */
 #ifndef BASE_TEXT_H
 #define BASE_TEXT_H
 
@@ -8,23 +7,23 @@
 
 struct text {
     char *to;
-    size_t size, at; /* room; characters so far */
+    size_t size, at; /* capacity; characters written */
 };
 
-/* An empty one in `to`, which has room for `size` characters with the NUL. */
+/* Start an empty string in `to`, which holds `size` characters including the NUL. */
 struct text text_begin(char *to, size_t size);
-/* Add a printf text; what does not fit is left out. */
+/* Append printf-formatted text, truncating it if it does not fit. */
 void text_put(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Take the next part of a text with commas between parts; *at moves behind it. False at the
- * end, and when *at is NULL. */
+/* Copy the next element of a comma-separated list and advance *at. Returns false at the end, or
+ * if *at is NULL. */
 bool text_part(const char **at, char *to, size_t size);
-/* Cut off the line end that a value brought along from `echo` or a secret. */
+/* Remove the trailing line ending that `echo` or a secret file adds to a value. */
 void text_cut_end(char *text);
-/* Cut off the quotes around a value that container tools leave in a variable: A="b". */
+/* Remove the quotes that container tools leave around a variable's value, as in A="b". */
 void text_unquote(char *text);
-/* Make "a,b" of a list of addresses as people and their files write it: with white space or
- * semicolons between, in quotes, with a comma too many. */
+/* Normalise a list of addresses to "a,b". The input may have white space or semicolons as
+ * separators, quotes, and surplus commas. */
 void text_tidy_list(char *text);
 
 #endif

@@ -1,7 +1,7 @@
-/* base/window - a file from its start to its end, a part at a time.
+/* base/window - A buffered sequential reader for files of any size.
  *
- * For formats whose parts must be passed one after the other, in files of any size. A window
- * that met the end, or what cannot be read, stays there. It belongs to one thread. */
+ * It serves formats that must be parsed from start to end. After the end of the file or a read
+ * error, a window does not advance. It belongs to one thread. */
 #ifndef BASE_WINDOW_H
 #define BASE_WINDOW_H
 
@@ -12,19 +12,19 @@
 enum { WINDOW_SIZE = 4096 };
 
 struct window {
-    int fd;        /* open, not closed here; its place does not move */
+    int fd;        /* the window neither closes it nor moves its position */
     uint64_t size; /* of the file */
-    uint64_t at;   /* the next byte */
+    uint64_t at;   /* offset of the next byte */
     uint64_t part_at;
     size_t part_size;
     uint8_t part[WINDOW_SIZE];
 };
 
-/* The next byte; -1: there is none. */
+/* Read the next byte, or return -1 if there is none. */
 int window_byte(struct window *window);
-/* Pass `size` bytes. False: there are not so many. */
+/* Skip `size` bytes. Returns false if fewer remain. */
 bool window_pass(struct window *window, uint64_t size);
-/* Pass a number of `width` <= 8 bytes, least first. */
+/* Read a little-endian number of `width` <= 8 bytes. */
 bool window_number(struct window *window, uint32_t width, uint64_t *ret_value);
 
 #endif

@@ -1,6 +1,4 @@
-/* config: faults, files, and walking a document by tables. The YAML library is in
- * config_yaml.c.
- */
+/* Collects errors, opens files and reads documents by tables. config_yaml.c wraps libyaml. */
 #include "config/config.h"
 
 #include <stdarg.h>

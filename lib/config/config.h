@@ -1,13 +1,13 @@
-/* config - YAML files read by tables, all faults of a file at once.
+/* config - A table-driven YAML reader that reports all errors of a file at once.
  *
- * What it is    A table says which keys a mapping may have, of which type, and where in a C
- *               struct the value goes. Reading collects every fault with its line and column:
- *               unknown, duplicate and missing keys, wrong types, values outside their range;
- *               aliases, tags, a second document and an empty file are refused.
- * Use           config_open, config_read, own checks with config_fault, config_result; print
- *               config_faults when that is not OK.
- * Ownership     What is read lives in the config until config_close.
- * Threads       A config belongs to one thread at a time. */
+ * A table lists the keys that a mapping may have, their types, and where each value goes in a C
+ * struct. Reading collects every error ("fault") with its line and column: unknown, duplicate
+ * and missing keys, wrong types, and values out of range. Aliases, tags, a second document and
+ * an empty file are rejected.
+ *
+ * Call config_open() and config_read(), report the caller's own checks with config_fault(), and
+ * then call config_result(). If that fails, print config_faults(). Values live until
+ * config_close(). A config belongs to one thread at a time. */
 #ifndef CONFIG_CONFIG_H
 #define CONFIG_CONFIG_H
 
@@ -20,12 +20,12 @@
 
 struct config;
 
-/* A place in the file, both from 1; line 0: absent. */
+/* A position in the file, counted from 1. Line 0 means that the key is absent. */
 struct config_place {
     uint32_t line, column;
 };
 
-/* Where values go. All of them are zero when the key is absent. */
+/* The structs that receive values. They are all zero if the key is absent. */
 struct config_text {
     struct config_place place;
     const char *text; /* UTF-8 without NUL */
@@ -69,36 +69,36 @@ struct config_field {
     const struct config_table *table; /* CONFIG_MAP, CONFIG_MAPS */
 };
 
-/* Tables may nest but not name themselves. */
+/* Tables may nest, but not recursively. */
 struct config_table {
     const struct config_field *fields;
     size_t count;
     size_t size; /* of its struct, which begins with a struct config_place */
 };
 
-/* Read a file. Faults of the YAML itself are faults of the config, not errors here.
- * Errors: TALLY_E_NOT_FOUND, TALLY_E_IO, TALLY_E_TOO_LARGE (LIMIT_CONFIG_FILE_SIZE),
+/* Load a file. YAML syntax errors are collected as faults and do not fail this call. Errors:
+ * TALLY_E_NOT_FOUND, TALLY_E_IO, TALLY_E_TOO_LARGE (LIMIT_CONFIG_FILE_SIZE),
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err config_open(const char *path, struct config **ret_config,
                                            struct tally_diag *diag);
-/* The same of a text in memory, called `path` in faults. */
+/* The same for a text in memory; faults use `path` as its name. */
 TALLY_NODISCARD enum tally_err config_open_text(const char *path, struct bytes text,
                                                 struct config **ret_config,
                                                 struct tally_diag *diag);
 void config_close(struct config *config); /* NULL is accepted */
 
-/* Fill the struct of `table` at `to`, which is zeroed first. What is at fault stays zero.
- * Errors: TALLY_E_MALFORMED (the config has faults), TALLY_E_NO_MEMORY. */
+/* Zero the struct of `table` at `to`, and fill it. Invalid values stay zero. Errors:
+ * TALLY_E_MALFORMED (the config has faults), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err config_read(struct config *config,
                                            const struct config_table *table, void *to);
-/* Add a fault that a table cannot express; the same one again is dropped. */
+/* Add a fault that a table cannot express. Duplicates are dropped. */
 void config_fault(struct config *config, struct config_place place, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* TALLY_OK, or TALLY_E_MALFORMED when there is a fault. */
 TALLY_NODISCARD enum tally_err config_result(const struct config *config);
-/* One line `path:line:column: text` for each fault, by place; "" when there is none. Lives
- * until the next call for this config. */
+/* Return one line `path:line:column: text` per fault, sorted by position, or "" if there is
+ * none. The string is valid until the next call for this config. */
 const char *config_faults(struct config *config);
 
 #endif

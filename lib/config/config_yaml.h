@@ -1,6 +1,7 @@
-/* config_yaml - one YAML document as nodes with places; the only user of libyaml.
+/* config_yaml - Wraps libyaml, presenting one YAML document as nodes with positions.
  *
- * A node's text belongs to the document. A document belongs to one thread at a time. */
+ * No other module uses libyaml. A node's text belongs to the document, and a document belongs
+ * to one thread at a time. */
 #ifndef CONFIG_CONFIG_YAML_H
 #define CONFIG_CONFIG_YAML_H
 
@@ -22,17 +23,17 @@ struct config_yaml_node {
     uint32_t count;   /* items of a list, pairs of a map */
     const char *text; /* scalar: `size` bytes and a NUL; "" otherwise */
     size_t size;
-    bool quoted; /* or a block scalar: never a number, a flag or nothing */
+    bool quoted; /* or a block scalar; then never a number, boolean or null */
 };
 
-/* Load a text that must be exactly one document without aliases, anchors and tags. What is
- * wrong with it becomes a fault of `config`, and *ret_yaml NULL. Errors: TALLY_E_NO_MEMORY. */
+/* Load exactly one document without aliases, anchors or tags. If the text is invalid, faults
+ * are added to `config` and *ret_yaml is NULL. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err config_yaml_load(struct config *config, struct bytes text,
                                                 struct config_yaml **ret_yaml);
 void config_yaml_free(struct config_yaml *yaml); /* NULL is accepted */
 
 struct config_yaml_node config_yaml_root(struct config_yaml *yaml);
-/* `id` is one that a node had. */
+/* Look up a node by the `id` of an earlier result. */
 struct config_yaml_node config_yaml_node(struct config_yaml *yaml, uint32_t id);
 /* index < list->count */
 struct config_yaml_node config_yaml_item(struct config_yaml *yaml,

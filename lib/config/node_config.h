@@ -1,24 +1,24 @@
-/* node_config - the configuration file of `tallyd run`.
+/* node_config - Parses the configuration file of `tallyd run`.
  *
- *   data: /var/lib/tally/n1                  made by `tallyd init`, or by the first start
- *   init: {genesis: ledger.genesis, key: n1.key}    of these; without it only by `tallyd init`
+ *   data: /var/lib/tally/n1                 created by `tallyd init` or at the first start
+ *   init: {genesis: ledger.genesis, key: n1.key}  lets the first start create `data`
  *   listen:
  *     peers: tls+tcp://10.0.0.1:7400
  *     clients: tls+tcp://10.0.0.1:7500
- *   advertise: tls+tcp://n1.example:7500     what clients are told; default: listen.clients
- *   peers:                                   the other members; naming the node itself is fine
+ *   advertise: tls+tcp://n1.example:7500    URL given to clients; default: listen.clients
+ *   peers:                                  the other members; may include this node
  *     - {name: n2, peer: tls+tcp://10.0.1.1:7400, client: tls+tcp://10.0.1.1:7500}
- *       with id: 4, key: n4.key.pub        one that joined after genesis, for a new node
+ *       with id: 4, key: n4.key.pub         for a new node: a peer that joined after genesis
  *   tls:
  *     peers: {cert: n1.crt, key: n1.key, ca: members.crt}
  *     clients: {cert: n1.crt, key: n1.key}
- *   profile: lan                             or wan: the times of elections
- *   future_ms: 5000                          how far ahead of our clock a block may be
- *   log: info                                or debug, warning, error
- *   watch: 127.0.0.1:7600                    pages for monitoring over HTTP; default: none
+ *   profile: lan                            or wan; selects the election timing
+ *   future_ms: 5000                         how far a block's time may be ahead of the clock
+ *   log: info                               or debug, warning, error
+ *   watch: 127.0.0.1:7600                   the HTTP monitoring endpoint; default: none
  *
- * Nothing that affects durability, identity or trust has a default. Relative paths are relative
- * to the file's folder. Thread-safe: a struct belongs to one thread at a time. */
+ * Nothing that affects durability, identity or trust has a default. Relative paths start at the
+ * file's folder. A struct belongs to one thread at a time. */
 #ifndef CONFIG_NODE_CONFIG_H
 #define CONFIG_NODE_CONFIG_H
 
@@ -41,10 +41,10 @@ struct node_config_peer {
 
 struct node_config_tls {
     struct config_place place;        /* line 0: no such section */
-    struct config_text cert, key, ca; /* of clients: no ca */
+    struct config_text cert, key, ca; /* `ca` is unset for clients */
 };
 
-/* What the first start makes the data directory of. */
+/* The files from which the first start creates the data directory. */
 struct node_config_init {
     struct config_place place; /* line 0: no such section */
     struct config_text genesis, key;
@@ -55,8 +55,8 @@ struct node_config {
     const char *data;
     struct node_config_init init;
     const char *peer_listen, *client_listen;
-    const char *advertise; /* "": only an address that nobody can reach (0.0.0.0, [::]) */
-    const char *nowhere;   /* such an address that clients are told, of any node; NULL: none */
+    const char *advertise; /* "" if only a wildcard address (0.0.0.0, [::]) is known */
+    const char *nowhere;   /* a wildcard client URL of any node, or NULL */
     uint32_t peers_count;
     const struct node_config_peer *peers;
     struct node_config_tls tls_peers, tls_clients;
@@ -66,14 +66,14 @@ struct node_config {
     const char *watch; /* NULL: off */
 };
 
-/* Read and check. The faults are in `config`.
- * Errors: TALLY_E_MALFORMED (config_faults says what), TALLY_E_NO_MEMORY. */
+/* Read and validate the file. Faults are collected in `config`. Errors: TALLY_E_MALFORMED (see
+ * config_faults()), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err node_config_read(struct config *config,
                                                 struct node_config *ret_config);
-/* One may listen there, and nobody can connect to it from elsewhere: 0.0.0.0, 0, [::], *, and
- * port 0. */
+/* Is this a wildcard URL (0.0.0.0, 0, [::], *, or port 0)? A node can listen on it, but other
+ * machines cannot connect to it. */
 bool node_config_everywhere(const char *url);
-/* Print what is in force, defaults included, as a file that reads the same. */
+/* Print the effective configuration, including defaults, as an equivalent YAML file. */
 void node_config_print(const struct node_config *config, FILE *out);
 
 #endif

@@ -1,8 +1,8 @@
-/* policy_cases - YAML files about a policy: persons, and cases with what is expected of them.
+/* policy_cases - Parses YAML test cases for a policy: persons, events and expected results.
  *
  *   persons:
  *     - {id: ada, unit: lending, site: oslo, roles: [author]}
- *   templates:                                what cases have in common
+ *   templates:                         values that several cases share
  *     - template: version_seven
  *       event: version.registered
  *       subject: model/credit-scorer/version/7
@@ -10,11 +10,11 @@
  *       actor: ada
  *   cases:
  *     - case: an author registers
- *       from: version_seven                   every key that is not given here comes from there
+ *       from: version_seven            the template supplies every key that is omitted
  *       expect: allowed
  *
- * docs/governance-policy.md lists the keys. Times are ages: `age: 30d` was so long before the
- * decision. Thread-safe: a config belongs to one thread at a time. */
+ * docs/governance-policy.md lists the keys. Times are ages: `age: 30d` means 30 days before the
+ * decision. A config belongs to one thread at a time. */
 #ifndef CONFIG_POLICY_CASES_H
 #define CONFIG_POLICY_CASES_H
 
@@ -28,7 +28,7 @@ struct policy_case {
     struct config_place place;
     const char *name;
     struct policy_view view;
-    bool expected; /* it says what is expected */
+    bool expected; /* the case has an `expect` key */
     bool allowed;
     uint32_t failed_count;
     const uint16_t *failed; /* ascending */
@@ -42,13 +42,13 @@ struct policy_cases {
     const struct policy_case *cases;
 };
 
-/* Read cases for this policy. Everything lives in `arena` and the config. The faults, all of
- * them, are in `config`. Errors: TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+/* Read the cases for this policy. Results live in `arena` and the config. All faults are
+ * collected in `config`. Errors: TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err policy_cases_read(struct config *config,
                                                  const struct policy *policy,
                                                  struct arena *arena,
                                                  struct policy_cases *ret_cases);
-/* The same of a file that has `persons` only. */
+/* The same for a file that has only `persons`. */
 TALLY_NODISCARD enum tally_err policy_persons_read(struct config *config,
                                                    const struct policy *policy,
                                                    struct arena *arena,

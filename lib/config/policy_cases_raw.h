@@ -1,4 +1,4 @@
-/* policy_cases_raw - the keys of policy_cases.h's files, as the table reader fills them. */
+/* policy_cases_raw - The structs and tables that config.h uses to read policy test cases. */
 #ifndef CONFIG_POLICY_CASES_RAW_H
 #define CONFIG_POLICY_CASES_RAW_H
 

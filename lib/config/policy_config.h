@@ -1,17 +1,18 @@
-/* policy_config - the governance policy as a YAML file. docs/governance-policy.md says what it
- * may contain.
+/* policy_config - Compiles a governance policy from its YAML file.
+ *
+ * docs/governance-policy.md defines the language.
  *
  *   name: acme
- *   roles: [author, reviewer]               all that the rules name
+ *   roles: [author, reviewer]          every role that the rules use
  *   environments: [staging, production]
  *   rules:
- *     - id: 1100                            1024 to 65535, never given to another rule
- *       permit: authors_register            or require:, or forbid:, and the rule's name
- *       events: [version.registered]        what it matches; what is not said matches
- * everything clauses:                            all of them must hold
+ *     - id: 1100                       1024 to 65535; never reused for another rule
+ *       permit: authors_register       or require: or forbid:, with the rule's name
+ *       events: [version.registered]   a match condition; an omitted one matches everything
+ *       clauses:                       all of them must hold
  *         - actor_role: [author]
  *
- * Thread-safe: a config belongs to one thread at a time. */
+ * A config belongs to one thread at a time. */
 #ifndef CONFIG_POLICY_CONFIG_H
 #define CONFIG_POLICY_CONFIG_H
 
@@ -32,8 +33,8 @@ struct policy_file {
     struct tally_hash digest;
 };
 
-/* Read, check and encode; everything but the file lives in `arena`. Faults are in `config`, all
- * of them. Errors: TALLY_E_MALFORMED (config_faults says what), TALLY_E_NO_MEMORY. */
+/* Read, validate and encode a policy. The result's data lives in `arena`. All faults are
+ * collected in `config`. Errors: TALLY_E_MALFORMED (see config_faults()), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err policy_config_read(struct config *config, struct arena *arena,
                                                   struct policy_file *ret_file);
 

@@ -1,6 +1,7 @@
-/* policy_yaml - what the readers of policies and of their cases share: words, names, spans of
- * time, and the raw form of clauses. What is at fault becomes a fault of the config, and zero.
- */
+/* policy_yaml - Helpers shared by the parsers of policies and of policy test cases.
+ *
+ * They convert keywords, names, durations and raw clauses. An invalid value is reported as a
+ * fault of the config and converted to zero. */
 #ifndef CONFIG_POLICY_YAML_H
 #define CONFIG_POLICY_YAML_H
 
@@ -55,24 +56,24 @@ struct policy_yaml_names {
     const char *const *names; /* ascending */
 };
 
-/* Is it there and not at fault? */
+/* Is the value present and valid? */
 bool policy_yaml_given(const struct config_text *text);
-/* The number of a word that a CONFIG_CHOICE has checked; `absent` when it is not there. */
+/* Return the number of a keyword that CONFIG_CHOICE has validated, or `absent`. */
 uint32_t policy_yaml_word(enum policy_word kind, const struct config_text *text,
                           uint32_t absent);
-/* Bits of a list of words. */
+/* Convert a list of keywords to a bit set. */
 uint32_t policy_yaml_words(struct config *config, enum policy_word kind,
                            const struct config_texts *texts);
-/* Bits of a list of declared names. */
+/* Convert a list of declared names to a bit set. */
 uint64_t policy_yaml_bits(struct config *config, const struct policy_yaml_names *names,
                           const struct config_texts *texts);
-/* Milliseconds; 0 when it is not there. */
+/* Convert a duration to milliseconds; 0 if it is absent. */
 uint64_t policy_yaml_span(struct config *config, const struct config_text *text);
 /* Texts copied to the arena, ascending and unique. NULL without memory. */
 const char *const *policy_yaml_sorted(struct config *config, const struct config_texts *texts,
                                       bool (*valid)(const char *text), const char *remedy,
                                       struct arena *arena);
-/* The number of a type (policy_words.h); POLICY_EVENTS_COUNT after a fault. */
+/* Return the number of an event type (policy_words.h), or POLICY_EVENTS_COUNT after a fault. */
 uint32_t policy_yaml_event(struct config *config, const struct config_text *text);
 /* The word of a NULL-terminated or counted list that is most like `text`, or NULL when none is
  * near. */

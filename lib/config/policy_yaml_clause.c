@@ -1,4 +1,4 @@
-/* One clause of a rule: its table, and what its words mean. */
+/* Parses one clause of a policy rule: the table of its keys, and their conversion. */
 #include <stddef.h>
 #include <string.h>
 

@@ -1,8 +1,9 @@
-/* crypto/blake3 - BLAKE3 as a plain hash of 32 bytes, which no library of the system has.
+/* crypto/blake3 - An implementation of BLAKE3 with 32-byte output.
  *
- * From "BLAKE3: one function, fast everywhere" (O'Connor, Aumasson, Neves, Wilcox-O'Hearn);
- * sections are named at the lines that carry them out. Without keys and longer outputs. Nothing
- * allocates or fails; a struct blake3 belongs to one thread at a time. */
+ * No system library provides it. The code follows "BLAKE3: one function, fast everywhere"
+ * (O'Connor, Aumasson, Neves, Wilcox-O'Hearn) and cites its sections. Keyed hashing and
+ * extended output are not supported. Nothing allocates or fails. A struct blake3 belongs to one
+ * thread at a time. */
 #ifndef CRYPTO_BLAKE3_H
 #define CRYPTO_BLAKE3_H
 
@@ -15,13 +16,13 @@ enum {
     BLAKE3_DEPTH_MAX = 54, /* of the tree over 2^64 bytes in chunks of 2^10 */
 };
 
-/* A hash in the making. */
+/* The state of an incremental hash. */
 struct blake3 {
-    uint8_t block[BLAKE3_BLOCK_BYTES]; /* the last one, which may be the end */
-    uint32_t block_size;               /* bytes of it that are there */
-    uint32_t blocks;                   /* of the present chunk, before this one */
-    uint32_t chunk[8];                 /* the chaining value of these */
-    uint64_t chunks;                   /* complete ones */
+    uint8_t block[BLAKE3_BLOCK_BYTES]; /* the latest block, which may be the final one */
+    uint32_t block_size;               /* bytes filled in `block` */
+    uint32_t blocks;                   /* earlier blocks in the current chunk */
+    uint32_t chunk[8];                 /* their chaining value */
+    uint64_t chunks;                   /* completed chunks */
     uint32_t depth;
     uint32_t trees[BLAKE3_DEPTH_MAX][8]; /* roots of complete trees over them, large to small */
 };

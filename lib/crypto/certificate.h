@@ -1,7 +1,7 @@
-/* crypto/certificate - an Ed25519 key as TLS wants it: in PEM, and with a certificate.
+/* crypto/certificate - Wraps an Ed25519 key as a PEM key and certificate for TLS.
  *
- * The certificate says nothing that counts: whoever checks it compares the key. So it is made
- * anew at each start, and never expires. Thread-safe. */
+ * Peers compare only the public key and ignore the rest of the certificate. The certificate is
+ * therefore generated at each start and never expires. Thread-safe. */
 #ifndef CRYPTO_CERTIFICATE_H
 #define CRYPTO_CERTIFICATE_H
 
@@ -21,13 +21,15 @@ struct certificate {
     char key[CERTIFICATE_KEY_SIZE];
 };
 
-/* `name`: of the owner, for people; at most 64 bytes. Errors: TALLY_E_NO_MEMORY. */
+/* Generate a certificate. `name` is the owner's display name, at most 64 bytes. Errors:
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err certificate_make(const char *name, const struct sign_key *key,
                                                 struct certificate *ret_certificate);
-/* One more public key, as PEM. */
+/* Append a public key in PEM form. */
 void certificate_put_public(struct bytes_writer *writer,
                             const uint8_t public_key[SIGN_PUBLIC_BYTES]);
-/* The key in DER, as it stands in such a text. False: it is no Ed25519 key. */
+/* Extract the key from the DER content of such a PEM block. Returns false if it is not an
+ * Ed25519 key. */
 bool certificate_take_public(const uint8_t *der, size_t size,
                              uint8_t ret_public_key[SIGN_PUBLIC_BYTES]);
 

@@ -1,7 +1,7 @@
-/* crypto/digest - the digests that other programs write, by the names that they give them.
+/* crypto/digest - Computes the digest algorithms that third-party documents use.
  *
- * The ledger itself has SHA-256 alone: crypto/hash. Thread-safe: a struct digest belongs to one
- * thread at a time. */
+ * The ledger itself uses only SHA-256 (crypto/hash). A struct digest belongs to one thread at a
+ * time. */
 #ifndef CRYPTO_DIGEST_H
 #define CRYPTO_DIGEST_H
 
@@ -12,15 +12,16 @@ enum { DIGEST_SIZE_MAX = 64 };
 
 /* One algorithm. Static. */
 struct digest_kind;
-/* What in-toto statements call "sha256", "sha512", "blake2b" ...; NULL: none of these. */
+/* Look up an algorithm by its in-toto name, such as "sha256", "sha512" or "blake2b". Returns
+ * NULL if it is not supported. */
 const struct digest_kind *digest_kind(const char *name, size_t name_size);
-/* All of them, the best known first; NULL behind the last. */
+/* Enumerate the algorithms, most common first. Returns NULL past the last one. */
 const struct digest_kind *digest_kind_at(size_t index);
 const char *digest_name(const struct digest_kind *kind);
 size_t digest_size(const struct digest_kind *kind); /* in bytes */
 
 struct digest;
-/* Begin; NULL without memory. */
+/* Start a digest. Returns NULL if out of memory. */
 struct digest *digest_open(const struct digest_kind *kind);
 void digest_close(struct digest *digest); /* NULL is accepted */
 void digest_update(struct digest *digest, const void *data, size_t size);

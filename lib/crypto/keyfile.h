@@ -1,13 +1,12 @@
-/* crypto/keyfile - keys in files.
+/* crypto/keyfile - Creates and loads the key files of users and nodes.
  *
- * A secret key file is a small text with mode 0600: created with O_EXCL, so that a key
- * is never overwritten, and refused when group or others may read it. Beside it stands
- * `<path>.pub` with the public half. docs/formats.md has the texts.
+ * A secret key file is a small text file with mode 0600. It is created with O_EXCL, so a key is
+ * never overwritten, and it is rejected if group or others can read it. The public key is in
+ * `<path>.pub`. docs/formats.md defines both formats.
  *
- * Errors of all functions that touch files: TALLY_E_IO (the operating system refused;
- * the diag says what), and for loads also TALLY_E_NOT_FOUND (no such file),
- * TALLY_E_INVALID (readable by group or others, or not a regular file) and
- * TALLY_E_MALFORMED (the text). Thread-safe. */
+ * Every function that accesses files can return TALLY_E_IO, with the system's error in the
+ * diag. Loading can also return TALLY_E_NOT_FOUND, TALLY_E_INVALID (readable by group or
+ * others, or not a regular file) and TALLY_E_MALFORMED. Thread-safe. */
 #ifndef CRYPTO_KEYFILE_H
 #define CRYPTO_KEYFILE_H
 
@@ -30,7 +29,7 @@ struct node_keys {
     struct sign_key log;    /* signs checkpoints; vkey type 0x01, name = origin */
     struct sign_key cosign; /* cosigns them; vkey type 0x04, name = <origin>/<node> */
     struct sign_key peer;   /* signs block headers and the Hello of peer sessions */
-    struct sign_key tls;    /* that of its certificate */
+    struct sign_key tls;    /* the key of its TLS certificate */
 };
 
 /* The public half of struct node_keys. */
@@ -40,7 +39,7 @@ struct node_public {
     uint8_t log[SIGN_PUBLIC_BYTES];
     uint8_t cosign[SIGN_PUBLIC_BYTES];
     uint8_t peer[SIGN_PUBLIC_BYTES];
-    uint8_t tls[SIGN_PUBLIC_BYTES]; /* zeros: the file does not say, as older ones */
+    uint8_t tls[SIGN_PUBLIC_BYTES]; /* zeros if absent, as in older files */
 };
 
 /* May this be the name of a user or node? 1 to LIMIT_NAME_SIZE of a-z 0-9 . _ - and not
@@ -70,8 +69,8 @@ TALLY_NODISCARD enum tally_err keyfile_node_public_load(const char *path,
                                                         struct node_public *ret_public,
                                                         struct tally_diag *diag);
 
-/* The keys of a node with this name, incarnation and seed: what keyfile_node_load() makes
- * of the file's three values. `name` must be valid. */
+/* Derive a node's keys from its name, incarnation and seed, as keyfile_node_load() does. `name`
+ * must be valid. */
 void keyfile_node_derive(const char *name, uint64_t incarnation,
                          const uint8_t seed[SIGN_SEED_BYTES], struct node_keys *ret_keys);
 void keyfile_node_public(const struct node_keys *keys, struct node_public *ret_public);

@@ -1,8 +1,8 @@
-/* crypto/pem - keys and certificates of others, in PEM and DER, and what they signed.
+/* crypto/pem - Parses third-party PEM and DER keys and certificates, and verifies signatures.
  *
- * Keys are ECDSA on P-256, P-384 and P-521, each with its own hash (SHA-256, SHA-384, SHA-512),
- * and Ed25519; every other kind is refused. Nothing asks for a passphrase. Thread-safe: an
- * object belongs to one thread at a time. */
+ * The supported keys are Ed25519 and ECDSA on P-256, P-384 and P-521 (with SHA-256, SHA-384 and
+ * SHA-512 respectively). Other kinds are rejected. Nothing prompts for a passphrase. An object
+ * belongs to one thread at a time. */
 #ifndef CRYPTO_PEM_H
 #define CRYPTO_PEM_H
 
@@ -15,7 +15,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 
-/* In place of libcrypto's question at the terminal: a key with a passphrase cannot be read. */
+/* A libcrypto passphrase callback that fails instead of prompting at the terminal. */
 int pem_no_passphrase(char *to, int size, int writing, void *context);
 
 struct pem_key;
@@ -28,9 +28,9 @@ enum { PEM_SIZE_MAX = 64 * 1024, PEM_CHAIN_MAX = 16 };
 TALLY_NODISCARD enum tally_err pem_key_parse(struct bytes pem, struct pem_key **ret_key,
                                              struct tally_diag *diag);
 void pem_key_free(struct pem_key *key); /* NULL is accepted */
-/* The certificate of a PEM text, to be trusted; pem_root_free() it. Others in the text that
- * lead to it help with chains, and are not trusted themselves. Errors: TALLY_E_MALFORMED (none,
- * or more than one that no other leads to), TALLY_E_NO_MEMORY. */
+/* Parse a trusted root certificate; free it with pem_root_free(). Other certificates in the
+ * text that chain to it serve as untrusted intermediates. Errors: TALLY_E_MALFORMED (no
+ * certificate, or no single root), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pem_root_parse(struct bytes pem, struct pem_root **ret_root,
                                               struct tally_diag *diag);
 void pem_root_free(struct pem_root *root); /* NULL is accepted */
@@ -59,20 +59,21 @@ TALLY_NODISCARD enum tally_err pem_verify_sha256(const struct pem_key *key,
 TALLY_NODISCARD enum tally_err pem_certificates(struct bytes pem, struct arena *arena,
                                                 struct bytes *certificates, uint32_t *count,
                                                 struct tally_diag *diag);
-/* When the first certificate of a PEM file ends, in seconds since 1970. Errors: of file_read,
- * TALLY_E_MALFORMED (there is no certificate in it). */
+/* Get the earliest expiry of the certificates in a PEM file, in seconds since 1970. Errors:
+ * those of file_read(), and TALLY_E_MALFORMED (no certificate). */
 TALLY_NODISCARD enum tally_err pem_file_end(const char *path, uint64_t *ret_end_s,
                                             struct tally_diag *diag);
-/* The key of a DER certificate, and whether the certificate is valid at `now_s` (seconds since
- * 1970). It proves nothing of whose the key is. Errors: TALLY_E_MALFORMED, TALLY_E_INVALID (a
- * kind of key that is not supported), TALLY_E_NO_MEMORY. */
+/* Get the key of a DER certificate, and whether the certificate is valid at `now_s` (seconds
+ * since 1970). This does not authenticate the key's owner. Errors: TALLY_E_MALFORMED,
+ * TALLY_E_INVALID (a kind of key that is not supported), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pem_certificate_key(struct bytes certificate, uint64_t now_s,
                                                    struct pem_key **ret_key, bool *ret_valid,
                                                    struct tally_diag *diag);
-/* The key of the first of 1 to PEM_CHAIN_MAX DER certificates, which lead to the root and may
- * sign code. *ret_valid: they all are valid at `now_s`; a chain that would be valid at another
- * time is no error. Revocation lists are not asked. Errors: TALLY_E_SIGNATURE (they do not lead
- * to it, or may not sign), TALLY_E_MALFORMED, TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
+/* Verify that a chain of 1 to PEM_CHAIN_MAX DER certificates leads to the root and permits code
+ * signing, and get the key of the first one. *ret_valid is true if all are valid at `now_s`; a
+ * chain that is valid only at another time is not an error. Revocation lists are not checked.
+ * Errors: TALLY_E_SIGNATURE (no path to the root, or not for code signing), TALLY_E_MALFORMED,
+ * TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pem_chain_key(const struct pem_root *root,
                                              const struct bytes *certificates, size_t count,
                                              uint64_t now_s, struct pem_key **ret_key,

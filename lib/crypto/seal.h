@@ -1,7 +1,7 @@
-/* crypto/seal - a small secret for one receiver, who made a fresh key for it.
+/* crypto/seal - Encrypts a small secret to a recipient's ephemeral public key.
  *
- * X25519 and XSalsa20-Poly1305 (libsodium's crypto_box_seal). Who sealed it nobody can tell.
- * Thread-safe. */
+ * It uses libsodium's crypto_box_seal (X25519 and XSalsa20-Poly1305), which does not
+ * authenticate the sender. Thread-safe. */
 #ifndef CRYPTO_SEAL_H
 #define CRYPTO_SEAL_H
 
@@ -16,11 +16,11 @@ struct seal_key {
 };
 
 void seal_key_new(struct seal_key *ret_key);
-/* False: the public key is unusable. */
+/* Encrypt the secret. Returns false if the public key is unusable. */
 bool seal_close(const uint8_t secret[SEAL_SECRET_BYTES],
                 const uint8_t public_key[SEAL_KEY_BYTES],
                 uint8_t ret_sealed[SEAL_SEALED_BYTES]);
-/* False: it was not sealed to this key. */
+/* Decrypt the secret. Returns false if it was not sealed to this key. */
 bool seal_open(const uint8_t sealed[SEAL_SEALED_BYTES], const struct seal_key *key,
                uint8_t ret_secret[SEAL_SECRET_BYTES]);
 

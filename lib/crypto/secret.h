@@ -1,4 +1,4 @@
-/* crypto/secret - randomness, comparison and wiping of secret bytes.
+/* crypto/secret - Generates random bytes, and compares and wipes secrets.
  *
  * Thread-safe. */
 #ifndef CRYPTO_SECRET_H

@@ -1,10 +1,10 @@
-/* crypto/session - what two nodes need to authenticate their messages to each other.
+/* crypto/session - The handshake and message authentication between two nodes.
  *
- * Each side sends a Hello that names its ledger, itself and an ephemeral X25519 key, and
- * repeats the receiver's nonce; it is signed with its peer key. From the two ephemerals
- * both derive one MAC key per direction and channel. Every message then carries the
- * session id, its channel, a counter and a tag. Who sends a Hello when is node/net's business;
- * here are only the bytes (docs/formats.md).
+ * Each side sends a Hello, signed with its peer key, that contains its ledger, its identity, an
+ * ephemeral X25519 key and the receiver's nonce. From the two ephemeral keys, both sides derive
+ * one MAC key per direction and channel. Every message then carries the session id, its
+ * channel, a counter and a tag. This module defines only the encoding (docs/formats.md);
+ * node/net decides when to send a Hello.
  *
  * A struct belongs to one thread at a time; the functions share no state. */
 #ifndef CRYPTO_SESSION_H
@@ -34,11 +34,11 @@ struct session_ephemeral {
     uint8_t secret[32];
 };
 
-/* What a Hello says, and what its signature covers. */
+/* The content of a Hello, all of which is signed. */
 struct session_hello {
     struct tally_hash ledger_id;
     uint32_t node_id;     /* the sender */
-    uint32_t receiver_id; /* so that nobody can pass it on to another member as its own */
+    uint32_t receiver_id; /* prevents a replay to another member */
     uint64_t incarnation; /* the sender's */
     uint8_t ephemeral[SESSION_EPHEMERAL_BYTES];
     uint8_t own_nonce[SESSION_NONCE_BYTES]; /* the sender's, for the Hello that answers */
@@ -55,7 +55,8 @@ struct session {
 };
 
 void session_ephemeral_new(struct session_ephemeral *ret_ephemeral);
-/* The key pair of 32 fresh random bytes, for code that must not draw them itself. */
+/* Derive the key pair from 32 fresh random bytes, for code that must not use the random source
+ * itself. */
 void session_ephemeral_from_seed(const uint8_t seed[32],
                                  struct session_ephemeral *ret_ephemeral);
 void session_ephemeral_wipe(struct session_ephemeral *ephemeral);
@@ -79,8 +80,8 @@ TALLY_NODISCARD enum tally_err session_derive(
     bool first, struct session *ret_session);
 void session_wipe(struct session *session);
 
-/* Tags are keyed BLAKE2b. Where both sides call this before their first message, those of the
- * bulk channel become Poly1305, which takes less than half the time. */
+/* Offer Poly1305 tags instead of keyed BLAKE2b on the bulk channel; they take less than half
+ * the time. They are used if both sides call this before their first message. */
 void session_offer_poly(struct session *session);
 
 /* Take the next counter of `channel` and compute the tag that goes with `payload` under it. */

@@ -1,7 +1,8 @@
-/* crypto/vkey - verifier keys as text: `<name>+<8 hex key id>+<base64(type || public key)>`
+/* crypto/vkey - Parses and formats verifier keys.
  *
- * The key id is the first four bytes of SHA-256(name || 0x0A || type || public key). Only
- * the two Ed25519 types are known here. Thread-safe; nothing allocates. */
+ * The text form is `<name>+<8 hex key id>+<base64(type || public key)>`. The key id is the
+ * first four bytes of SHA-256(name || 0x0A || type || public key). Only the two Ed25519 types
+ * are supported. Thread-safe; nothing allocates. */
 #ifndef CRYPTO_VKEY_H
 #define CRYPTO_VKEY_H
 
@@ -27,8 +28,8 @@ struct vkey {
     uint8_t public_key[SIGN_PUBLIC_BYTES];
 };
 
-/* May these bytes be a key name? Not empty, at most LIMIT_KEY_NAME_SIZE, valid UTF-8
- * without control characters, Unicode spaces and '+'. */
+/* Is this a valid key name? It must be 1 to LIMIT_KEY_NAME_SIZE bytes of valid UTF-8, without
+ * control characters, Unicode spaces or '+'. */
 bool vkey_name_valid(const char *name, size_t size);
 
 /* Make the vkey of a public key.
@@ -42,8 +43,8 @@ TALLY_NODISCARD enum tally_err vkey_make(const char *name, enum vkey_type type,
 TALLY_NODISCARD enum tally_err vkey_parse(const char *text, size_t size, struct vkey *ret_vkey,
                                           struct tally_diag *diag);
 
-/* The same, but a type that is not known here is no fault: the result then has the name, the
- * type, the id that the text states, and no key. */
+/* The same, but an unknown type is accepted. The result then has the name, the type and the
+ * stated id, but no key. */
 TALLY_NODISCARD enum tally_err vkey_parse_any(const char *text, size_t size,
                                               struct vkey *ret_vkey, struct tally_diag *diag);
 

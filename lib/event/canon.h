@@ -1,8 +1,9 @@
-/* canon - protobuf messages in their one canonical form.
+/* canon - Encodes and decodes protobuf messages in canonical form.
  *
- * Whatever is signed or applied must equal our own encoding of its parse: fields in number
- * order, each once, nothing unknown, no defaults, shortest varints; strings are UTF-8 without
- * NUL; enum values are registered. docs/formats.md, "Encoding". Thread-safe. */
+ * Every message that is signed or applied must be identical to its own re-encoding. Fields
+ * appear once each, in number order, with the shortest varints and without unknown fields or
+ * default values. Strings are UTF-8 without NUL, and enum values must be defined. See
+ * docs/formats.md, "Encoding". Thread-safe. */
 #ifndef EVENT_CANON_H
 #define EVENT_CANON_H
 
@@ -12,10 +13,10 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 
-/* Unpack `bytes` into the arena, which pays for it up to LIMIT_ARENA_FLAT plus
- * LIMIT_ARENA_FACTOR times the size. Byte strings of the result are those of `bytes`, which
- * must outlive it; all else is in the arena. Errors: TALLY_E_MALFORMED (not canonical; the diag
- * says what), TALLY_E_NO_MEMORY. */
+/* Decode `bytes`, using at most LIMIT_ARENA_FLAT plus LIMIT_ARENA_FACTOR times their size from
+ * the arena. Byte strings in the result point into `bytes`, which must outlive it; everything
+ * else is in the arena. Errors: TALLY_E_MALFORMED (not canonical, with the reason in the diag),
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err canon_unpack(const ProtobufCMessageDescriptor *descriptor,
                                             struct bytes bytes, struct arena *arena,
                                             ProtobufCMessage **ret_message,
@@ -25,7 +26,7 @@ struct bytes canon_pack(const void *message, struct arena *arena);
 
 /* Bytes that one value of this field takes in the generated struct. */
 size_t canon_value_size(const ProtobufCFieldDescriptor *field);
-/* A byte string as protobuf-c has it, and back. */
+/* Convert between protobuf-c's byte strings and Tally's. */
 struct bytes canon_bytes(ProtobufCBinaryData data);
 ProtobufCBinaryData canon_data(const void *data, size_t size);
 

@@ -1,4 +1,4 @@
-/* From protobuf to the view; what a view must satisfy is in event_check.c. */
+/* Decodes protobuf events into struct event. event_check.c holds the validation. */
 #include "event/event.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
-/* event - what people and services sign, decoded and checked.
+/* event - Decodes and validates events, the statements that principals sign.
  *
- * The bytes of an event are canonical protobuf (proto/event.proto, canon.h) and are kept as
- * they were received: hashes and signatures are over them. A struct event is a view: it borrows
- * from the arena that it was decoded into. Thread-safe: no shared state. */
+ * An encoded event is canonical protobuf (proto/event.proto, canon.h). It is kept exactly as
+ * received, because hashes and signatures cover the encoding. A struct event is a view that
+ * borrows from the arena it was decoded into. Thread-safe: no shared state. */
 #ifndef EVENT_EVENT_H
 #define EVENT_EVENT_H
 
@@ -20,7 +20,7 @@
 
 enum { EVENT_ID_BYTES = 16, EVENT_KEY_BYTES = 32 };
 
-/* In which sense a key signs; the values are part of what is signed. */
+/* The meaning of a signature. The values are part of the signed message. */
 enum event_meaning {
     MEANING_AUTHOR = 1,
     MEANING_REVIEW = 2,
@@ -53,7 +53,7 @@ struct event_artifact {
     const char *role;
     struct tally_hash manifest_root;
     struct tally_hash weights; /* its alias "weights"; zeros: it has none */
-    /* Its aliases "weights-primary", and behind them its aliases "weights-secondary". */
+    /* Its "weights-primary" aliases, followed by its "weights-secondary" aliases. */
     const struct tally_hash *digests;
     uint32_t primary_count, digests_count;
     uint64_t size, file_count;
@@ -78,7 +78,7 @@ struct event_principal {
     const char *const *roles;
 };
 
-/* The payloads that decisions look into; the other ones are facts for readers. */
+/* The payload fields that rules use. Other fields are only informational. */
 struct event_genesis {
     const char *name;
     uint32_t feature_level, root_threshold, stolen_keys;
@@ -119,7 +119,7 @@ struct event_breakglass {
 struct event_change_of_bytes {
     struct tally_hash manifest_root;
     uint32_t status;              /* BaseStatus of base_model.status */
-    struct tally_hash quarantine; /* released: the event that it ends */
+    struct tally_hash quarantine; /* the hash of the event to end */
     const char *named;            /* incident or successor; "" or NULL: none */
     uint64_t effective_ms;        /* consent_withdrawn */
 };
@@ -133,7 +133,7 @@ struct event_transition {
     const char *from_stage, *to_stage;
     struct tally_hash manifest_root, policy_digest;
     struct tally_hash
-        request;         /* granted, rejected, transitioned; withdrawn: what is taken back */
+        request;         /* granted, rejected, transitioned; withdrawn: the withdrawn event */
     uint64_t expires_ms; /* requested */
     uint32_t cause;      /* rejected: RejectionCause */
     uint32_t named_count;
@@ -158,7 +158,8 @@ struct event_deployment {
 };
 
 struct event_erasure {
-    struct tally_hash event; /* requested: whose commitments are meant; executed: the request */
+    /* requested: the event with the commitments; executed: the request. */
+    struct tally_hash event;
     uint32_t commitments_count;
     const struct tally_hash *commitments; /* ascending */
     uint64_t due_ms;                      /* requested */
@@ -166,17 +167,18 @@ struct event_erasure {
 
 struct event {
     struct bytes bytes;
-    struct tally_hash hash; /* SHA-256(0x00 || bytes); of the whole event when it was cut */
-    enum event_type type;   /* 0 when it was cut */
+    struct tally_hash hash; /* SHA-256(0x00 || bytes), from before any truncation */
+    enum event_type type;   /* 0 if the event was truncated */
     uint8_t id[EVENT_ID_BYTES];
     struct tally_hash ledger_id;
     const char *subject, *on_behalf_of; /* "" when absent */
-    const char *actor;                  /* "": the root keys, which speak for the ledger */
+    const char *actor;                  /* "" means the root keys */
     bool has_expected_head;
     struct tally_hash expected_head;
     uint64_t claimed_time_ms;
-    uint32_t data_class; /* DataClass; 0: it says none */
-    /* That the payload names: a path segment, "" for none; NULL when it has no such field. */
+    uint32_t data_class; /* DataClass; 0 if absent */
+    /* The payload's environment: a path segment, "" if unset, NULL if there is no such
+     * field. */
     const char *environment;
     bool free_metric_name; /* the name of some metric is not a path segment */
     uint32_t signers_count, artifacts_count, refs_count, commitments_count;
@@ -184,8 +186,8 @@ struct event {
     const struct event_artifact *artifacts;
     const struct event_ref *refs;
     const struct event_commitment *commitments;
-    /* What decisions look at. A hash that is absent is zeros, a text ""; a text that the
-     * payload has no field for is NULL. */
+    /* The payload, as far as rules use it. An absent hash is zeros and an absent string is "".
+     * A string that the payload has no field for is NULL. */
     union {
         struct event_genesis genesis;
         const struct member_change *member_changed;
@@ -201,7 +203,7 @@ struct event {
             const char *unit, *site, *responsible; /* "": none */
         } principal_updated;
         struct {
-            struct tally_hash suspension; /* the event that it ends */
+            struct tally_hash suspension; /* the hash of the event to end */
         } principal_reinstated;
         struct {
             uint8_t public_key[EVENT_KEY_BYTES];
@@ -231,7 +233,7 @@ struct event {
             struct tally_hash output_root;
         } run_completed;
         struct {
-            struct tally_hash manifest_root; /* zeros: an attestation of what has no bytes */
+            struct tally_hash manifest_root; /* zeros if the attested subject has no artifact */
             uint32_t kind;                   /* Category of an evaluation, AttestationKind */
             uint32_t verdict;                /* Result of an evaluation, AttestationVerdict */
             const char *suite;               /* of an evaluation */
@@ -275,7 +277,7 @@ struct event {
         } hold_placed;
         struct {
             uint32_t retention, data_class; /* Retention; DataClass, or 0 */
-            uint64_t keep_until_ms;         /* 0: as the class says */
+            uint64_t keep_until_ms;         /* 0: the class decides */
         } retention_set;
     };
 };
@@ -301,26 +303,27 @@ void event_hash(struct bytes event, struct tally_hash *ret_hash);
  * TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err event_decode(struct bytes bytes, struct arena *arena,
                                             struct event *ret_event, struct tally_diag *diag);
-/* The same of an event whose hash is known. `cut`: by a denial (record.h), so that it has no
- * payload, artifacts, refs or commitments. */
+/* As event_decode(), for an event whose hash is known. `cut` means that it was truncated after
+ * a denial (record.h), and has no payload, artifacts, refs or commitments. */
 TALLY_NODISCARD enum tally_err event_decode_known(struct bytes bytes,
                                                   const struct tally_hash *hash, bool cut,
                                                   struct arena *arena, struct event *ret_event,
                                                   struct tally_diag *diag);
-/* The cut form of a valid event. Data is NULL without memory. */
+/* Return the truncated form of a valid event. `data` is NULL if out of memory. */
 struct bytes event_cut(struct bytes event, struct arena *arena);
 
 /* A new event id: UUIDv7 (RFC 9562) of this time and these 10 random bytes. */
 void event_id_make(uint64_t time_ms, const uint8_t random[10], uint8_t ret_id[EVENT_ID_BYTES]);
 
-/* 32 bytes that are the hash of something: not all the same byte, not SHA-256 of nothing. */
+/* Could this be a real hash? It must have 32 bytes that are not all equal, and must not be the
+ * SHA-256 of empty input. */
 bool event_hash_plausible(struct bytes hash);
 /* The artifact with this role, or NULL. */
 const struct event_artifact *event_artifact(const struct event *event, const char *role);
 /* The only ref of this kind, or NULL when there is none or more than one. */
 const struct event_ref *event_ref(const struct event *event, enum event_rel rel);
-/* Does an attestation speak of bytes that its verifier looked at? If not, '-signature-only' is
- * behind the name of the verifier. */
+/* Did an attestation's verifier compare the artifact's files? If not, the verifier's name ends
+ * in '-signature-only'. */
 bool event_is_compared(const struct event *event);
 const char *event_meaning_name(uint8_t meaning); /* "author"; "?" when it is not registered */
 uint8_t event_meaning_named(const char *name);   /* 0: there is none with this name */

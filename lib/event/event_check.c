@@ -81,7 +81,7 @@ static struct fault check_envelope(const Tally__Event *event, bool genesis,
     }
     *ret_subject = event_subject_kind(event->subject, &why);
     if (*ret_subject == SUBJECT_NONE) return fault("subject is invalid:", why);
-    found = check_principal("actor", event->actor); /* none: the root keys speak */
+    found = check_principal("actor", event->actor); /* "" means the root keys */
     if (found.field == NULL) {
         found = check_principal("on_behalf_of", event->on_behalf_of);
     }

@@ -1,6 +1,6 @@
-/* event_check - what an event must satisfy by itself, before any state is looked at.
+/* event_check - Validates an event without reference to the ledger's state.
  *
- * Inside lib/event only: it sees the generated types. Thread-safe. */
+ * It is internal to lib/event, because it uses the generated protobuf types. Thread-safe. */
 #ifndef EVENT_EVENT_CHECK_H
 #define EVENT_EVENT_CHECK_H
 
@@ -11,8 +11,8 @@ struct Tally__Event;
 struct ProtobufCMessage;
 struct event_message;
 
-/* Check a canonical event. `cut`: it is the rest of a denied one, without payload and lists.
- * TALLY_E_MALFORMED: the diag names the field and the remedy. */
+/* Validate a canonical event. `cut` means a denied event that was truncated, without payload
+ * and lists. Errors: TALLY_E_MALFORMED; the diag names the field and the remedy. */
 TALLY_NODISCARD enum tally_err event_check(const struct Tally__Event *event, bool cut,
                                            struct tally_diag *diag);
 

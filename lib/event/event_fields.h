@@ -1,10 +1,10 @@
-/* event_fields - every field of every payload: its form, whether it must be there, its limits,
- * an example and what it means.
+/* event_fields - The table of all payload fields.
  *
- * One table, read by validation (rows/check.c), by the descriptions, examples and JSON
- * Schemas that tools print (event_describe.c), by the commands that make events of options
- * (lib/workflow/workflow.h), and so by the docs. A message's rows stand in the order of
- * its field numbers, one for each field: a test demands it. Thread-safe; static data. */
+ * Each row gives a field's form, whether it is required, its limits, an example and a
+ * description. The table drives validation (rows/check.c), descriptions, examples and JSON
+ * Schemas (event_describe.c), the commands that build events from options
+ * (lib/workflow/workflow.h), and thus the docs. A message has one row per field, in field
+ * number order, which a test enforces. Thread-safe; static data. */
 #ifndef EVENT_EVENT_FIELDS_H
 #define EVENT_EVENT_FIELDS_H
 
@@ -20,7 +20,7 @@ enum field_form {
     FORM_HASH,    /* 32 bytes, no placeholder */
     FORM_KEY,     /* an Ed25519 public key: 32 bytes */
     FORM_BYTES,   /* min..max bytes */
-    FORM_ENUM,    /* one of the values of the vocabulary, not UNSPECIFIED */
+    FORM_ENUM,    /* a defined enum value other than UNSPECIFIED */
     FORM_SEGMENT, /* a path segment */
     FORM_TEXT,    /* at most max bytes (0: LIMIT_TEXT_SIZE) */
     FORM_SUBJECT, /* a subject that fits `kind` */
@@ -36,15 +36,15 @@ struct event_field {
     enum field_form form;
     bool optional;  /* may be absent: empty, zero */
     bool printable; /* a text of printable ASCII, without a space at either end */
-    bool sorted;    /* a list that ascends, each value once */
-    /* Where in struct event decisions find it: places and size; 0: they do not ask. */
+    bool sorted;    /* a list in ascending order, without duplicates */
+    /* The size and offsets of the value's copy in struct event; 0 if no rule uses it. */
     uint8_t into_size;
     uint16_t into, into_count;
     enum event_subject_kind kind;
     uint64_t min, max;
     const struct event_message *part;
     const char *example; /* NULL: an optional field is left out of examples */
-    const char *text;    /* what it means, for people */
+    const char *text;    /* the description shown to users */
 };
 
 struct event_message {
@@ -55,16 +55,16 @@ struct event_message {
 
 /* The payload of a registered type. */
 const struct event_message *event_payload(enum event_type type);
-/* What stands around it: the fields of Event below number 100. */
+/* The envelope: the fields of Event with numbers below 100. */
 extern const struct event_message event_envelope;
 
 /* Is it a text that a `printable` field accepts, apart from its length? */
 bool event_text_printable(const char *text);
 /* Does the field hold a list? */
 bool event_field_is_list(const struct event_message *message, const struct event_field *field);
-/* The n-th value of an ENUM field, in the order of their numbers, as JSON writes it:
- * "BASE_STATUS_REVOKED". NULL behind the last one. *ret_word (NULL is accepted): the part of it
- * behind the enum's own name, "REVOKED". */
+/* Return value number `n` of an enum field, in numerical order, by its JSON name, such as
+ * "BASE_STATUS_REVOKED"; NULL past the last one. *ret_word (NULL is accepted) gets the name
+ * without the enum's prefix, such as "REVOKED". */
 const char *event_field_value(const struct event_message *message,
                               const struct event_field *field, size_t n, const char **ret_word);
 

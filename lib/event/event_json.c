@@ -1,5 +1,5 @@
-/* JSON to messages, through protobuf-c's descriptors: one walk for all types. The other way is
- * message_json.c's. */
+/* Converts JSON to messages of any type, using protobuf-c's descriptors. message_json.c
+ * converts in the other direction. */
 #include "event/event_json.h"
 
 #include <inttypes.h>

@@ -1,8 +1,9 @@
-/* event_json - events as JSON, both ways.
+/* event_json - Converts events to and from JSON.
  *
- * Field names are those of proto/event.proto, bytes are lower-case hex, enums are names, 64-bit
- * integers are JSON integers, above 2^63 - 1 decimal strings. Absent and zero are the same, as
- * on the wire. JSON to bytes and back gives the same bytes. Thread-safe. */
+ * Field names are those of proto/event.proto. Byte strings are lower-case hex, and enums are
+ * names. 64-bit integers are JSON integers, or decimal strings above 2^63 - 1. As in protobuf,
+ * an absent value equals zero. A round trip through JSON preserves the encoding.
+ * Thread-safe. */
 #ifndef EVENT_EVENT_JSON_H
 #define EVENT_EVENT_JSON_H
 
@@ -13,10 +14,10 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 
-/* Encode the event that a JSON text describes. Nothing is filled in and nothing but form is
- * checked: event_decode does the rest. Errors: TALLY_E_MALFORMED (not JSON, unknown or repeated
- * key, wrong type, a number that is no integer or out of range; the diag names the key and
- * place), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+/* Encode an event from JSON. Nothing is filled in, and only the syntax and types are checked;
+ * event_decode() validates the rest. Errors: TALLY_E_MALFORMED (invalid JSON, an unknown or
+ * repeated key, a wrong type, or a number that is fractional or out of range; the diag gives
+ * the location), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err event_json_decode(struct bytes json, struct arena *arena,
                                                  struct bytes *ret_event,
                                                  struct tally_diag *diag);

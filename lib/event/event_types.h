@@ -1,8 +1,9 @@
-/* event_types - the types of events: names, numbers, what they may be about, who may append
- * them, what they ask of their subject and references, and what they do to it.
+/* event_types - The table of event types.
  *
- * One row for each type, in the files of rows/, read by validation, decisions, policies, tools
- * and docs. Thread-safe; static data. */
+ * Each type has one row in rows/, with its name and number, the kind of its subject, the roles
+ * that may append it, its requirements on the subject and on references, and its effect on the
+ * subject. Validation, rules, policies, tools and docs all use this table. Thread-safe; static
+ * data. */
 #ifndef EVENT_EVENT_TYPES_H
 #define EVENT_EVENT_TYPES_H
 
@@ -36,7 +37,7 @@ enum event_subject_kind {
     SUBJECT_MODEL,        /* model/<name> */
     SUBJECT_VERSION,      /* model/<name>/version/<version> */
     SUBJECT_RUN,          /* model/<name>/run/<run> */
-    SUBJECT_ORGANISATION, /* organisation/<o>; as what is asked for: its units and sites, too */
+    SUBJECT_ORGANISATION, /* organisation/<o>; as a requirement, also units and sites */
     SUBJECT_UNIT,         /* organisation/<o>/unit/<u> */
     SUBJECT_SITE,         /* organisation/<o>/site/<s> */
     SUBJECT_ENVIRONMENT,  /* environment/<name> */
@@ -45,38 +46,39 @@ enum event_subject_kind {
     SUBJECT_INCIDENT,     /* incident/<id> */
     SUBJECT_POLICY,       /* policy/<name> */
     SUBJECT_HOLD,         /* hold/<id> */
-    SUBJECT_ANY,          /* only as what is asked for: any of them */
+    SUBJECT_ANY,          /* only as a requirement: any subject */
 };
 
-/* What an allowed event does to the head of its subject: the newest change. */
+/* The effect of an allowed event on its subject's head, which is the subject's latest
+ * change. */
 enum event_head {
-    HEAD_STAYS,   /* nothing: it is a fact about the subject */
+    HEAD_STAYS,   /* none; the event only records a fact */
     HEAD_MOVES,   /* becomes the head */
-    HEAD_CLAIMED, /* the same, and it must say in expected_head which one it takes over from */
+    HEAD_CLAIMED, /* the same, and expected_head must name the previous head */
 };
 
-/* What its subject must be at that moment, beside what the type itself asks for. */
+/* The state that the subject must be in, in addition to the type's own rules. */
 enum event_need {
     NEED_KNOWN,   /* registered */
     NEED_NEW,     /* not registered */
     NEED_LIVE,    /* registered, and not ended: closed, completed, failed, archived */
-    NEED_NOTHING, /* what the rules of the type say */
+    NEED_NOTHING, /* only the type's own rules apply */
 };
 
 enum event_effect {
     EFFECT_NONE,
     EFFECT_REGISTERS, /* the subject is registered */
-    EFFECT_ENDS,      /* the subject has ended well */
+    EFFECT_ENDS,      /* the subject has ended normally */
     EFFECT_FAILS,     /* the subject has ended, without a result */
-    EFFECT_RETRACTS,  /* the event that REL_CORRECTS names counts no longer */
+    EFFECT_RETRACTS,  /* the event that REL_CORRECTS names is retracted */
 };
 
-/* What policies can match an event by, beside its type and subject. */
+/* The attributes that policies can match, in addition to an event's type and subject. */
 enum event_fact {
     FACT_ENVIRONMENT = 1,
     FACT_TIER = 2,
     FACT_KIND = 4,
-    FACT_DATA_CLASS = 8, /* every event may say one */
+    FACT_DATA_CLASS = 8, /* any event may have one */
     FACT_ACTOR_KIND = 16,
 };
 
@@ -87,13 +89,13 @@ enum event_ref_flag {
     REF_PINNED = 8,       /* it names the registration of the subject, or of its base, itself */
 };
 
-/* A reference that a type of event asks for or understands. References with other relations may
- * be given to any event of the ledger. */
+/* A reference that an event type requires or interprets. References with other relations may
+ * point to any event in the ledger. */
 struct event_ref_rule {
     uint8_t rel;                /* enum event_rel */
     uint8_t flags;              /* of enum event_ref_flag */
     enum event_type targets[2]; /* one of these types; both 0: any type */
-    const char *text;           /* what it names, for people */
+    const char *text;           /* the description shown to users */
 };
 enum { EVENT_REF_RULES_MAX = 3 };
 
@@ -101,50 +103,53 @@ enum { EVENT_REF_RULES_MAX = 3 };
 struct event_type_info {
     enum event_type type;
     const char *name;                    /* version.registered */
-    const char *text;                    /* what it says, for people */
+    const char *text;                    /* the description shown to users */
     const struct event_message *payload; /* its fields: event_fields.h */
     enum event_subject_kind subject;     /* see event_subject_fits */
-    uint8_t roles;   /* bit 1 << enum role: who may append it while no policy is in force; of
-                      * ROLE_NONE: no role is needed */
+    /* A bit (1 << enum role) for each role that may append it while no policy is in force; the
+     * bit of ROLE_NONE means that no role is needed. */
+    uint8_t roles;
     uint8_t meaning; /* enum event_meaning of the actor's signature; 0: MEANING_AUTHOR */
-    uint8_t policy;  /* its number in policies, for ever: a new type takes the next one */
-    uint8_t facts;   /* of enum event_fact; the last two need not be said */
+    uint8_t policy;  /* its permanent number in policies; a new type gets the next */
+    uint8_t facts;   /* of enum event_fact; the last two are implied */
     uint8_t level;   /* the feature level (level.h) that it begins with; 0: the first one */
     enum event_need need;
     enum event_head head;
     enum event_effect effect;
-    const char *artifact; /* it must have one with this role: the subject's bytes; or NULL */
-    const char *closed;   /* nobody can append it, and why; NULL when it is open */
-    struct event_ref_rule refs[EVENT_REF_RULES_MAX]; /* rel 0 behind the last one */
-    /* What its fields ask of each other: NULL, or what is wrong and how to mend it; static. The
-     * fields were checked. May be NULL. */
+    const char *artifact; /* the role of the required artifact, or NULL */
+    const char *closed;   /* why it cannot be appended; NULL if it can */
+    struct event_ref_rule refs[EVENT_REF_RULES_MAX]; /* terminated by rel 0 */
+    /* An optional check across fields, run after each field is validated. It returns NULL, or a
+     * static message with the cause and the remedy. */
     const char *(*check)(const struct Tally__Event *event);
-    /* Give decisions what no row of a field does; false without memory. May be NULL. */
+    /* An optional hook that fills the parts of struct event that the field rows cannot. It
+     * returns false if out of memory. */
     bool (*view)(const struct Tally__Event *from, struct arena *arena, struct event *to);
 };
 
 /* NULL when it is not registered. */
 const struct event_type_info *event_type_info(uint32_t type);
 const struct event_type_info *event_type_named(const char *name);
-/* In which sense (enum event_meaning) the actor of such an event signs it; 0: it is not
- * registered, as the type 0 of an event that was cut. */
+/* Return the meaning (enum event_meaning) of the actor's signature for this type, or 0 for an
+ * unknown type, such as the type 0 of a truncated event. */
 uint8_t event_actor_meaning(uint32_t type);
 /* All of them, EVENT_TYPES_COUNT, in the order of proto/event.proto. */
 extern const struct event_type_info *const event_types[];
-/* What it asks of references, *ret_count rules. */
+/* Return the type's *ret_count reference rules. */
 const struct event_ref_rule *event_ref_rules(enum event_type type, size_t *ret_count);
 
-/* What form does `subject` have? SUBJECT_NONE when it breaks the grammar: segments of
- * [a-z0-9._-], none of them "." or "..", a registered first one, at most LIMIT_SUBJECT_SIZE.
- * *ret_fault (NULL is accepted) then says why; static text. */
+/* Return the kind of `subject`, or SUBJECT_NONE if it is invalid. A valid subject has at most
+ * LIMIT_SUBJECT_SIZE bytes, its segments consist of [a-z0-9._-] and are not "." or "..", and
+ * its first segment is a known kind. For an invalid one, *ret_fault (NULL is accepted) gets a
+ * static reason. */
 enum event_subject_kind event_subject_kind(const char *subject, const char **ret_fault);
-/* Is a subject of kind `is` one that `asked` for will do? */
+/* Does a subject of kind `is` satisfy a requirement for kind `asked`? */
 bool event_subject_fits(enum event_subject_kind asked, enum event_subject_kind is);
-/* "model/<name>", "any"; what stands in the place of <...> is one segment. */
+/* Return the kind's pattern, such as "model/<name>" or "any". Each <...> is one segment. */
 const char *event_subject_form(enum event_subject_kind kind);
-/* What one is called: "model", "version"; "subject" of SUBJECT_ANY. */
+/* Return the kind's noun, such as "model" or "version"; "subject" for SUBJECT_ANY. */
 const char *event_subject_word(enum event_subject_kind kind);
-/* "model/credit-scorer"; of SUBJECT_ANY some subject. */
+/* Return an example subject, such as "model/credit-scorer". */
 const char *event_subject_example(enum event_subject_kind kind);
 /* One path segment: [a-z0-9._-], not "." or "..", 1..LIMIT_NAME_SIZE characters. */
 bool event_segment_valid(const char *segment);

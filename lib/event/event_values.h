@@ -1,4 +1,4 @@
-/* event_values - the plain fields of a payload, by name: what a rule of a policy can ask of.
+/* event_values - Lists the scalar fields of a payload by name, for policy rules to test.
  *
  * Thread-safe: no shared state. */
 #ifndef EVENT_EVENT_VALUES_H

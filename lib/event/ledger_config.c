@@ -13,7 +13,7 @@ static enum tally_err malformed(struct tally_diag *diag, const char *what)
     return TALLY_E_MALFORMED;
 }
 
-/* No key of one member is any key of the other: each speaks for one member in one sense. */
+/* Are all keys distinct? Each key must belong to one member and have one purpose. */
 static bool keys_differ(const struct ledger_member *a, const struct ledger_member *b)
 {
     const uint8_t *const as[] = {a->log_key, a->cosign_key, a->peer_key, a->tls_key};

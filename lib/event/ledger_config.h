@@ -1,6 +1,6 @@
-/* ledger_config - who the members of a ledger are (Config in proto/event.proto).
+/* ledger_config - A ledger's membership configuration (Config in proto/event.proto).
  *
- * Thread-safe: no shared state. */
+ * This module decodes, validates, changes and encodes it. Thread-safe: no shared state. */
 #ifndef EVENT_LEDGER_CONFIG_H
 #define EVENT_LEDGER_CONFIG_H
 
@@ -22,7 +22,7 @@ struct ledger_member {
     uint8_t tls_key[SIGN_PUBLIC_BYTES]; /* zeros: none; from LEVEL_STANDING on */
     uint64_t incarnation;
     bool voter;                                                        /* else a learner */
-    char peer_url[LIMIT_URL_SIZE + 1], client_url[LIMIT_URL_SIZE + 1]; /* "": not said */
+    char peer_url[LIMIT_URL_SIZE + 1], client_url[LIMIT_URL_SIZE + 1]; /* "" if not given */
 };
 
 enum { LEDGER_PUBLICATION_SIZE = 4096 };
@@ -41,11 +41,11 @@ struct ledger_config {
 
 enum member_action { MEMBER_ADD = 1, MEMBER_PROMOTE = 2, MEMBER_REMOVE = 3 };
 
-/* One change of the members, as an event of type ledger.member_changed says it. */
+/* One membership change, as described by a ledger.member_changed event. */
 struct member_change {
     enum member_action action;
     struct ledger_member member;
-    const char *publication; /* complete */
+    const char *publication; /* the complete publication policy */
     uint64_t config_version;
     bool new_log_key;
 };
@@ -56,17 +56,16 @@ struct Tally__Member; /* event.pb-c.h */
 TALLY_NODISCARD enum tally_err ledger_member_take(const struct Tally__Member *from,
                                                   struct ledger_member *ret_member,
                                                   struct tally_diag *diag);
-/* The Config that follows `now` (whose encoding is `now_bytes`) by an authorised change.
- *   next_id            the member id that was never used before
- *   authorising_index  of the event's record
- * Errors: TALLY_E_INVALID (the diag says what is wrong with the change), TALLY_E_NO_MEMORY. */
+/* Apply an authorised change to `now`, whose encoding is `now_bytes`. `next_id` is the next
+ * unused member id, and `authorising_index` is the index of the event's record. Errors:
+ * TALLY_E_INVALID (with the reason in the diag), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err ledger_config_change(
     const struct ledger_config *now, struct bytes now_bytes, const struct member_change *change,
     uint32_t next_id, uint64_t authorising_index, struct arena *arena,
     struct ledger_config *ret_next, struct tally_diag *diag);
 
-/* Encode the Config that follows `now` by naming this log key, where `now` names none: whoever
- * leads draws one, and no event authorises it. The data is NULL without memory. */
+/* Encode the successor of `now`, which has no log key, with this log key added. The leader
+ * generates the key, and no event authorises this change. `data` is NULL if out of memory. */
 struct bytes ledger_config_name_log_key(const struct ledger_config *now, struct bytes now_bytes,
                                         const uint8_t log_key[SIGN_PUBLIC_BYTES],
                                         struct arena *arena);
@@ -82,7 +81,7 @@ TALLY_NODISCARD enum tally_err ledger_config_decode(struct bytes bytes, struct a
                                                     struct tally_diag *diag);
 /* Encode into the arena; the data is NULL without memory. */
 struct bytes ledger_config_encode(const struct ledger_config *config, struct arena *arena);
-/* SHA-256 of the encoding: what the next version names. */
+/* Compute the SHA-256 of the encoding, which the next version refers to. */
 void ledger_config_digest(struct bytes encoded, struct tally_hash *ret_digest);
 /* The member with this id or name, or NULL. */
 const struct ledger_member *ledger_config_member(const struct ledger_config *config,

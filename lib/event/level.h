@@ -1,13 +1,13 @@
-/* level - the feature level of a ledger: which rules decide its records.
+/* level - Feature levels, which select the rules that apply to a ledger's records.
  *
- * A replica must decide every record as all others do, and as it did in the past. So a rule
- * that changes what apply makes of an event holds from a level on, and the older rule stays in
- * the program for the records before. A ledger begins at the level of its genesis and goes up
- * by one with each ledger.upgraded, which needs the word of every voter that its tallyd knows
- * the next level.
+ * Every replica must decide each record in the same way, also on replay. A change to how events
+ * are applied therefore takes effect only from a given level, and the older rule stays in the
+ * program for earlier records. A ledger starts at the level in its genesis. Each
+ * ledger.upgraded raises the level by one, and needs a signed statement from every voter that
+ * its tallyd supports the new level.
  *
- *   level 1   root keys sign the genesis, and nothing after it
- *   level 2   root keys speak for the ledger (lib/governance/rules/people/roots.c)
+ *   level 1   root keys sign only the genesis
+ *   level 2   root keys can sign events for the ledger (lib/governance/rules/people/roots.c)
  *   level 3   findings end approvals of the same model; votes are checked when they are given;
  *             status proofs; members have keys for TLS, and one log key
  *   level 4   eligibility as docs/eligibility.md defines it
@@ -27,22 +27,22 @@ enum {
     LEVEL_NEWEST = LEVEL_ELIGIBILITY, /* new ledgers begin with it */
 };
 
-/* Does this program know the rules of the level? */
+/* Does this program support the level? */
 static inline bool level_known(uint32_t level)
 {
     return level >= 1 && level <= LEVEL_NEWEST;
 }
 
-/* Do all programs that take part at `level` know a type of event that begins with `begins`
- * (event_type_info.level)? Those of the first release know all up to LEVEL_ROOT_KEYS. What some
- * of them do not know is malformed for all. */
+/* Does every program that can run at `level` support an event type that was introduced at level
+ * `begins` (event_type_info.level)? The first release supports all types up to LEVEL_ROOT_KEYS.
+ * If some programs do not support a type, all must treat it as malformed. */
 static inline bool level_knows(uint32_t level, uint32_t begins)
 {
     return begins <= LEVEL_ROOT_KEYS || begins <= level;
 }
 
-/* What a member signs with its peer key to say that its tallyd knows `level`:
- * "tally/level/v1\n", the ledger id, the level as u32. */
+/* The message that a member signs with its peer key to state that its tallyd supports `level`:
+ * "tally/level/v1\n", the ledger id, and the level as a u32. */
 enum { LEVEL_MESSAGE_BYTES = 15 + TALLY_HASH_BYTES + 4 };
 void level_message(const struct tally_hash *ledger_id, uint32_t level,
                    uint8_t ret_message[LEVEL_MESSAGE_BYTES]);

@@ -1,10 +1,10 @@
-/* member_line - a node that is to become a member, as one line that people carry to the others.
+/* member_line - Encodes a prospective member as one line that operators copy between nodes.
  *
  *   NAME,SITE,PEER_URL,CLIENT_URL,KEYS
  *
- * KEYS is base64 of incarnation, log, cosign, peer and TLS key, and of two bytes that tell a
- * line that was cut or mistyped. It has no blank, and nothing that a shell or YAML reads in its
- * own way. Thread-safe: no shared state. */
+ * KEYS is the base64 of the incarnation, the log, cosign, peer and TLS keys, and a two-byte
+ * checksum that detects truncation and typing errors. The line contains no spaces and nothing
+ * that a shell or YAML would interpret. Thread-safe: no shared state. */
 #ifndef EVENT_MEMBER_LINE_H
 #define EVENT_MEMBER_LINE_H
 
@@ -18,8 +18,7 @@ void member_line_name(struct ledger_member *member, const struct node_public *ke
 
 /* The line of a member whose name, site, URLs and keys are known; with a NUL. */
 void member_line_put(const struct ledger_member *member, char ret_line[MEMBER_LINE_SIZE]);
-/* Read one. The rest of *ret_member is zero: its id, and whether it votes.
- * Errors: TALLY_E_MALFORMED. */
+/* Parse a line. The member's id and voter flag are set to zero. Errors: TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err member_line_take(const char *line,
                                                 struct ledger_member *ret_member,
                                                 struct tally_diag *diag);

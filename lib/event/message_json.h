@@ -1,7 +1,7 @@
-/* message_json - messages as JSON: what event_json and record_json write.
+/* message_json - Converts protobuf messages to JSON, for event_json and record_json.
  *
- * The caller gives the json_t back to jansson, or on to message_json_text. NULL: no memory.
- * Thread-safe. */
+ * The caller releases a returned json_t or passes it to message_json_text(). NULL means out of
+ * memory. Thread-safe. */
 #ifndef EVENT_MESSAGE_JSON_H
 #define EVENT_MESSAGE_JSON_H
 
@@ -17,8 +17,8 @@ struct json_t; /* of jansson */
 struct json_t *message_json(const ProtobufCMessage *message);
 /* Bytes as lower-case hex. */
 struct json_t *message_json_bytes(struct bytes bytes);
-/* NUL-terminated text of `json`, which it takes; `pretty`: indented by two spaces, else on one
- * line. Errors: TALLY_E_NO_MEMORY. */
+/* Serialise `json` with a terminating NUL, and release it. With `pretty` the text is indented
+ * by two spaces; otherwise it is one line. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err message_json_text(struct json_t *json, bool pretty,
                                                  struct arena *arena, struct bytes *ret_json);
 

@@ -1,4 +1,4 @@
-/* roles - the roles that say who may append what while no policy is in force.
+/* roles - The built-in roles, which control appending while no policy is in force.
  *
  * Thread-safe; static data. */
 #ifndef EVENT_ROLES_H
@@ -24,8 +24,8 @@ enum role {
 enum role role_named(const char *name, size_t size);
 /* "author"; "?" for ROLE_NONE. */
 const char *role_name(enum role role);
-/* May this role append events of this type (enum event_type)? ROLE_NONE: may anybody, as far as
- * roles go? */
+/* May this role append events of this type (enum event_type)? With ROLE_NONE: is the type open
+ * to principals without a role? */
 bool role_may(enum role role, uint32_t type);
 
 #endif

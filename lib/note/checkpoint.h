@@ -1,7 +1,8 @@
-/* note/checkpoint - the text of a checkpoint (C2SP tlog-checkpoint): origin, size, root.
+/* note/checkpoint - Parses and writes checkpoint text (C2SP tlog-checkpoint).
  *
- * Our checkpoints have exactly these three lines; extension lines are refused. A parsed
- * checkpoint borrows its origin from the text. Nothing allocates; thread-safe. */
+ * Tally's checkpoints have exactly three lines: origin, size and root. Extension lines are
+ * rejected. A parsed checkpoint borrows its origin from the text. Nothing allocates;
+ * thread-safe. */
 #ifndef NOTE_CHECKPOINT_H
 #define NOTE_CHECKPOINT_H
 
@@ -20,9 +21,8 @@ struct checkpoint {
     struct tally_hash root;
 };
 
-/* Parse the text of a note. Only one text stands for one checkpoint: no leading zeros, no
- * sign, canonical base64, nothing after the third newline.
- *   TALLY_E_MALFORMED  anything else */
+/* Parse the text of a note. Only the canonical form is accepted: no leading zeros, no sign,
+ * canonical base64, and nothing after the third newline. Errors: TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err checkpoint_parse(struct bytes text,
                                                 struct checkpoint *ret_checkpoint,
                                                 struct tally_diag *diag);

@@ -1,7 +1,7 @@
-/* note/cosignature - timestamped cosignatures (C2SP tlog-cosignature, cosignature/v1).
+/* note/cosignature - Creates and verifies cosignatures (C2SP tlog-cosignature, v1).
  *
- * u64 time || Ed25519 over "cosignature/v1\ntime <time>\n" || checkpoint text. The time is
- * in seconds since 1970 and below 2^63. Nothing allocates; thread-safe. */
+ * A cosignature is u64 time || Ed25519 over "cosignature/v1\ntime <time>\n" || checkpoint text.
+ * The time is in seconds since 1970 and below 2^63. Nothing allocates; thread-safe. */
 #ifndef NOTE_COSIGNATURE_H
 #define NOTE_COSIGNATURE_H
 
@@ -20,10 +20,8 @@
 void cosignature_sign(const struct sign_key *key, struct bytes text, uint64_t time_s,
                       uint8_t ret_cosignature[COSIGNATURE_BYTES]);
 
-/* Verify a cosignature of any length that came from anywhere.
- *   ret_time_s  the time it states; may be NULL
- *
- *   TALLY_E_SIGNATURE  it is not a cosignature of `text` by this key */
+/* Verify an untrusted cosignature of any length. *ret_time_s (NULL is accepted) gets its
+ * timestamp. Errors: TALLY_E_SIGNATURE (not this key's cosignature of `text`). */
 TALLY_NODISCARD enum tally_err cosignature_verify(const uint8_t public_key[SIGN_PUBLIC_BYTES],
                                                   struct bytes text, const void *cosignature,
                                                   size_t size, uint64_t *ret_time_s);

@@ -1,4 +1,4 @@
-/* export_checkpoint - the checkpoint of a directory that holds a log. Thread-safe. */
+/* export_checkpoint - Reads the checkpoint of an exported log directory. Thread-safe. */
 #ifndef NOTE_EXPORT_CHECKPOINT_H
 #define NOTE_EXPORT_CHECKPOINT_H
 
@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "note/checkpoint.h"
 
-/* A signed checkpoint, taken apart. No signature is verified here. */
+/* A parsed signed checkpoint. Its signatures have not been verified. */
 struct export_checkpoint {
     struct bytes note;
     struct checkpoint checkpoint; /* borrows from the note */

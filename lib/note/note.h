@@ -1,6 +1,7 @@
-/* note/note - signed notes (C2SP signed-note): text, blank line, signature lines.
+/* note/note - Parses, verifies and writes signed notes (C2SP signed-note).
  *
- * A parsed note borrows from the bytes it was parsed from. Nothing allocates; thread-safe. */
+ * A note consists of a text, a blank line and signature lines. A parsed note borrows from its
+ * input. Nothing allocates; thread-safe. */
 #ifndef NOTE_NOTE_H
 #define NOTE_NOTE_H
 
@@ -35,7 +36,7 @@ struct note {
 TALLY_NODISCARD enum tally_err note_parse(const void *data, size_t size, struct note *ret_note,
                                           struct tally_diag *diag);
 
-/* Is this line by the key with this name and id? (Not yet: is it valid.) */
+/* Does the line have this key's name and id? The signature is not verified. */
 bool note_line_by(const struct note_line *line, const struct vkey *vkey);
 
 /* Decode the signature, without its key id, into `ret_signature` if it has exactly `size`

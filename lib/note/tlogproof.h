@@ -1,8 +1,8 @@
-/* note/tlogproof - proof files (C2SP tlog-proof): `c2sp.org/tlog-proof@v1`.
+/* note/tlogproof - Parses and writes proof files (C2SP `c2sp.org/tlog-proof@v1`).
  *
- * A proof file carries a leaf's index, its inclusion path, the signed checkpoint and, as
- * `extra`, bytes that nothing here vouches for. A parsed proof borrows from the file.
- * Nothing allocates; thread-safe. */
+ * A proof file contains a leaf's index, its inclusion path, the signed checkpoint, and `extra`
+ * data that this module does not authenticate. A parsed proof borrows from the file. Nothing
+ * allocates; thread-safe. */
 #ifndef NOTE_TLOGPROOF_H
 #define NOTE_TLOGPROOF_H
 
@@ -34,7 +34,7 @@ size_t tlogproof_extra_size(const struct tlogproof *proof);
 /* Decode the extra data into `ret_extra`, which has room for tlogproof_extra_size(). */
 void tlogproof_extra(const struct tlogproof *proof, void *ret_extra);
 
-/* Bytes of the file that tlogproof_put() writes, never too small. */
+/* Return an upper bound on the size of the file that tlogproof_put() writes. */
 size_t tlogproof_size_max(size_t extra_size, size_t hashes_count, size_t checkpoint_size);
 /* Write a file. `extra` (raw bytes) of size 0 leaves its line out; `checkpoint` is a signed
  * note; hashes_count <= TALLY_PROOF_HASHES_MAX and index < 2^63 are asserted. */

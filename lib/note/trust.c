@@ -1,4 +1,4 @@
-/* What a trust file means. Reading one is in trust_parse.c, writing in trust_put.c. */
+/* Evaluates trust files. trust_parse.c reads them, and trust_put.c writes them. */
 #include "note/trust.h"
 
 #include "base/assert.h"

@@ -1,13 +1,12 @@
-/* note/trust - the trust file: which checkpoints a verifier believes.
+/* note/trust - The trust file, which defines the checkpoints that a verifier accepts.
  *
- * A trust file is a C2SP tlog-policy (`log`, `witness`, `group`, `quorum` lines) with
- * comment lines of ours that begin with `# tally `: ledger id, Config version, root keys,
- * last verified checkpoint, expiry. docs/formats.md has the text. All log keys belong to
- * one log: they have the same name, the origin.
+ * A trust file is a C2SP tlog-policy (`log`, `witness`, `group` and `quorum` lines), extended
+ * by comment lines that begin with `# tally `: the ledger id, the Config version, the root
+ * keys, the last verified checkpoint and an expiry. docs/formats.md defines the format. All log
+ * keys belong to one log and have its origin as their name.
  *
- * What only others need is read over: URLs, comments, logs with keys of an unknown type.
- * A struct trust is big (some 35 KiB) and holds no pointers: put it where it fits.
- * Nothing allocates; thread-safe. */
+ * The parser ignores URLs, other comments, and log keys of unknown types. A struct trust is
+ * large (about 35 KiB) and contains no pointers. Nothing allocates; thread-safe. */
 #ifndef NOTE_TRUST_H
 #define NOTE_TRUST_H
 
@@ -31,12 +30,12 @@ enum {
 
 struct trust_log {
     struct vkey key; /* VKEY_ED25519 */
-    uint32_t line;   /* of the file that it was parsed from, from 1; here and below */
+    uint32_t line;   /* the source line, counted from 1; likewise below */
 };
 
 struct trust_witness {
     char name[LIMIT_KEY_NAME_SIZE + 1]; /* in this file only; not the key's name */
-    struct vkey key; /* VKEY_COSIGNATURE; of another type it never counts as having signed */
+    struct vkey key; /* VKEY_COSIGNATURE; a key of another type never counts */
     uint32_t line;
 };
 
@@ -50,7 +49,7 @@ struct trust_group {
     uint32_t line;
 };
 
-/* The key that a member shows in TLS. */
+/* A member's TLS public key. */
 struct trust_tls {
     char name[LIMIT_NAME_SIZE + 1]; /* of the member */
     uint8_t key[SIGN_PUBLIC_BYTES]; /* Ed25519 */
@@ -87,7 +86,7 @@ struct trust_checkpoint {
     uint32_t log;                          /* the first of trust->logs that signed it, or
                                               TRUST_LOGS_MAX: trust_check_later() */
     uint32_t witnesses;                    /* set of the witnesses that cosigned it */
-    uint64_t times_s[TRUST_WITNESSES_MAX]; /* when, of each one in the set */
+    uint64_t times_s[TRUST_WITNESSES_MAX]; /* the cosignature time of each witness in the set */
 };
 
 /* Parse a trust file. All faults of the file are looked for; the diag lists them as
@@ -104,47 +103,48 @@ TALLY_NODISCARD enum tally_err trust_parse(const void *data, size_t size,
  * quorum. The struct must be one that trust_parse() could return (see trust_valid()), with
  * keys of known types only. */
 void trust_put(struct bytes_writer *writer, const struct trust *trust);
-/* Are the cross references of a struct made by hand in order? (Names are not looked at:
- * trust_parse() of the text does that.) */
+/* Are the cross references of a manually built struct valid? Names are not checked;
+ * trust_parse() does that. */
 bool trust_valid(const struct trust *trust);
 
-/* A member of a ledger, as far as its trust file goes; borrows. */
+/* The parts of a member that a trust file needs. The pointers are borrowed. */
 struct trust_member {
     const char *name;                    /* path segment */
     const uint8_t *log_key, *cosign_key; /* Ed25519 public keys */
-    bool voter;                          /* only those are witnesses */
+    bool voter;                          /* only voters are witnesses */
 };
-/* Write the trust file of a ledger: a `log` line for its one log key or (NULL) for that of
- * every member, a `witness` line for every voter, and `policy`, which may hold `group` and
- * `quorum` lines and nothing else: it must not bring in keys of its own. The text may still be
- * one that trust_parse() refuses.
- *   origin  of the ledger
- *   writer  with room for TRUST_TEXT_MAX bytes
- * TALLY_E_MALFORMED: the policy is too long or has another line; a name makes no key. */
+/* Write a ledger's trust file. It has a `log` line for `log_key` (or, if that is NULL, for each
+ * member's log key), a `witness` line for each voter, and `policy`. The policy may contain only
+ * `group` and `quorum` lines, so that it cannot add keys. `writer` needs space for
+ * TRUST_TEXT_MAX bytes. trust_parse() may still reject the result. Errors: TALLY_E_MALFORMED
+ * (the policy is too long or has other lines, or a key name is invalid). */
 TALLY_NODISCARD enum tally_err trust_put_members(struct bytes_writer *writer,
                                                  const char *origin, const uint8_t *log_key,
                                                  const struct trust_member *members,
                                                  uint32_t members_count, const char *policy,
                                                  struct tally_diag *diag);
 
-/* An old trust file, and what its ledger says of itself today. */
+/* The input of trust_update(): an existing trust file and the ledger's current membership. */
 struct trust_update {
-    struct bytes text;       /* the file, as ... */
-    const struct trust *old; /* ... trust_parse() read it; with its ledger id */
-    const struct trust *now; /* logs, voters (as witnesses) and `# tally` lines of today */
-    uint32_t stolen_keys;    /* that a group of all voters is to tolerate ... */
-    bool stolen_keys_asked;  /* ... because somebody says so now; else by genesis: a group that
-                                asked for another number then goes on to do so */
+    struct bytes text;       /* the existing file */
+    const struct trust *old; /* its parsed form, which has a ledger id */
+    const struct trust *now; /* the current logs, voters and `# tally` lines */
+    uint32_t stolen_keys;    /* compromised keys that a group of all voters must tolerate */
+    /* True if the user gave that number; false if it comes from the genesis, in which case a
+     * group that tolerated a different number keeps it. */
+    bool stolen_keys_asked;
 };
-/* Write the file anew with today's members. The other lines stay: comments, URLs, groups,
- * witnesses from outside. A group of all voters has all of today's; another one loses who left.
- *   TALLY_E_INVALID    somebody has to decide: a group or the quorum needs who left, or the
- *                      voters cannot tolerate so many stolen keys; the diag names the line
- *   TALLY_E_TOO_LARGE  the writer has no room */
+/* Rewrite the file for the current members, keeping comments, URLs, groups and external
+ * witnesses. A group of all voters gets all current voters; any other group loses the members
+ * that have left.
+ *   TALLY_E_INVALID    the user must decide: a group or the quorum needs a member that has
+ *                      left, or the voters cannot tolerate that many compromised keys; the diag
+ *                      names the line
+ *   TALLY_E_TOO_LARGE  the writer is full */
 TALLY_NODISCARD enum tally_err trust_update(const struct trust_update *update,
                                             struct bytes_writer *writer,
                                             struct tally_diag *diag);
-/* Is it the cosignature key of a member of the trust file's ledger, by its name? */
+/* Is this, by its name, the cosignature key of a member of the trust file's ledger? */
 bool trust_is_member(const struct trust *trust, const struct vkey *key);
 
 /* The name that every log key has. */
@@ -155,27 +155,28 @@ bool trust_satisfied(const struct trust *trust, uint32_t witnesses);
 
 /* The smallest number of witnesses that any two satisfying sets have in common. */
 uint32_t trust_overlap(const struct trust *trust);
-/* How many stolen node keys f leave every two quorums with an honest one in common:
- * trust_overlap() - 1, and not below 0. For k of n that is k >= floor((n + f) / 2) + 1. */
+/* Return the number f of compromised node keys for which any two quorums still share an honest
+ * witness: trust_overlap() - 1, and at least 0. For k of n witnesses, that requires k >=
+ * floor((n + f) / 2) + 1. */
 uint32_t trust_tolerates(const struct trust *trust);
 
-/* Check a signed checkpoint against the trust file: its origin, the signature of at least
- * one log key, all cosignatures of known witnesses, and the quorum. Lines by unknown keys
- * are ignored; one bad line by a known key rejects the note. Times and expiry are for the
- * caller to judge: there is no clock here.
+/* Verify a signed checkpoint against the trust file: its origin, the signature of at least one
+ * log key, all cosignatures of known witnesses, and the quorum. Lines by unknown keys are
+ * ignored, and one invalid line by a known key rejects the note. This module has no clock, so
+ * the caller must check times and expiry.
  *
- *   TALLY_OK              believe it
+ *   TALLY_OK              the checkpoint is trusted
  *   TALLY_E_MALFORMED     not a note, not a checkpoint, or too large
  *   TALLY_E_WRONG_LEDGER  a checkpoint of another log
  *   TALLY_E_SIGNATURE     no known log key signed it, or a known key's line does not verify
- *   TALLY_E_QUORUM        signed, and too few witnesses. *ret_found is written in this case
- *                         too, so that a caller can say who is missing or wait for more */
+ *   TALLY_E_QUORUM        too few witnesses cosigned; *ret_found is still written, so that the
+ *                         caller can report the missing ones or wait for more */
 TALLY_NODISCARD enum tally_err trust_check_checkpoint(const struct trust *trust,
                                                       const void *note, size_t note_size,
                                                       struct trust_checkpoint *ret_found,
                                                       struct tally_diag *diag);
-/* The same for a checkpoint of later, whose log key may be that of a member who is new: the
- * word of the witnesses is enough. */
+/* The same for a checkpoint newer than the trust file, whose log key may belong to a new
+ * member. A quorum of witnesses is sufficient. */
 TALLY_NODISCARD enum tally_err trust_check_later(const struct trust *trust, const void *note,
                                                  size_t note_size,
                                                  struct trust_checkpoint *ret_found,

@@ -1,5 +1,5 @@
-/* Reading a trust file. A fault is noted with its line and the reading goes on, so that
- * one run names all faults of a file. */
+/* Parses trust files. Parsing continues after an error, so that one run reports all errors with
+ * their lines. */
 #include "base/assert.h"
 #include "base/base64.h"
 #include "base/decimal.h"

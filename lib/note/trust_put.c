@@ -262,8 +262,9 @@ static void put_new_voters(const struct updating *updating)
     }
 }
 
-/* How many of today's voters are as good as `k` of the `n` of then. What the ledger's own rule
- * gave then it gives now; another number goes on to tolerate as many stolen keys as it did. */
+/* Convert a threshold of `k` of `n` old voters to the current voters. A threshold that followed
+ * the ledger's formula follows it again; any other keeps tolerating the same number of
+ * compromised keys. */
 static int threshold_now(const struct updating *updating, int k, int n)
 {
     const struct trust_update *update = updating->update;
@@ -366,7 +367,7 @@ static enum tally_err put_group(const struct updating *updating,
     return err;
 }
 
-/* Is it one of our lines, which are written anew? Their form was checked before. */
+/* Is this a `# tally` line that the update regenerates? Its form has already been checked. */
 static bool is_rule(struct bytes line)
 {
     static const char *const words[] = {" ledger ",     " config ",  " root ",

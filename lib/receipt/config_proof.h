@@ -1,7 +1,7 @@
-/* config_proof - a change of the members, proven to who knows those of before.
+/* config_proof - Verifies a membership change using a trust file for the previous members.
  *
- * The proof is a receipt of the new Config's record, under a checkpoint that the members before
- * it signed. Every member keeps one for each change. Thread-safe. */
+ * The proof is a receipt for the new Config's record, under a checkpoint that the previous
+ * members signed. Every member keeps one for each change. Thread-safe. */
 #ifndef RECEIPT_CONFIG_PROOF_H
 #define RECEIPT_CONFIG_PROOF_H
 
@@ -12,10 +12,10 @@
 #include "event/ledger_config.h"
 #include "note/trust.h"
 
-/* Decode the Config that it proves to who has this trust file. Whether it is the next one is
- * for the caller to see. *ret_encoded lives in the arena.
- * Errors: TALLY_E_QUORUM (too few of those that are known signed), TALLY_E_SIGNATURE,
- * TALLY_E_PROOF, TALLY_E_WRONG_LEDGER, TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+/* Verify the proof against `known` and decode its Config. The caller must check that it is the
+ * next version. *ret_encoded lives in the arena. Errors: TALLY_E_QUORUM (too few known keys
+ * signed), TALLY_E_SIGNATURE, TALLY_E_PROOF, TALLY_E_WRONG_LEDGER, TALLY_E_MALFORMED,
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err config_proof_check(const struct trust *known, struct bytes proof,
                                                   struct arena *arena,
                                                   struct bytes *ret_encoded,

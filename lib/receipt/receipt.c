@@ -21,7 +21,7 @@ enum { ARENA_SIZE_MAX = 8 * 1024 * 1024 };
 struct receipt_judge {
     struct trust trust;
     struct trust_checkpoint found; /* of the newest note ... */
-    struct buffer *note;           /* ... that is believed; or NULL */
+    struct buffer *note;           /* ... that was verified, or NULL */
     /* Key, message and signature that verified last, hashed; for each signer of an event. */
     struct tally_hash signatures[LIMIT_GENESIS_SIGNERS];
 };

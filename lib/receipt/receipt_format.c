@@ -1,4 +1,4 @@
-/* Receipts, made by nodes. */
+/* Formats the receipts that nodes issue. */
 #include "base/assert.h"
 #include "note/tlogproof.h"
 #include "receipt/receipt.h"

@@ -1,6 +1,6 @@
-/* trust_file - the trust file of a ledger, from what the ledger says of itself.
+/* trust_file - Builds a ledger's trust file from its membership configuration.
  *
- * Thread-safe; nothing is kept. */
+ * Thread-safe: no shared state. */
 #ifndef RECEIPT_TRUST_FILE_H
 #define RECEIPT_TRUST_FILE_H
 
@@ -11,18 +11,18 @@
 #include "event/ledger_config.h"
 #include "note/trust.h"
 
-/* The `group` and `quorum` lines that any k of the voters satisfy, k = floor((n + f) / 2) + 1:
- * every two quorums then have a member in common that is none of f thieves. f = 0 is a
- * majority. TALLY_E_INVALID  f is not below the number of voters */
+/* Write the `group` and `quorum` lines that any k of the n voters satisfy, where k = floor((n +
+ * f) / 2) + 1 and f is the number of compromised keys. Any two quorums then share an
+ * uncompromised member; f = 0 gives a majority. Errors: TALLY_E_INVALID (f is not below n). */
 TALLY_NODISCARD enum tally_err trust_file_policy(const struct ledger_config *config,
                                                  uint32_t stolen_keys,
                                                  char ret_policy[LEDGER_PUBLICATION_SIZE],
                                                  struct tally_diag *diag);
 
-/* Whom to believe in the ledger `name`: every member's log key and cosignature key, under
- * `policy` (lines as above; config->policy is the one of publication). Root keys, a checkpoint
- * and an expiry are for the caller to add.
- *   TALLY_E_MALFORMED  the policy does not parse, or names nobody's member */
+/* Build the trust file of the ledger `name` from the members' log and cosignature keys and
+ * `policy` (lines as above; config->publication is the policy for publication). The caller adds
+ * root keys, a checkpoint and an expiry. Errors: TALLY_E_MALFORMED (the policy does not parse,
+ * or names an unknown member). */
 TALLY_NODISCARD enum tally_err trust_file_make(const char *name,
                                                const struct tally_hash *ledger_id,
                                                const struct ledger_config *config,

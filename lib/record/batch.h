@@ -1,7 +1,7 @@
-/* batch - events that were signed together (docs/formats.md, "Signatures").
+/* batch - Encodes, decodes and verifies batches, which are events signed together.
  *
- * One check, without any state, that ingress, the verify pool and apply share. Thread-safe; a
- * struct batch borrows from its arena and from the bytes it was decoded from. */
+ * Ingress, the verify pool and apply share this stateless check. See docs/formats.md,
+ * "Signatures". Thread-safe; a struct batch borrows from its arena and from its encoding. */
 #ifndef RECORD_BATCH_H
 #define RECORD_BATCH_H
 
@@ -37,8 +37,7 @@ enum { BATCH_MESSAGE_BYTES = 14 + 32 + 1 + 8 + 32 };
 void batch_message(const struct tally_hash *ledger_id, uint8_t meaning, uint64_t events_count,
                    const struct tally_hash *root, uint8_t ret_message[BATCH_MESSAGE_BYTES]);
 
-/* Why a batch is not what it claims. The values are those of VoidReason in proto/ledger.proto.
- */
+/* Why a batch is invalid. The values are those of VoidReason in proto/ledger.proto. */
 enum batch_fault {
     BATCH_FAULT_NONE = 0,
     BATCH_FAULT_MALFORMED = 2,
@@ -57,15 +56,16 @@ TALLY_NODISCARD enum tally_err batch_split(struct bytes bytes, struct arena *are
                                            uint32_t *ret_signers_count,
                                            struct tally_diag *diag);
 
-/* Decode and check a batch but for its signatures: every event (event_decode), the ledger id,
- * and that all events require exactly the signers that it has. TALLY_E_WRONG_LEDGER  an event
- * was made for another ledger TALLY_E_SIGNERS       the signers are not the required ones
- *   TALLY_E_MALFORMED, TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY */
+/* Decode a batch and check everything except its signatures: each event (event_decode), the
+ * ledger id, and that every event requires exactly the batch's signers. Errors:
+ * TALLY_E_WRONG_LEDGER (an event is for another ledger), TALLY_E_SIGNERS (the signers are not
+ * the required ones), TALLY_E_MALFORMED, TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err batch_decode(struct bytes bytes,
                                             const struct tally_hash *ledger_id,
                                             struct arena *arena, struct batch *ret_batch,
                                             struct tally_diag *diag);
-/* The second half of it, for a batch that was split: its events, whose hashes are known. */
+/* The second half of batch_decode(), for a batch that was split and whose event hashes are
+ * known. */
 TALLY_NODISCARD enum tally_err batch_decode_events(
     struct batch *batch, const struct bytes *encoded, const struct tally_hash *hashes,
     const struct tally_hash *ledger_id, struct arena *arena, struct tally_diag *diag);
@@ -73,17 +73,16 @@ TALLY_NODISCARD enum tally_err batch_decode_events(
 TALLY_NODISCARD enum tally_err batch_verify(const struct batch *batch,
                                             const struct tally_hash *ledger_id,
                                             struct tally_diag *diag);
-/* Both. */
+/* Call batch_decode() and then batch_verify(). */
 TALLY_NODISCARD enum tally_err batch_check(struct bytes bytes,
                                            const struct tally_hash *ledger_id,
                                            struct arena *arena, struct batch *ret_batch,
                                            struct tally_diag *diag);
-/* The batch of this event alone as it would be if all had signed whom it requires, but without
- * their signatures and public keys: for who asks what would become of it.
- *   signers  room for LIMIT_GENESIS_SIGNERS */
+/* Build a one-event batch for a dry run, as if all required signers had signed. It has no
+ * signatures or public keys. `signers` must hold LIMIT_GENESIS_SIGNERS elements. */
 void batch_if_signed(const struct event *event, struct batch_signer *signers,
                      struct batch *ret_batch);
-/* The fault behind an error of batch_decode, batch_verify or event_decode. */
+/* Map an error of batch_decode(), batch_verify() or event_decode() to a fault. */
 enum batch_fault batch_fault(enum tally_err err);
 
 /* Sign events that form a batch: fills key, key id, meaning and signature. */

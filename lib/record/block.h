@@ -1,6 +1,7 @@
-/* block - one entry of the Raft log: a fixed header and a body (docs/formats.md, "Blocks").
+/* block - Encodes and verifies blocks, the entries of the Raft log.
  *
- * Thread-safe: no shared state. */
+ * A block is a fixed-size header and a body (docs/formats.md, "Blocks"). Thread-safe: no shared
+ * state. */
 #ifndef RECORD_BLOCK_H
 #define RECORD_BLOCK_H
 
@@ -50,7 +51,7 @@ TALLY_NODISCARD enum tally_err block_header_decode(struct bytes block,
 void block_hash(const struct block_header *header, struct tally_hash *ret_hash);
 /* Sign "tally/block/v1\n" || the first 100 header bytes. */
 void block_sign(struct block_header *header, const struct sign_key *peer_key);
-/* Is the body the one of the header, and the header signed by this peer key?
+/* Verify the body against the header's hash, and the header's signature against this peer key.
  * Errors: TALLY_E_CORRUPT (body), TALLY_E_SIGNATURE. */
 TALLY_NODISCARD enum tally_err block_verify(struct bytes block,
                                             const struct block_header *header,

@@ -1,18 +1,18 @@
-/* body - the batches of an EVENTS block, decoded and checked together: side by side that is
- * faster than one after the other.
+/* body - Decodes and verifies all batches of an EVENTS block together.
  *
- * Thread-safe; a struct body borrows from its arena and from the bytes it was decoded from. */
+ * This is faster than processing them one by one. Thread-safe; a struct body borrows from its
+ * arena and from its encoding. */
 #ifndef RECORD_BODY_H
 #define RECORD_BODY_H
 
 #include "record/batch.h"
 
 struct body_part {
-    /* Encoded, whatever is wrong with them. A part that was found need not have them. */
+    /* The encoded events, even if they are invalid. A part from body_find may lack them. */
     const struct bytes *events;
     uint32_t events_count;
     enum batch_fault fault;
-    struct batch batch; /* fault NONE */
+    struct batch batch; /* valid if `fault` is BATCH_FAULT_NONE */
 };
 
 struct body {
@@ -20,11 +20,11 @@ struct body {
     uint32_t parts_count, events_count;
 };
 
-/* The part of exactly these bytes if it was decoded before, for the same ledger; or NULL. */
+/* Return the cached part for an identical batch of the same ledger, or NULL. */
 typedef const struct body_part *body_find(void *context, struct bytes batch);
 
-/* Decode each batch as batch_decode does. What is wrong with one is its fault; the diag says it
- * of the last such one. `find` may be NULL. Errors: TALLY_E_MALFORMED, TALLY_E_TOO_LARGE (the
+/* Decode each batch as batch_decode() does. An invalid batch gets a `fault`, and the diag
+ * describes the last one. `find` may be NULL. Errors: TALLY_E_MALFORMED, TALLY_E_TOO_LARGE (the
  * body as a whole), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err body_decode(struct bytes bytes, body_find *find, void *context,
                                            const struct tally_hash *ledger_id,

@@ -1,7 +1,8 @@
-/* genesis - how a ledger begins: a file that every root key signs (docs/formats.md, "Genesis").
+/* genesis - Creates, signs and seals the genesis file from which a ledger starts.
  *
- * The genesis event carries 32 zero bytes as ledger id. Sealed, it becomes record 0, whose leaf
- * hash is the ledger id. Thread-safe: no shared state. */
+ * Every root key must sign the file (docs/formats.md, "Genesis"). The genesis event has 32 zero
+ * bytes as its ledger id. Sealing turns it into record 0, whose leaf hash is the ledger id.
+ * Thread-safe: no shared state. */
 #ifndef RECORD_GENESIS_H
 #define RECORD_GENESIS_H
 
@@ -34,7 +35,7 @@ struct genesis_spec {
     const struct event_principal *principals; /* any order, each id once; roles in any order */
 };
 
-/* A genesis file: perhaps not signed by everyone yet. Borrows from the arena. */
+/* A decoded genesis file, which may still lack signatures. It borrows from the arena. */
 struct genesis {
     uint64_t time_ms;
     struct bytes event_bytes;
@@ -61,7 +62,8 @@ TALLY_NODISCARD enum tally_err genesis_sign(const struct genesis *genesis,
                                             const struct sign_key *root_key,
                                             struct arena *arena, struct bytes *ret_file,
                                             struct tally_diag *diag);
-/* Which root keys have not signed: places in event.genesis.root_keys. Returns how many. */
+/* List the root keys that have not signed, as indexes into event.genesis.root_keys, and return
+ * their number. */
 uint32_t genesis_missing(const struct genesis *genesis,
                          uint32_t ret_missing[LIMIT_GENESIS_SIGNERS]);
 /* The genesis record of a file that every root key signed, its ledger id, and block 1 that
@@ -71,9 +73,9 @@ TALLY_NODISCARD enum tally_err genesis_seal(const struct genesis *genesis, struc
                                             struct bytes *ret_record,
                                             struct tally_hash *ret_ledger_id,
                                             struct bytes *ret_block, struct tally_diag *diag);
-/* The file that was sealed to this record, whose event was decoded: genesis_decode and
- * genesis_seal of it check a record 0 that somebody else sealed. Data is NULL without memory.
- */
+/* Reconstruct the genesis file from record 0 and its decoded event. Passing the result to
+ * genesis_decode() and genesis_seal() verifies a record 0 that was sealed elsewhere. `data` is
+ * NULL if out of memory. */
 struct bytes genesis_unseal(const struct record *record, const struct event *event,
                             struct arena *arena);
 /* `<name>/<first 32 hex digits of the ledger id>`: the origin of every checkpoint. */

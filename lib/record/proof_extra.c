@@ -9,7 +9,7 @@
 
 /* ---- entries ---- */
 
-/* Most keys are a letter and a hash or a path, and many speak of the same thing. */
+/* Most keys are one type byte and a hash or a path, and many share the same hash. */
 enum { NAME_SIZE = 32 };
 
 static bool same_name(struct bytes a, struct bytes b)

@@ -1,5 +1,7 @@
-/* proof_extra - what a proof file carries beside the hashes: the leaf, and what its signatures
- * need to be checked (ProofExtra in proto/ledger.proto). Thread-safe. */
+/* proof_extra - Encodes and decodes the `extra` data of a proof file.
+ *
+ * It holds the leaf and the data needed to verify the leaf's signatures (ProofExtra in
+ * proto/ledger.proto). Thread-safe. */
 #ifndef RECORD_PROOF_EXTRA_H
 #define RECORD_PROOF_EXTRA_H
 
@@ -20,9 +22,9 @@ enum {
 };
 _Static_assert(1 << PROOF_EXTRA_PATH_MAX >= LIMIT_BLOCK_EVENTS, "the longest batch path");
 
-/* An entry of the ledger's state, as governance/state/shown.h shows it. */
+/* A state entry in a status proof (see governance/state/shown.h). */
 struct shown_entry {
-    struct bytes key, part; /* part.data NULL: there is none */
+    struct bytes key, part; /* part.data is NULL if the entry does not exist */
 };
 
 struct proof_extra {
@@ -30,7 +32,7 @@ struct proof_extra {
     uint32_t public_keys_count, batch_path_count;
     const uint8_t (*public_keys)[SIGN_PUBLIC_BYTES]; /* in the order of the leaf's signers */
     const struct tally_hash *batch_path;             /* from the event to the batch root */
-    /* With a StateRoot: entries as of this record, and that they are in its map. */
+    /* For a StateRoot record: state entries as of that record, and their state tree proof. */
     const struct shown_entry *shown;
     uint32_t shown_count;
     struct bytes map_proof; /* map/map_proof.h */

@@ -1,7 +1,7 @@
-/* record - the leaves of the ledger's tree (docs/formats.md, "Records").
+/* record - Encodes and decodes records, the leaves of the ledger's Merkle tree.
  *
- * Encoded records are canonical protobuf of at most LIMIT_RECORD_SIZE bytes. Structs borrow
- * from the arena or the bytes they were decoded from. Thread-safe. */
+ * An encoded record is canonical protobuf of at most LIMIT_RECORD_SIZE bytes (docs/formats.md,
+ * "Records"). Structs borrow from the arena or from their encoding. Thread-safe. */
 #ifndef RECORD_RECORD_H
 #define RECORD_RECORD_H
 
@@ -46,12 +46,12 @@ struct record {
     enum record_kind kind;
     union {
         struct {
-            struct bytes event; /* as it was signed, or cut */
+            struct bytes event; /* as signed, or truncated */
             struct record_signer signers[LIMIT_GENESIS_SIGNERS];
             uint32_t signers_count;
             struct record_decision decision;
-            bool cut;                     /* denied, and cut to LIMIT_DENIED_LEAF_SIZE ... */
-            struct tally_hash event_hash; /* ... its hash before */
+            bool cut;                     /* denied, and truncated to LIMIT_DENIED_LEAF_SIZE */
+            struct tally_hash event_hash; /* the hash before truncation */
         } event;
         struct {
             uint64_t covers;
@@ -72,17 +72,17 @@ struct record {
     };
 };
 
-/* Encode into the arena. An event record that is denied and larger than LIMIT_DENIED_LEAF_SIZE
- * is cut. The data is NULL without memory; anything a committed block can hold fits
- * LIMIT_RECORD_SIZE. */
+/* Encode into the arena. A denied event's record is truncated if it exceeds
+ * LIMIT_DENIED_LEAF_SIZE. Anything that a committed block can hold fits LIMIT_RECORD_SIZE.
+ * `data` is NULL if out of memory. */
 struct bytes record_encode(const struct record *record, struct arena *arena);
 /* Decode and check the form; the event inside is not decoded (record_event does).
  * Errors: TALLY_E_MALFORMED, TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err record_decode(struct bytes bytes, struct arena *arena,
                                              struct record *ret_record,
                                              struct tally_diag *diag);
-/* Decode the event of an event record, cut or whole; its hash is the whole event's. Errors: as
- * event_decode; TALLY_E_INVALID: the record is of another kind. */
+/* Decode the event in an event record. If it was truncated, its hash is still that of the whole
+ * event. Errors: as event_decode(), and TALLY_E_INVALID for another kind of record. */
 TALLY_NODISCARD enum tally_err record_event(const struct record *record, struct arena *arena,
                                             struct event *ret_event, struct tally_diag *diag);
 const char *record_kind_name(enum record_kind kind); /* "event"; "?" if unknown */

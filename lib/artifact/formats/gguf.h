@@ -1,7 +1,8 @@
-/* gguf - what the header of a GGUF file says, the format of llama.cpp; no weight is read.
+/* gguf - Parses the header of a GGUF file (llama.cpp's format) without reading weights.
  *
- * Magic, version, counts, pairs of a key and a value, one entry for each tensor, the data.
- * Versions 1 to 3, in either order of bytes. Thread-safe: no shared state. */
+ * A file consists of a magic number, a version, counts, key-value pairs, one entry per tensor,
+ * and the data. Versions 1 to 3 are supported, in both byte orders. Thread-safe: no shared
+ * state. */
 #ifndef ARTIFACT_GGUF_H
 #define ARTIFACT_GGUF_H
 
@@ -14,17 +15,17 @@
 enum { GGUF_TEXT_SIZE = 128 };
 
 struct gguf_view {
-    char type[GGUF_TEXT_SIZE];         /* general.type: model, adapter, ...; "" if unsaid */
+    char type[GGUF_TEXT_SIZE];         /* general.type: model, adapter, ...; "" if absent */
     char architecture[GGUF_TEXT_SIZE]; /* general.architecture */
     uint64_t tensors, parameters;
     uint64_t data_at; /* offset of the data section in the file */
-    bool quantised;   /* some tensor has numbers of less than 16 bits */
+    bool quantised;   /* some tensor has elements of fewer than 16 bits */
 };
 
-/* Does a file begin as one? `start` has 4 bytes. */
+/* Are these 4 bytes the GGUF magic number? */
 bool gguf_magic(const uint8_t *start);
-/* Read the `size` bytes behind an open descriptor. Errors: TALLY_E_MALFORMED, with the reason
- * in the diag; also when the file ends before its tensors do. */
+/* Parse the header of an open file of `size` bytes. Errors: TALLY_E_MALFORMED, with the reason
+ * in the diag; this includes a file that ends before its tensors do. */
 TALLY_NODISCARD enum tally_err gguf_read(int fd, uint64_t size, struct gguf_view *ret_view,
                                          struct tally_diag *diag);
 /* As gguf_read(), and report each tensor to `visitor`, which may be NULL. With a visitor, a

@@ -1,4 +1,4 @@
-/* Opcodes and what they do to the stack: the list of Python's pickletools. */
+/* The opcodes and their stack effects follow Python's pickletools. */
 #include "artifact/formats/pickle_walk.h"
 
 #include <string.h>

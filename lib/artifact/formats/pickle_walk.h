@@ -1,8 +1,8 @@
-/* pickle_walk - does a file read as a pickle that fetches and calls functions?
+/* pickle_walk - Detects pickles that import and call functions, by scanning their opcodes.
  *
- * A pickle is a program for a machine with a stack; protocols 0 and 1 have no mark at their
- * start, and data of any size may stand before the first call. So the file is read as that
- * machine reads it, until something is called or it is no pickle. Nothing is carried out.
+ * A pickle is a program for a stack machine. Protocols 0 and 1 have no magic number, and any
+ * amount of data may precede the first call. The file is therefore parsed as that machine would
+ * parse it, until a call is found or the file proves not to be a pickle. Nothing is executed.
  * Thread-safe: no shared state. */
 #ifndef ARTIFACT_PICKLE_WALK_H
 #define ARTIFACT_PICKLE_WALK_H
@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Of the `size` bytes behind an open descriptor. What cannot be read is none. */
+/* Scan an open file of `size` bytes. A file that cannot be read gives false. */
 bool pickle_walk_calls(int fd, uint64_t size);
 
 #endif

@@ -1,5 +1,5 @@
-/* The rules are those of the format's reference reader; what it lets pass and what still means
- * that another program wrote the file is an oddity. */
+/* The validation rules are those of the format's reference reader. An oddity is something that
+ * it accepts but that shows that another program wrote the file. */
 #include "artifact/formats/safetensors.h"
 
 #include <stdbool.h>

@@ -1,9 +1,9 @@
-/* safetensors - what the header of a .safetensors file says; no weight is read.
+/* safetensors - Parses and validates a .safetensors header without reading weights.
  *
- * The file: u64 size of the header (little-endian), the header (a JSON object, one member per
- * tensor, and `__metadata__`), then the tensors' bytes. A file passes only if every program
- * that reads it sees the same tensors: names once, sizes right, and every byte behind the
- * header in exactly one tensor. Thread-safe: no shared state. */
+ * A file consists of the header size (u64, little-endian), the header (a JSON object with one
+ * member per tensor, plus `__metadata__`) and the tensor data. A file is valid only if every
+ * reader would see the same tensors: names are unique, sizes are consistent, and every byte
+ * after the header belongs to exactly one tensor. Thread-safe: no shared state. */
 #ifndef ARTIFACT_SAFETENSORS_H
 #define ARTIFACT_SAFETENSORS_H
 
@@ -16,18 +16,18 @@
 #include "base/bytes.h"
 
 enum {
-    SAFETENSORS_HEADER_MAX = 100 * 1000 * 1000, /* by the format, which has no other limit */
-    SAFETENSORS_DTYPES = 24,                    /* kinds of numbers, the unknown one included */
+    SAFETENSORS_HEADER_MAX = 100 * 1000 * 1000, /* the format's only limit */
+    SAFETENSORS_DTYPES = 24,                    /* element types, including the unknown one */
 };
 
-/* Unusual, and harmless to readers: another writer, or a changed file. */
+/* Oddities are harmless to readers, but suggest an unusual writer or a modified file. */
 enum {
     SAFETENSORS_SPACED = 1 << 0,    /* white space inside the header */
-    SAFETENSORS_PADDED = 1 << 1,    /* more than 7 spaces behind it, or others */
-    SAFETENSORS_UNALIGNED = 1 << 2, /* the first tensor's place is no multiple of 8 */
-    SAFETENSORS_UNORDERED = 1 << 3, /* tensors are not listed in the order of their bytes */
-    SAFETENSORS_FIELDS = 1 << 4,    /* a tensor has a field that the format does not know */
-    SAFETENSORS_DTYPE = 1 << 5,     /* a kind of numbers that we do not know: size unchecked */
+    SAFETENSORS_PADDED = 1 << 1,    /* padding other than up to 7 spaces */
+    SAFETENSORS_UNALIGNED = 1 << 2, /* the data is not aligned to 8 bytes */
+    SAFETENSORS_UNORDERED = 1 << 3, /* tensors are not listed in offset order */
+    SAFETENSORS_FIELDS = 1 << 4,    /* a tensor has an undefined field */
+    SAFETENSORS_DTYPE = 1 << 5,     /* an unknown dtype, whose size is not checked */
     SAFETENSORS_ODDITIES = 6,
 };
 
@@ -37,10 +37,10 @@ struct safetensors_dtype {
 };
 
 struct safetensors_pair {
-    const char *key, *value; /* UTF-8, as the file says: anything */
+    const char *key, *value; /* arbitrary UTF-8 from the file */
 };
 
-/* Texts live in the arena or for ever. */
+/* The parsed header. Strings live in the arena or are static. */
 struct safetensors_view {
     uint64_t header_size, data_size, tensors, parameters;
     const char *hollow; /* the first weight without elements; NULL: there is none */
@@ -52,20 +52,19 @@ struct safetensors_view {
     const struct safetensors_pair *metadata; /* in the order of the file */
 };
 
-/* The size of the header by the first 8 bytes of a file of `file_size` bytes.
- * Errors: TALLY_E_MALFORMED. */
+/* Get the header size from the first 8 bytes of a file of `file_size` bytes. Errors:
+ * TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err safetensors_header_size(const uint8_t *first, uint64_t file_size,
                                                        uint64_t *ret_size,
                                                        struct tally_diag *diag);
-/* A header, and how many bytes follow it. Errors: TALLY_E_MALFORMED, and what is wrong with
- * which tensor in the diag; TALLY_E_TOO_LARGE (too many tensors or pairs); TALLY_E_NO_MEMORY.
- */
+/* Parse a header that is followed by `data_size` bytes. Errors: TALLY_E_MALFORMED (the diag
+ * names the tensor and the problem), TALLY_E_TOO_LARGE (too many tensors or pairs),
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err safetensors_parse(struct bytes header, uint64_t data_size,
                                                  struct arena *arena,
                                                  struct safetensors_view *ret_view,
                                                  struct tally_diag *diag);
-/* The header of the file behind an open descriptor, read from its start. Errors: as above, and
- * TALLY_E_IO. */
+/* Read and parse the header at the start of an open file. Errors: as above, and TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err safetensors_read(int fd, struct arena *arena,
                                                 struct safetensors_view *ret_view,
                                                 struct tally_diag *diag);
@@ -76,7 +75,7 @@ TALLY_NODISCARD enum tally_err safetensors_visit(int fd, const struct tensor_vis
                                                  struct safetensors_view *ret_view,
                                                  struct tally_diag *diag);
 
-/* What is unusual about it, in words; `bit` is one of those above. */
+/* Describe one of the oddity bits above. */
 const char *safetensors_oddity(uint32_t bit);
 
 #endif

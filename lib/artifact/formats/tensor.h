@@ -1,4 +1,4 @@
-/* tensor - one tensor as the header of a safetensors or GGUF file describes it. */
+/* tensor - Describes one tensor as listed in a safetensors or GGUF header. */
 #ifndef ARTIFACT_TENSOR_H
 #define ARTIFACT_TENSOR_H
 

@@ -1,4 +1,4 @@
-/* zip - the list of what is in a zip file; nothing is unpacked.
+/* zip - Reads the central directory of a zip file without extracting anything.
  *
  * Thread-safe: no shared state. */
 #ifndef ARTIFACT_ZIP_H
@@ -17,17 +17,19 @@ struct zip {
 struct zip_entry {
     const char *name; /* `name_size` bytes, without a NUL */
     size_t name_size;
-    uint64_t size;      /* unpacked; UINT32_MAX: as much or more */
-    uint32_t method;    /* 0: not packed; 8: see inflate.h */
-    uint64_t header_at; /* its bytes stand behind that; UINT32_MAX: there or further */
+    uint64_t size;      /* uncompressed; UINT32_MAX means at least that */
+    uint32_t method;    /* 0: stored; 8: DEFLATE */
+    uint64_t header_at; /* offset of the local header; UINT32_MAX means at least that */
 };
 
-/* Read the list, which stands at the end. False: it is not there, as when the file is cut. */
+/* Read the central directory at the end of the file. Returns false if it is missing, as in a
+ * truncated file. */
 bool zip_open(int fd, uint64_t size, struct zip *ret_zip);
-void zip_close(struct zip *zip); /* also of one that is zeros */
-/* The next entry. False: there is none, or the list is damaged. */
+void zip_close(struct zip *zip); /* a zeroed struct is accepted */
+/* Get the next entry. Returns false at the end, or if the directory is damaged. */
 bool zip_next(struct zip *zip, struct zip_entry *ret_entry);
-/* Where the bytes of an entry begin, packed or not. False: that cannot be read. */
+/* Find the offset of an entry's data, compressed or not. Returns false if its header cannot be
+ * read. */
 bool zip_find(int fd, const struct zip_entry *entry, uint64_t *ret_at);
 
 #endif

@@ -113,7 +113,7 @@ static bool is_wide_json(struct bytes text)
            (memchr(text.data, '{', 4) != NULL || memchr(text.data, '[', 4) != NULL);
 }
 
-/* JSON that does not parse, or is another document, and yet speaks of these. */
+/* Does invalid or unrecognised JSON contain markers of a signed statement? */
 static bool looks_signed(struct bytes text)
 {
     static const char *const marks[] = {"\"payloadType\"", "\"dsseEnvelope\"",

@@ -1,8 +1,7 @@
-/* attest - a document about a model: what kind it is, what is signed in it, and which files it
- * names.
+/* attest - Parses an attestation: its kind, its signed content and the files that it names.
  *
- * OpenSSF Model Signing, in-toto and SLSA statements, alone or in a DSSE envelope, CycloneDX
- * and SPDX are known by their content; of other kinds only the bytes count. Thread-safe: no
+ * OpenSSF Model Signing, in-toto and SLSA statements (bare or in a DSSE envelope), CycloneDX
+ * and SPDX are recognised by content. Documents of other kinds are only hashed. Thread-safe: no
  * shared state. */
 #ifndef ARTIFACT_ATTEST_H
 #define ARTIFACT_ATTEST_H
@@ -18,7 +17,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 
-enum { ATTEST_SIZE_MAX = 128 * 1024 * 1024 }; /* what cosign takes, too */
+enum { ATTEST_SIZE_MAX = 128 * 1024 * 1024 }; /* the same limit as cosign's */
 
 /* The values of AttestationKind in event.proto. */
 enum attest_kind {
@@ -39,22 +38,23 @@ enum attest_kind {
 
 /* Texts live in the arena. */
 struct attest_view {
-    enum attest_kind kind;    /* ATTEST_UNKNOWN: the content does not tell */
-    struct tally_hash digest; /* of the document, every byte of it */
-    bool has_envelope;        /* else nothing is signed */
+    enum attest_kind kind;    /* ATTEST_UNKNOWN if the content is not recognised */
+    struct tally_hash digest; /* of the whole document */
+    bool has_envelope;        /* if false, nothing is signed */
     struct dsse_envelope envelope;
-    struct statement statement; /* predicate "" and no files: it is another document */
+    struct statement statement; /* predicate "" and no files if it is not a statement */
 };
 
-/* Read a document of at most ATTEST_SIZE_MAX bytes; any bytes are a document of a kind that the
- * content does not tell. Errors, with the reason in the diag: TALLY_E_MALFORMED (it begins as a
- * bundle, an envelope or a statement and is not one, it holds several, or a statement
- * contradicts itself), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+/* Parse a document of at most ATTEST_SIZE_MAX bytes. Unrecognised content is accepted as
+ * ATTEST_UNKNOWN. Errors, with the reason in the diag: TALLY_E_MALFORMED (an invalid bundle,
+ * envelope or statement, several of them in one document, or an inconsistent statement),
+ * TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err attest_read(struct bytes document, struct arena *arena,
                                            struct attest_view *ret_view,
                                            struct tally_diag *diag);
 
-/* "model-card"; of event.proto "ATTESTATION_KIND_MODEL_CARD". Static. */
+/* Return the short name ("model-card") or the name in event.proto
+ * ("ATTESTATION_KIND_MODEL_CARD"). Both are static. */
 const char *attest_kind_word(enum attest_kind kind);
 const char *attest_kind_name(enum attest_kind kind);
 /* ATTEST_UNKNOWN: no such word. */

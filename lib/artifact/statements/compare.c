@@ -59,7 +59,7 @@ static int compare_digests(const void *a, const void *b)
     return order_of(*x, &(*y)->digest, last_name((*y)->path));
 }
 
-/* The place of a file with these bytes: with the same last name if `name` is not "". */
+/* Find the index of a file with this digest and, unless `name` is "", the same base name. */
 static size_t find_digest(const struct beside *beside, const struct tally_hash *digest,
                           const char *name)
 {

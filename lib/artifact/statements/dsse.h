@@ -1,8 +1,8 @@
-/* dsse - DSSE envelopes (github.com/secure-systems-lab/dsse, protocol.md) and the bundles of
- * Sigstore and cosign around them, read and verified.
+/* dsse - Parses and verifies DSSE envelopes, and Sigstore and cosign bundles around them.
  *
- * A key or root of trust always comes from the caller; what a document carries is only used
- * when it leads to that. Thread-safe: no shared state. */
+ * The format is defined in github.com/secure-systems-lab/dsse, protocol.md. The trusted key or
+ * root certificate always comes from the caller; certificates in a document are used only if
+ * they lead to it. Thread-safe: no shared state. */
 #ifndef ARTIFACT_DSSE_H
 #define ARTIFACT_DSSE_H
 
@@ -21,7 +21,7 @@ enum { DSSE_SIGNATURES_MAX = 16, DSSE_SIGNATURE_SIZE_MAX = 1024, DSSE_TYPE_SIZE_
 
 struct dsse_signature {
     struct bytes bytes;
-    uint32_t certificates_count; /* that came with it; DER, the signer's first */
+    uint32_t certificates_count; /* attached certificates: DER, the signer's first */
     struct bytes certificates[PEM_CHAIN_MAX];
 };
 
@@ -32,7 +32,7 @@ struct dsse_envelope {
     struct dsse_signature signatures[DSSE_SIGNATURES_MAX];
 };
 
-/* What the caller trusts: one of the two. */
+/* The trust anchor. Exactly one of `key` and `root` is set. */
 struct dsse_trust {
     const struct pem_key *key;
     const struct pem_root *root;
@@ -41,13 +41,13 @@ struct dsse_trust {
 
 struct dsse_result {
     uint32_t verified; /* signatures that verify; at least 1 on TALLY_OK */
-    const char *kind;  /* of the key and the way it signed; static */
-    /* Each of them has a certificate that is not valid now, and nothing shows that the
-     * signature is older. */
+    const char *kind;  /* the key type and signature algorithm; static */
+    /* Every verified signature has a certificate that is not valid at `now_s`, and nothing
+     * proves when it was made. */
     bool time_unproven;
 };
 
-/* The members that the functions below look for. NULL behind the last. */
+/* The JSON members that the functions below use; NULL-terminated. */
 extern const char *const dsse_members[];
 /* Does this JSON look like an envelope or a bundle? */
 bool dsse_is(const struct json_t *root);

@@ -1,8 +1,7 @@
-/* statement - which files an in-toto statement is about, and by which digests it knows them.
+/* statement - Parses the files and digests that an in-toto statement lists.
  *
- * Model signatures (OpenSSF Model Signing, all its versions) list the files of one model; any
- * other statement has subjects, which are files or something else. Thread-safe: no shared
- * state. */
+ * A model signature (OpenSSF Model Signing, all versions) lists the files of one model. Any
+ * other statement has subjects, which need not be files. Thread-safe: no shared state. */
 #ifndef ARTIFACT_STATEMENT_H
 #define ARTIFACT_STATEMENT_H
 
@@ -18,11 +17,11 @@
 enum { STATEMENT_FILES_MAX = 1024 * 1024 };
 
 struct statement_file {
-    const char *name;      /* as it says; a "./" in front is left out; may be "" */
-    const char *algorithm; /* of its digest, as it says */
-    bool is_sha256;        /* of the whole file: `sha256` */
+    const char *name;      /* as written, without a leading "./"; may be "" */
+    const char *algorithm; /* the digest algorithm, as written */
+    bool is_sha256;        /* `sha256` holds the digest of the whole file */
     struct tally_hash sha256;
-    const struct claim *claim; /* else, of what can be compared; NULL: nothing can */
+    const struct claim *claim; /* any other digest; NULL if none can be compared */
     uint64_t size;             /* in bytes, of a file in pieces */
 };
 
@@ -32,16 +31,16 @@ struct statement {
     bool is_model;         /* a model signature: no file may be missing or left out */
     bool in_pieces;        /* its digests are of pieces of files: an empty file has none */
     uint32_t files_count;  /* at least 1 */
-    const struct statement_file *files; /* by name */
+    const struct statement_file *files; /* sorted by name */
     struct claims claims;               /* for manifest_read(), before they are compared */
     uint32_t ignored_count;
-    const char *const *ignored; /* what the signer of a model left out: paths, and all below */
+    const char *const *ignored; /* paths and subtrees that the signer excluded */
 };
 
 /* Is this the _type of a statement? */
 bool statement_is(const char *type);
-/* Errors, with the reason in the diag: TALLY_E_MALFORMED (it is no statement, or contradicts
- * itself), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+/* Parse a statement. Errors, with the reason in the diag: TALLY_E_MALFORMED (not a statement,
+ * or inconsistent), TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err statement_read(struct bytes json, struct arena *arena,
                                               struct statement *ret_statement,
                                               struct tally_diag *diag);

@@ -1,4 +1,4 @@
-/* classify - what a file of a model folder is, judged by its name and its first bytes.
+/* classify - Classifies a file of a model folder by its name and its first bytes.
  *
  * docs/artifacts.md, "Weight digests", lists the names and formats. Thread-safe: no shared
  * state. */

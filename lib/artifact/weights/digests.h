@@ -1,6 +1,6 @@
-/* digests - collects the weight digests of one artifact, and chooses those that are recorded.
+/* digests - Collects the weight digests of one artifact and chooses those to record.
  *
- * One thread. */
+ * A collection belongs to one thread. */
 #ifndef ARTIFACT_DIGESTS_H
 #define ARTIFACT_DIGESTS_H
 

@@ -1,4 +1,4 @@
-/* tensors - a table of the per-tensor digests of safetensors and GGUF files.
+/* tensors - A table of the per-tensor digests of safetensors and GGUF files.
  *
  * The table is filled while a manifest is hashed. It takes 32 bytes for each tensor.
  * docs/formats.md, "Weight digests", defines the digest of a tensor. */

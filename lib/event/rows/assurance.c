@@ -1,4 +1,4 @@
-/* Types of events: what is known of a version, and its approval. */
+/* Event types for evaluations, risk assessments, approvals, stages and aliases. */
 #include <string.h>
 
 #include "event.pb-c.h"

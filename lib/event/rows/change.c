@@ -1,4 +1,4 @@
-/* Types of events: inputs, models, and how a version comes to be. */
+/* Event types for inputs, environments, models, training runs, versions and attestations. */
 #include <string.h>
 
 #include "event.pb-c.h"

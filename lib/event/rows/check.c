@@ -1,4 +1,4 @@
-/* Messages against their rows: one walk for all payloads. */
+/* Validates a message of any payload type against its field rows. */
 #include <inttypes.h>
 #include <protobuf-c/protobuf-c.h>
 #include <stdio.h>

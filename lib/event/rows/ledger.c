@@ -1,4 +1,5 @@
-/* Types of events: the ledger itself: its beginning, members, level, root keys and policies. */
+/* Event types for the ledger itself: genesis, members, feature level, root keys and
+ * policies. */
 #include <string.h>
 
 #include "base/assert.h"

@@ -1,4 +1,4 @@
-/* Types of events: use, incidents, the end of versions, and records. */
+/* Event types for deployments, incidents, the end of a version's life, and record keeping. */
 #include <string.h>
 
 #include "event.pb-c.h"

@@ -1,7 +1,7 @@
-/* rows - how the rows of event types are written. Inside lib/event.
+/* rows - Macros for defining event types. Internal to lib/event.
  *
- * A type of event is its payload in proto/event.proto, a row for each field of that, and a row
- * of its own: EVENT_TYPE. What a row does not say is 0, so it says only what is special. */
+ * An event type consists of its payload in proto/event.proto, one row for each payload field,
+ * and one EVENT_TYPE row. Omitted members are 0, so a row lists only what is special. */
 #ifndef EVENT_ROWS_H
 #define EVENT_ROWS_H
 
@@ -10,9 +10,9 @@
 #include "event/level.h"
 #include "event/roles.h"
 
-/* Who may append it: event_type_info.roles. */
+/* The roles that may append a type (event_type_info.roles). */
 enum {
-    ANYBODY = 1 << ROLE_NONE, /* whatever roles they have; the type's own rules say who */
+    ANYBODY = 1 << ROLE_NONE, /* no role is needed; the type's own rules decide */
     ADMIN = 1 << ROLE_ADMIN,
     AUTHOR = 1 << ROLE_AUTHOR,
     EVALUATOR = 1 << ROLE_EVALUATOR,
@@ -21,15 +21,16 @@ enum {
     AUDITOR = 1 << ROLE_AUDITOR,
 };
 
-/* Every payload of proto/event.proto has a row: else the linker misses it. */
+/* Every payload in proto/event.proto needs a row; a missing one is a link error. */
 #define X(NAME, name, number)                                                                  \
     extern const struct event_type_info event_type_##name;                                     \
     enum { event_number_##name = (number) };
 EVENT_TYPE_TABLE(X)
 #undef X
 
-/* The row of a type, behind the rows of its fields, which are called as the payload is. What
- * follows its name and text are members of event_type_info: .subject = SUBJECT_MODEL, ... */
+/* Define a type. Its array of field rows must come first and have the payload's name. The
+ * arguments after the description are members of event_type_info, such as .subject =
+ * SUBJECT_MODEL. */
 #define EVENT_TYPE(payload_name, type_name, says, ...)                                         \
     static const struct event_message payload_name##_rows =                                    \
         EVENT_MESSAGE(payload_name, payload_name);                                             \
@@ -39,14 +40,14 @@ EVENT_TYPE_TABLE(X)
         .text = (says),                                                                        \
         .payload = &payload_name##_rows,                                                       \
         __VA_ARGS__}
-/* One of its .refs; behind the text: the types that it may name, 0 for any. */
+/* Define an element of .refs. The last arguments are the allowed target types, or 0 for any. */
 #define REF(relation, flags_, says, ...)                                                       \
     {                                                                                          \
         .rel = (relation), .flags = (flags_), .text = (says), .targets = { __VA_ARGS__ }       \
     }
 
-/* The row of a field: its name in proto/event.proto, in most forms an example, and what it
- * means; then MAYBE and what else is special. */
+/* Define a field: its name in proto/event.proto, an example (for most forms), its description,
+ * and then modifiers such as MAYBE. */
 #define FIELD(n, f, t, ...)                                                                    \
     {                                                                                          \
         .name = (n), .form = (f), .text = (t), __VA_ARGS__                                     \
@@ -69,15 +70,17 @@ EVENT_TYPE_TABLE(X)
 #define FIELD_FLAG(n, t, ...)    FIELD(n, FORM_FLAG, t, .optional = true, __VA_ARGS__)
 #define FIELD_PART(n, m, t, ...) FIELD(n, FORM_PART, t, .part = (m), __VA_ARGS__)
 #define MAYBE                    .optional = true /* it may be absent */
-#define SHOWN                    .example = "" /* examples have it, although it may be absent */
-#define SORTED                   .sorted = true /* a list that ascends, each value once */
+#define SHOWN                    .example = ""    /* included in examples although optional */
+/* A list in ascending order, without duplicates. */
+#define SORTED .sorted = true
 
-/* Where decisions find the value: a member of struct event. It is a number or a word (uint32_t,
- * uint64_t), a text (const char *), a struct tally_hash, a key, struct bytes; of a flag or a
- * part whether it is there (bool); of a list of words a bit for each (uint32_t). */
+/* Copy the value into a member of struct event for rules to use. The member is a number or enum
+ * (uint32_t, uint64_t), a string (const char *), a struct tally_hash, a key or a struct bytes.
+ * A flag or sub-message becomes a bool for its presence, and a list of enums becomes a bit set
+ * (uint32_t). */
 #define INTO(member)                                                                           \
     .into = offsetof(struct event, member), .into_size = sizeof(((struct event *)0)->member)
-/* Of a list of hashes or keys: a pointer, with the number in <member>_count. */
+/* The same for a list of hashes or keys: a pointer, with the length in <member>_count. */
 #define INTO_LIST(member) INTO(member), .into_count = offsetof(struct event, member##_count)
 
 /* The rows of a message, an array of them. */

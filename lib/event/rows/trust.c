@@ -1,4 +1,4 @@
-/* Types of events: who there is, and who may do what. */
+/* Event types for organisations, principals, keys, roles and emergency access. */
 #include <string.h>
 
 #include "crypto/sign.h"

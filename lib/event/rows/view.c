@@ -1,4 +1,4 @@
-/* The fields of a payload to the places that their rows name (rows.h, INTO). */
+/* Copies payload fields into the members of struct event that their rows name (INTO). */
 #include "event/rows/view.h"
 
 #include <string.h>

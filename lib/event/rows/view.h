@@ -1,4 +1,4 @@
-/* view - from protobuf to what decisions look at. Inside lib/event. */
+/* view - Copies a protobuf payload into struct event for the rules. Internal to lib/event. */
 #ifndef EVENT_VIEW_H
 #define EVENT_VIEW_H
 
@@ -8,10 +8,10 @@
 
 struct Tally__Event;
 
-/* Zeros stay when it has not 32 bytes: it is absent. */
+/* Copy a hash. `to` is unchanged if `from` does not have 32 bytes, which means absent. */
 void event_view_hash(struct tally_hash *to, ProtobufCBinaryData from);
-/* Fill in what the payload says: `to` has the type, and zeros there; `from` passed event_check.
- * False without memory. */
+/* Fill in the payload. `to` must have its type set and a zeroed payload, and `from` must have
+ * passed event_check(). Returns false if out of memory. */
 bool event_view(const struct Tally__Event *from, struct arena *arena, struct event *to);
 
 #endif
