@@ -34,8 +34,6 @@ foreach(folder memory raft store ledger net core run)
 endforeach()
 if(TARGET tally_node_store)
   target_link_libraries(tally_node_store PUBLIC ${ROCKSDB})
-  # store/store_rocksdb_crc.h: only RocksDB asks for it.
-  target_link_options(tally_node_store INTERFACE LINKER:--undefined=_ZN7rocksdb6crc32c6ExtendEjPKcm)
 endif()
 
 if(TARGET tally_node_net)

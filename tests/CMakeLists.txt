@@ -128,7 +128,6 @@ tally_tier(scenario 300 tally_scenario)
 tally_tier(store 300)
 # Its fdatasync takes the place of libc's for librocksdb, too.
 set_target_properties(test_store_sync PROPERTIES ENABLE_EXPORTS ON)
-target_compile_definitions(test_store_crc PRIVATE ROCKSDB_LIBRARY="${ROCKSDB}")
 
 # tests/sim: the simulator as a library, its Check programs, and `sim`, which runs given seeds.
 file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
