@@ -4,7 +4,7 @@ project(tally_ledger NONE)
 
 # pip cannot fetch these.
 set(packages gcc libc6-dev pkg-config protobuf-c-compiler libprotobuf-c-dev libnng-dev libmbedtls-dev libsodium-dev libjansson-dev
-  libssl-dev python3-dev)
+  libssl-dev zlib1g-dev python3-dev)
 find_program(COMPILER NAMES cc gcc clang)
 find_program(PROTOC_C protoc-c)
 find_program(PKG_CONFIG_EXECUTABLE pkg-config)
@@ -14,7 +14,7 @@ if(COMPILER)
   find_package(Python COMPONENTS Interpreter Development.Module)
 endif()
 set(archives)
-foreach(name nng mbedtls mbedx509 mbedcrypto sodium jansson protobuf-c ssl crypto)
+foreach(name nng mbedtls mbedx509 mbedcrypto sodium jansson protobuf-c ssl crypto z)
   find_library(ARCHIVE_${name} lib${name}.a)
   list(APPEND archives ${ARCHIVE_${name}})
   list(APPEND needs ARCHIVE_${name})

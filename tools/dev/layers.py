@@ -66,6 +66,7 @@ THIRD = {
     "microhttpd.h": r"node/net/page_net\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
     "jansson.h": r"(lib/(artifact/\w+|artifact|event|record|workflow)/\w+|tools/tally/\w+/\w+|node/main)\.c",
+    "zlib.h": r"lib/artifact/formats/inflate\.c",
     "yaml.h": r"lib/config/\w+\.c",
     "popt.h": r"tools/tally/cli/cli\.c|node/main\.c",
     "protobuf-c": r"lib/event/(rows/)?\w+\.[ch]|(lib/record|lib/client|lib/governance/policy|node/net)/\w+\.c",
