@@ -16,6 +16,8 @@ from pathlib import Path
 from locate import LocateError, SourceIndex, Token, tokenise
 
 SCENARIOS = "test_raft_scenarios"  # runs the `Directed` tests that name no program
+# The code of a hunk is written on one line.
+PREAMBLE = '#pragma GCC diagnostic ignored "-Wmisleading-indentation"\n'
 
 
 class MutantError(Exception):
@@ -60,7 +62,7 @@ class Mutant:
         files = {path: (root / path).read_text(encoding="utf-8") for _, _, path, _ in edits}
         for start, end, path, code in sorted(edits, reverse=True):
             files[path] = files[path][:start] + code + files[path][end:]
-        return files
+        return {path: PREAMBLE + text for path, text in files.items()}
 
 
 def check_all(mutants: list[Mutant], root: Path, build: Path) -> int:

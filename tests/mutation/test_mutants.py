@@ -10,7 +10,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 
 from locate import SourceIndex, tokenise
-from mutants import Mutant, MutantError
+from mutants import PREAMBLE, Mutant, MutantError
 
 MUTANT = """The limit is off by one.
 Caught by: test_queue
@@ -48,7 +48,7 @@ class MutantTest(unittest.TestCase):
             with self.subTest(code):
                 [(path, mutated)] = mutate({"node/moved/here.c": code}).items()
                 self.assertEqual(path, "node/moved/here.c")
-                self.assertEqual(words(mutated), words(code.replace(">=", ">")))
+                self.assertEqual(words(mutated), words(PREAMBLE + code.replace(">=", ">")))
 
     def test_prefers_the_place_with_the_fewest_renames(self):
         files = {"lib/a.c": CODE.replace("queue", "stack"), "lib/b.c": CODE}
