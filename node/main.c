@@ -16,6 +16,7 @@
 #include "config/config.h"
 #include "config/node_config.h"
 #include "crypto/keyfile.h"
+#include "ed25519/known_keys.h"
 #include "run/run.h"
 #include "run/setup.h"
 
@@ -290,6 +291,7 @@ static int run_or_print(const struct options *options, bool print)
         status = 0;
     } else {
         err = setup_data(&node, (uint32_t)options->member, &diag);
+        sign_use_verifier(known_keys_verify);
         status = err == TALLY_OK ? run_node(&node) : fail(err, &diag);
     }
     config_close(config);

@@ -33,7 +33,7 @@ target_link_libraries(tally_support PUBLIC tally_internal PkgConfig::CHECK m)
 
 # A program is linked to those folders of the node, and to the command line, whose headers it includes itself or through
 # a file of tests/support: a test of lib/ then shows that lib/ needs no more.
-set(folders raft store ledger net core run)
+set(folders ed25519 raft store ledger net core run)
 foreach(folder ${folders})
   set(include_${folder} "#include \"${folder}/")
   foreach(source ${support})
@@ -171,6 +171,7 @@ tally_test(mutation/mutants mutation 300 ${CMAKE_CURRENT_SOURCE_DIR}/mutation/ru
 set(mutations_apply 500)
 set(mutations_attest 1000)
 set(mutations_status 1000)
+set(mutations_edwards 1000)
 file(GLOB fuzz_sources CONFIGURE_DEPENDS fuzz/fuzz_*.c)
 foreach(source ${fuzz_sources})
   get_filename_component(name ${source} NAME_WE)

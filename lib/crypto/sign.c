@@ -1,9 +1,7 @@
 #include "crypto/sign.h"
 
 #include "base/assert.h"
-#include "crypto/edwards.h"
 #include "crypto/hash.h"
-#include "crypto/known_keys.h"
 #include "crypto/secret.h"
 #include <sodium.h>
 #include <string.h>
@@ -49,28 +47,17 @@ void sign_detached(const struct sign_key *key, const void *message, size_t size,
     ASSERT(failed == 0);
 }
 
-static bool verify(const struct sign_check *check)
+static sign_verifier *verifier = sign_verify_sodium;
+
+bool sign_verify_sodium(const struct sign_check *check)
 {
-    if (crypto_sign_verify_detached(check->signature, check->message.data, check->message.size,
-                                    check->public_key) != 0)
-        return false;
-    known_keys_met(check->public_key);
-    return true;
+    return crypto_sign_verify_detached(check->signature, check->message.data,
+                                       check->message.size, check->public_key) == 0;
 }
 
-size_t sign_verify_all(const struct sign_check *checks, size_t count)
+void sign_use_verifier(sign_verifier *replacement)
 {
-    bool valid[EDWARDS_TOGETHER];
-
-    for (size_t i = 0; i < count; i++) {
-        const size_t left = count - i, place = i % EDWARDS_TOGETHER;
-
-        if (place == 0)
-            known_keys_check(&checks[i], left < EDWARDS_TOGETHER ? left : EDWARDS_TOGETHER,
-                             valid);
-        if (!valid[place] && !verify(&checks[i])) return i;
-    }
-    return count;
+    verifier = replacement;
 }
 
 enum tally_err sign_verify(const uint8_t public_key[SIGN_PUBLIC_BYTES], const void *message,
@@ -78,9 +65,9 @@ enum tally_err sign_verify(const uint8_t public_key[SIGN_PUBLIC_BYTES], const vo
 {
     const struct sign_check check = {public_key, signature, bytes_of(message, size)};
 
-    /* libsodium is not told the length: it must be right before it looks. */
+    /* libsodium assumes the length. */
     if (signature_size != SIGN_SIGNATURE_BYTES) return TALLY_E_SIGNATURE;
-    return sign_verify_all(&check, 1) == 1 ? TALLY_OK : TALLY_E_SIGNATURE;
+    return verifier(&check) ? TALLY_OK : TALLY_E_SIGNATURE;
 }
 
 bool sign_key_given(const uint8_t public_key[SIGN_PUBLIC_BYTES])

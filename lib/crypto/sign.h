@@ -1,12 +1,12 @@
-/* crypto/sign - Ed25519 signatures (RFC 8032) and key ids.
+/* crypto/sign - Ed25519 signatures (RFC 8032) and key ids, by libsodium.
  *
- * Acceptance set. Replicas must agree on which signatures are valid, so this is part of
- * the format: a signature is 64 bytes R || S; S is below the group order; R and the
- * public key are not of small order; the public key's encoding is canonical; and
- * R = S*B - H(R, A, M)*A holds byte for byte (no cofactor). That is what libsodium 1.0.18
- * does; tests/unit/crypto/test_sign.c pins it.
+ * Replicas must agree on which signatures are valid, so the acceptance set is part of the
+ * format: a signature is the 64 bytes R || S; S is below the group order; neither R nor the
+ * public key has small order; the public key's encoding is canonical; and
+ * R = S*B - H(R, A, M)*A holds byte for byte, without the cofactor. libsodium 1.0.18 accepts
+ * exactly this set, and tests/unit/crypto/test_sign.c checks that it still does.
  *
- * Thread-safe. sign_init() must have returned OK once in the process before. */
+ * Thread-safe. Call sign_init() once in the process before any other function. */
 #ifndef CRYPTO_SIGN_H
 #define CRYPTO_SIGN_H
 
@@ -48,13 +48,19 @@ TALLY_NODISCARD enum tally_err sign_verify(const uint8_t public_key[SIGN_PUBLIC_
                                            const void *message, size_t size,
                                            const void *signature, size_t signature_size);
 
-/* A signature to check, borrowed: 32 and 64 bytes, and what was signed. */
+/* A signature to verify. All fields are borrowed; the key has 32 bytes, the signature 64. */
 struct sign_check {
     const uint8_t *public_key, *signature;
     struct bytes message;
 };
-/* Which is the first that is not valid? `count`: all are. Faster than one by one. */
-size_t sign_verify_all(const struct sign_check *checks, size_t count);
+/* A function that returns true if the signature is in the acceptance set. */
+typedef bool sign_verifier(const struct sign_check *check);
+
+/* libsodium's verifier, which sign_verify() uses by default. */
+sign_verifier sign_verify_sodium;
+/* Make sign_verify() use another verifier with the same acceptance set. Only a running node
+ * does this, before it starts threads: the function is not thread-safe. */
+void sign_use_verifier(sign_verifier *replacement);
 
 /* Is there a public key? All zeros stand for none, where one may be absent. */
 bool sign_key_given(const uint8_t public_key[SIGN_PUBLIC_BYTES]);

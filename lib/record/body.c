@@ -77,52 +77,12 @@ enum tally_err body_decode(struct bytes bytes, body_find *find, void *context,
     return TALLY_OK;
 }
 
-/* The signatures of all parts without a fault. */
-static enum tally_err gather_checks(const struct body *body, const struct tally_hash *ledger_id,
-                                    struct arena *arena, struct sign_check **ret_checks,
-                                    size_t *ret_count)
+void body_verify(struct body *body, const struct tally_hash *ledger_id, struct tally_diag *diag)
 {
-    size_t count = 0;
-
-    for (uint32_t i = 0; i < body->parts_count; i++)
-        count += body->parts[i].batch.signers_count;
-    struct sign_check *checks = arena_alloc(arena, count * sizeof *checks);
-    uint8_t(*messages)[BATCH_MESSAGE_BYTES] = arena_alloc(arena, count * sizeof *messages);
-    if (checks == NULL || messages == NULL) return TALLY_E_NO_MEMORY;
-    count = 0;
-    for (uint32_t i = 0; i < body->parts_count; i++) {
-        const struct batch *batch = &body->parts[i].batch;
-        struct tally_hash root;
-
-        if (body->parts[i].fault != BATCH_FAULT_NONE) continue;
-        batch_root(batch, &root);
-        for (uint32_t k = 0; k < batch->signers_count; k++, count++) {
-            const struct batch_signer *signer = &batch->signers[k];
-
-            batch_message(ledger_id, signer->meaning, batch->events_count, &root,
-                          messages[count]);
-            checks[count] = (struct sign_check){signer->public_key, signer->signature,
-                                                bytes_of(messages[count], BATCH_MESSAGE_BYTES)};
-        }
-    }
-    *ret_checks = checks;
-    *ret_count = count;
-    return TALLY_OK;
-}
-
-enum tally_err body_verify(struct body *body, const struct tally_hash *ledger_id,
-                           struct arena *arena, struct tally_diag *diag)
-{
-    struct sign_check *checks = NULL;
-    size_t count = 0;
-    const enum tally_err err = gather_checks(body, ledger_id, arena, &checks, &count);
-
-    if (err != TALLY_OK || sign_verify_all(checks, count) == count) return err;
     for (uint32_t i = 0; i < body->parts_count; i++) {
         struct body_part *part = &body->parts[i];
 
         if (part->fault == BATCH_FAULT_NONE)
             part->fault = batch_fault(batch_verify(&part->batch, ledger_id, diag));
     }
-    return TALLY_OK;
 }

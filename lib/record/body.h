@@ -30,10 +30,9 @@ TALLY_NODISCARD enum tally_err body_decode(struct bytes bytes, body_find *find, 
                                            const struct tally_hash *ledger_id,
                                            struct arena *arena, struct body *ret_body,
                                            struct tally_diag *diag);
-/* Verify the signatures of all parts without a fault, as batch_verify does; it becomes
- * BATCH_FAULT_SIGNATURE where one is wrong. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err body_verify(struct body *body,
-                                           const struct tally_hash *ledger_id,
-                                           struct arena *arena, struct tally_diag *diag);
+/* Call batch_verify() on each part that has no fault yet. A part with an invalid signature gets
+ * BATCH_FAULT_SIGNATURE. */
+void body_verify(struct body *body, const struct tally_hash *ledger_id,
+                 struct tally_diag *diag);
 
 #endif

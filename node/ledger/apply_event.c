@@ -24,8 +24,7 @@ static enum tally_err decode_body(struct apply *apply, struct body *ret_body)
     enum tally_err err = body_decode(apply->body, apply->verified ? shelf_find : NULL,
                                      ledger->shelf, ledger_id, ledger->block, ret_body, NULL);
 
-    if (err == TALLY_OK && !apply->verified)
-        err = body_verify(ret_body, ledger_id, ledger->block, NULL);
+    if (err == TALLY_OK && !apply->verified) body_verify(ret_body, ledger_id, NULL);
     if (err != TALLY_OK) return err;
     apply->events =
         arena_zalloc(ledger->results, ret_body->events_count, sizeof *apply->events);

@@ -23,7 +23,7 @@
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/log_dir.h"
 
-enum { EVENTS = 20000, CHECKS = 20000, TOGETHER = 16 };
+enum { EVENTS = 20000, CHECKS = 20000 };
 
 static double seconds_since(uint64_t begin_ms)
 {
@@ -35,16 +35,13 @@ static void verify_some(void *argument)
     struct sign_key key;
     const uint8_t seed[32] = {7}, message[BATCH_MESSAGE_BYTES] = {1};
     uint8_t signature[SIGN_SIGNATURE_BYTES];
-    struct sign_check checks[TOGETHER];
     const uint32_t count = *(const uint32_t *)argument;
 
     sign_keypair_from_seed(seed, &key);
     sign_detached(&key, message, sizeof message, signature);
-    for (uint32_t i = 0; i < TOGETHER; i++)
-        checks[i] =
-            (struct sign_check){key.public_key, signature, bytes_of(message, sizeof message)};
-    for (uint32_t i = 0; i < count; i += TOGETHER)
-        ASSERT(sign_verify_all(checks, TOGETHER) == TOGETHER);
+    for (uint32_t i = 0; i < count; i++)
+        ASSERT(sign_verify(key.public_key, message, sizeof message, signature,
+                           sizeof signature) == TALLY_OK);
 }
 
 /* Verifications per second on so many threads. */

@@ -114,16 +114,15 @@ enum tally_err audit_window_add(struct audit_window *window,
 
 static void check(void *argument)
 {
-    struct sign_check checks[AUDIT_CHECK_SIGNATURES];
     struct audit_check *self = argument;
 
-    for (uint32_t i = 0; i < self->count; i++) {
-        const struct replay_signature *one = &self->signatures[i];
+    for (self->failed = 0; self->failed < self->count; self->failed++) {
+        const struct replay_signature *one = &self->signatures[self->failed];
 
-        checks[i] = (struct sign_check){one->public_key, one->signature,
-                                        bytes_of(one->message, sizeof one->message)};
+        if (sign_verify(one->public_key, one->message, sizeof one->message, one->signature,
+                        SIGN_SIGNATURE_BYTES) != TALLY_OK)
+            return;
     }
-    self->failed = (uint32_t)sign_verify_all(checks, self->count);
 }
 
 enum tally_err audit_window_verify(struct audit_window *window, struct pool *pool)

@@ -1,9 +1,9 @@
-/* crypto/edwards - the curve of Ed25519 (RFC 8032, 5.1), for what everybody may know.
+/* ed25519/edwards - Arithmetic on the Ed25519 curve (RFC 8032, section 5.1) with precomputed
+ * tables, for verifying signatures.
  *
- * Time depends on the values: no secret may come here. Signatures are made by libsodium.
- * Thread-safe. */
-#ifndef CRYPTO_EDWARDS_H
-#define CRYPTO_EDWARDS_H
+ * The running time depends on the values, so never pass a secret. Thread-safe. */
+#ifndef ED25519_EDWARDS_H
+#define ED25519_EDWARDS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,19 +30,17 @@ struct edwards_table {
     struct edwards_ready multiple[EDWARDS_DIGITS][EDWARDS_MULTIPLES];
 };
 
-/* The multiples of the point whose canonical encoding is `point`. Takes as long as 16
- * signatures need. False: it is no point. */
+/* Compute the table of the point whose canonical encoding is `point`. This takes as long as 16
+ * verifications by libsodium. Returns false if `point` is not on the curve. */
 bool edwards_table_make(const uint8_t point[32], struct edwards_table *ret_table);
 
-/* Is `r` the canonical encoding of s*B - h*A, and not of small order? B is the curve's base
- * point. */
+/* The verification equation r = s*B - h*A, where B is the curve's base point. */
 struct edwards_equation {
     const struct edwards_table *key; /* the multiples of A */
     const uint8_t *s, *r;            /* 32 bytes each; s is little-endian and below 2^253 */
-    uint8_t h[32];                   /* as s */
+    uint8_t h[32];                   /* encoded like s */
 };
-enum { EDWARDS_TOGETHER = 16 };
-/* 1 to EDWARDS_TOGETHER of them, faster than one by one. */
-void edwards_solve(const struct edwards_equation *equations, size_t count, bool *ret_hold);
+/* Return true if `r` is the canonical encoding of s*B - h*A and does not have small order. */
+bool edwards_holds(const struct edwards_equation *equation);
 
 #endif

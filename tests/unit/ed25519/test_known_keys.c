@@ -3,9 +3,9 @@
  * random scalars and for those with extreme digits; and it judges the same signatures: honest
  * ones, ones with another S or a changed bit, by keys with a torsion part, with an R of small
  * order. */
-#include "crypto/edwards.h"
-#include "crypto/known_keys.h"
 #include "crypto/sign.h"
+#include "ed25519/edwards.h"
+#include "ed25519/known_keys.h"
 #include "support/check_main.h"
 #include <check.h>
 #include <pthread.h>
@@ -65,11 +65,9 @@ static bool holds(const struct edwards_table *table, const uint8_t s[32], const 
                   const uint8_t r[32])
 {
     struct edwards_equation equation = {.key = table, .s = s, .r = r};
-    bool hold;
 
     memcpy(equation.h, h, sizeof equation.h);
-    edwards_solve(&equation, 1, &hold);
-    return hold;
+    return edwards_holds(&equation);
 }
 
 static void check_sum(const struct edwards_table *table, const uint8_t key[32],
@@ -147,30 +145,21 @@ static void make_signature(const uint8_t key[32], const uint8_t a[32], bool r_is
     if (i % 4 == 3) ret_signature[i * 7 % 64] ^= (uint8_t)(1 << i % 8);
 }
 
-/* Makes the key known, then compares verdicts, on 1 to 16 signatures together. How many were
- * valid. */
+/* Compare the verdicts of the key's table with libsodium's. Returns how many were valid. */
 static unsigned compare(const uint8_t key[32], const uint8_t a[32], bool r_is_small)
 {
-    static uint8_t messages[SIGNATURES][MESSAGE], signatures[SIGNATURES][64];
-    struct sign_check checks[SIGNATURES];
-    bool got[SIGNATURES];
+    static struct edwards_table table;
+    uint8_t message[MESSAGE], signature[64];
+    const struct sign_check check = {key, signature, {message, MESSAGE}};
     unsigned valid = 0;
 
-    for (int i = 0; i < KNOWN_KEYS_ENOUGH; i++) known_keys_met(key);
+    ck_assert(edwards_table_make(key, &table));
     for (uint32_t i = 0; i < SIGNATURES; i++) {
-        make_signature(key, a, r_is_small, i, messages[i], signatures[i]);
-        checks[i] = (struct sign_check){key, signatures[i], bytes_of(messages[i], MESSAGE)};
-    }
-    for (size_t at = 0, size = 1; at < SIGNATURES;
-         at += size, size = size % EDWARDS_TOGETHER + 1) {
-        if (size > SIGNATURES - at) size = SIGNATURES - at;
-        known_keys_check(&checks[at], size, &got[at]);
-    }
-    for (uint32_t i = 0; i < SIGNATURES; i++) {
-        const bool want =
-            crypto_sign_verify_detached(signatures[i], messages[i], MESSAGE, key) == 0;
+        make_signature(key, a, r_is_small, i, message, signature);
+        const bool want = crypto_sign_verify_detached(signature, message, MESSAGE, key) == 0;
 
-        ck_assert_msg(got[i] == want, "signature %u", i);
+        ck_assert_msg(known_keys_table_accepts(&table, &check) == want, "signature %u", i);
+        ck_assert_msg(known_keys_verify(&check) == want, "signature %u", i);
         valid += want ? 1 : 0;
     }
     return valid;
@@ -239,5 +228,6 @@ static Suite *make_suite(void)
 int main(void)
 {
     if (sign_init() != TALLY_OK) return 1;
+    sign_use_verifier(known_keys_verify);
     return check_main(make_suite());
 }

@@ -1,6 +1,5 @@
-#include "crypto/known_keys.h"
+#include "ed25519/known_keys.h"
 
-#include "crypto/edwards.h"
 #include <pthread.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -10,33 +9,15 @@ struct known {
     uint8_t public_key[32];
     struct edwards_table *table; /* NULL: not met often enough, or there was no memory */
     uint64_t last;               /* when it was looked up, in lookups */
-    unsigned met, users;         /* a key that somebody uses keeps its place */
+    unsigned met, users;         /* an entry with users is not evicted */
 };
 
-/* The lock guards all but the tables' insides, which never change. */
+/* The lock guards all but the contents of tables, which never change. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct known all[KNOWN_KEYS_MAX];
 static uint64_t lookups;
 
-/* A child that is forked while another thread has the lock would wait for it for ever. */
-static pthread_once_t once = PTHREAD_ONCE_INIT;
-
-static void lock_for_fork(void)
-{
-    pthread_mutex_lock(&lock);
-}
-
-static void unlock_after_fork(void)
-{
-    pthread_mutex_unlock(&lock);
-}
-
-static void guard_forks(void)
-{
-    (void)pthread_atfork(lock_for_fork, unlock_after_fork, unlock_after_fork);
-}
-
-/* The key's place, or NULL. */
+/* The key's entry, or NULL. */
 static struct known *find(const uint8_t public_key[32])
 {
     for (size_t i = 0; i < KNOWN_KEYS_MAX; i++) {
@@ -47,7 +28,7 @@ static struct known *find(const uint8_t public_key[32])
     return NULL;
 }
 
-/* A place for a new key: the one that was not asked for longest. NULL: all are in use. */
+/* Give the least recently used entry to a new key. Returns NULL if all are in use. */
 static struct known *replace(const uint8_t public_key[32])
 {
     struct known *oldest = NULL;
@@ -62,27 +43,21 @@ static struct known *replace(const uint8_t public_key[32])
     return oldest;
 }
 
-/* The keys that have a table, each with one more user; NULL for the others. */
-static void enter(const struct sign_check *checks, size_t count, struct known **ret_known)
+/* The key's entry with one more user, or NULL if the key has no table. */
+static struct known *acquire(const uint8_t public_key[32])
 {
-    (void)pthread_once(&once, guard_forks);
     pthread_mutex_lock(&lock);
-    for (size_t i = 0; i < count; i++) {
-        ret_known[i] = find(checks[i].public_key);
-        if (ret_known[i] == NULL) continue;
-        if (ret_known[i]->table == NULL)
-            ret_known[i] = NULL;
-        else
-            ret_known[i]->users++;
-    }
+    struct known *known = find(public_key);
+    if (known != NULL && known->table == NULL) known = NULL;
+    if (known != NULL) known->users++;
     pthread_mutex_unlock(&lock);
+    return known;
 }
 
-static void leave(struct known **known, size_t count)
+static void release(struct known *known)
 {
     pthread_mutex_lock(&lock);
-    for (size_t i = 0; i < count; i++)
-        if (known[i] != NULL) known[i]->users--;
+    known->users--;
     pthread_mutex_unlock(&lock);
 }
 
@@ -100,36 +75,22 @@ static void hash_check(const struct sign_check *check, uint8_t ret_scalar[32])
     crypto_core_ed25519_scalar_reduce(ret_scalar, hash);
 }
 
-void known_keys_check(const struct sign_check *checks, size_t count, bool *ret_valid)
+bool known_keys_table_accepts(const struct edwards_table *table, const struct sign_check *check)
 {
-    struct edwards_equation equations[EDWARDS_TOGETHER];
-    struct known *known[EDWARDS_TOGETHER];
-    bool hold[EDWARDS_TOGETHER];
-    size_t asked = 0;
+    const uint8_t *signature = check->signature;
+    struct edwards_equation equation = {.key = table, .s = signature + 32, .r = signature};
 
-    enter(checks, count, known);
-    for (size_t i = 0; i < count; i++) {
-        const uint8_t *signature = checks[i].signature;
-
-        /* S of 2^252 or more is rare, and may be no canonical one. */
-        ret_valid[i] = known[i] != NULL && (signature[63] & 0xf0) == 0;
-        if (!ret_valid[i]) continue;
-        equations[asked] = (struct edwards_equation){
-            .key = known[i]->table, .s = signature + 32, .r = signature};
-        hash_check(&checks[i], equations[asked++].h);
-    }
-    if (asked > 0) edwards_solve(equations, asked, hold);
-    asked = 0;
-    for (size_t i = 0; i < count; i++)
-        if (ret_valid[i]) ret_valid[i] = hold[asked++];
-    leave(known, count);
+    /* An S of 2^252 or more is rare, and may not be canonical. */
+    if ((signature[63] & 0xf0) != 0) return false;
+    hash_check(check, equation.h);
+    return edwards_holds(&equation);
 }
 
-void known_keys_met(const uint8_t public_key[32])
+/* Count a signature that libsodium accepted, and build the key's table when it is due. */
+static void count_use(const uint8_t public_key[32])
 {
     struct edwards_table *table;
 
-    (void)pthread_once(&once, guard_forks);
     pthread_mutex_lock(&lock);
     struct known *known = find(public_key);
     if (known == NULL) known = replace(public_key);
@@ -147,4 +108,19 @@ void known_keys_met(const uint8_t public_key[32])
     known->table = table;
     known->users--;
     pthread_mutex_unlock(&lock);
+}
+
+bool known_keys_verify(const struct sign_check *check)
+{
+    struct known *known = acquire(check->public_key);
+
+    if (known != NULL) {
+        const bool accepted = known_keys_table_accepts(known->table, check);
+
+        release(known);
+        if (accepted) return true;
+    }
+    if (!sign_verify_sodium(check)) return false;
+    count_use(check->public_key);
+    return true;
 }

@@ -5,14 +5,12 @@
  *   takes 250 doublings more.
  * - Limbs may grow between two products: a product's limbs are below 2^51 + 2^13, a sum's or
  *   a difference's below 2^54, and two such numbers can be multiplied. */
-#include "crypto/edwards.h"
+#include "ed25519/edwards.h"
 
 #include <endian.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include "base/assert.h"
 
 typedef struct edwards_field field;
 typedef unsigned __int128 wide;
@@ -370,24 +368,14 @@ static struct point sum_of(const struct edwards_equation *equation)
     return add_up(&terms);
 }
 
-void edwards_solve(const struct edwards_equation *equations, size_t count, bool *ret_hold)
+bool edwards_holds(const struct edwards_equation *equation)
 {
-    struct point sums[EDWARDS_TOGETHER];
-    field z[EDWARDS_TOGETHER], inverse_z[EDWARDS_TOGETHER];
+    const struct point sum = sum_of(equation);
+    const field inverse_z = inverse(sum.z);
+    uint8_t encoded[32];
 
-    ASSERT(count > 0 && count <= EDWARDS_TOGETHER);
-    for (size_t i = 0; i < count; i++) {
-        sums[i] = sum_of(&equations[i]);
-        z[i] = sums[i].z;
-    }
-    inverses(z, count, inverse_z);
-    for (size_t i = 0; i < count; i++) {
-        uint8_t encoded[32];
-
-        field_write(times(sums[i].y, inverse_z[i]), encoded);
-        if (odd(times(sums[i].x, inverse_z[i]))) encoded[31] |= 0x80;
-        /* Four times a point of small order is (0, 1) or (0, -1). */
-        ret_hold[i] = memcmp(encoded, equations[i].r, sizeof encoded) == 0 &&
-                      !same(doubled(sums[i], 2).x, zero);
-    }
+    field_write(times(sum.y, inverse_z), encoded);
+    if (odd(times(sum.x, inverse_z))) encoded[31] |= 0x80;
+    /* Four times a point of small order is (0, 1) or (0, -1). */
+    return memcmp(encoded, equation->r, sizeof encoded) == 0 && !same(doubled(sum, 2).x, zero);
 }
