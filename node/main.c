@@ -1,4 +1,4 @@
-/* tallyd: setup, keygen, init, run, config, check, version. */
+/* The command line of tallyd: setup, keygen, init, run, config, check, recover and version. */
 #include <jansson.h>
 #include <popt.h>
 #include <pthread.h>

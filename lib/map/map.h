@@ -1,16 +1,16 @@
-/* map - a tree of hashes over places with values, so that one hash stands for all of them.
+/* map - The state tree: a versioned sparse Merkle tree over key-value entries.
  *
- * What it is    Of each value it has the hash (struct map_leaf); map_proof.h says how the root
- *               comes from them, and what a proof is.
- * In a file     A later map can read a tree from a file: each part when it needs it, checked by
- *               the hash that it knows. Without the file, put all leaves again.
- * Versions      A change makes new nodes along its paths and leaves the others as they are, so
- *               that proofs about the newest MAP_KEPT trees that were kept can still be made.
- *               Nodes that no such tree has any more are freed.
- * Never does    take a leaf away: values change, and never cease.
- * Memory        some 90 bytes for each leaf that is not in the file alone. Running out of it
- *               stops the process.
- * Threads       One changes it; map_prove may be called beside that, by any. */
+ * Each leaf (struct map_leaf) holds a key path, `place`, and the hash of a value. map_proof.h
+ * defines the root hash and the proof format. Values can change, but leaves are never removed.
+ *
+ * Updates copy the nodes on their paths, so the newest MAP_KEPT retained versions can still be
+ * proven. A node is freed when no retained version uses it.
+ *
+ * A tree can be saved to a file. A loaded tree reads nodes on demand and checks each against
+ * its parent's hash. Without the file, the caller must insert all leaves again.
+ *
+ * Each leaf in memory takes about 90 bytes. Running out of memory aborts the process. One
+ * thread may modify the tree while any number of threads call map_prove(). */
 #ifndef MAP_MAP_H
 #define MAP_MAP_H
 
@@ -27,38 +27,37 @@ struct map;
 struct map *map_open(void);
 void map_close(struct map *map); /* NULL is accepted */
 
-/* These leaves have these values from now on. They are sorted in place; one that is there
- * several times has the same value each time. False: the file is damaged; nothing changed, and
- * nothing will. */
+/* Insert or update `leaves`, which are sorted in place. Duplicates must have the same value.
+ * Returns false if the backing file is damaged; the tree is then unchanged, and later calls
+ * fail too. */
 TALLY_NODISCARD bool map_put(struct map *map, struct map_leaf *leaves, size_t count);
 void map_root(const struct map *map, struct tally_hash *ret_root);
-/* Keep the tree as it is now, by a number that grows. */
+/* Retain the current tree as version `number`. Numbers must increase. */
 void map_keep(struct map *map, uint64_t number);
 
-/* Prove what the tree of that number has in the places of `leaves`, which are ascending and
- * each once, with the values that it should have.
- *   writer              gets the proof
- *   TALLY_E_NOT_FOUND   the tree of that number is not kept (any more), or the file is damaged:
- *                       map_put() will say so, too
- *   TALLY_E_MISMATCH    it has another value somewhere: what to prove changed meanwhile
- *   TALLY_E_TOO_LARGE   the writer has no room */
+/* Write to `writer` a proof that version `number` contains `leaves`, which must be sorted and
+ * distinct and have the expected values. Errors:
+ *   TALLY_E_NOT_FOUND  the version is not retained, or the file is damaged (map_put() then
+ *                      fails too)
+ *   TALLY_E_MISMATCH   the version has a different value for one of the leaves
+ *   TALLY_E_TOO_LARGE  the proof does not fit in the writer */
 TALLY_NODISCARD enum tally_err map_prove(struct map *map, uint64_t number,
                                          const struct map_leaf *leaves, size_t count,
                                          struct bytes_writer *writer);
 
-/* Keep the tree as it is now in a file, durably. The one that map_load() opened gets what is
- * new, and is written anew when most of it is old. A map that has the file open is not
- * disturbed.
- *   goes_on   is asked every few MiB; may be NULL
- *   ret_size  of the file, for map_load()
- * Errors: TALLY_E_IO, TALLY_E_CORRUPT, TALLY_E_BUSY (it was not to go on), TALLY_E_NO_MEMORY;
- * the file then has the trees that it had. */
+/* Save the current tree durably. If `path` is the file that map_load() opened, only new nodes
+ * are appended, until the file has doubled in size and is rewritten. Other trees that have the
+ * file open are not affected.
+ *   goes_on   called every few MiB; false cancels the save; may be NULL
+ *   ret_size  the new file size, for map_load()
+ * Errors: TALLY_E_IO, TALLY_E_CORRUPT, TALLY_E_BUSY (cancelled), TALLY_E_NO_MEMORY. After an
+ * error the file still contains the trees that were saved before. */
 TALLY_NODISCARD enum tally_err map_save(struct map *map, const char *path,
                                         bool (*goes_on)(void *context), void *context,
                                         uint64_t *ret_size, struct tally_diag *diag);
-/* An empty map gets the tree with which the file had this size. Whether that is the right one
- * its root says. False: there is none. */
-enum { MAP_FILE_END = 0 }; /* becomes the size that it has now */
+/* Load into an empty `map` the tree that was saved when the file had `*size` bytes. The caller
+ * must check the root. Returns false if there is no such tree. */
+enum { MAP_FILE_END = 0 }; /* replaced by the file's current size */
 TALLY_NODISCARD bool map_load(struct map *map, const char *path, uint64_t *size);
 
 #endif

@@ -1,12 +1,11 @@
-/* A tree in a file: 16 bytes that say what it is, nodes, and an end. Numbers are big-endian.
- *
- *   two sides   32 bytes of hash and 8 of place, for each
- *   leaves      1 to 7, each a place and a value
- *   end         the first 16 bytes again, the root as a side, how long the file was when it was
- *               last written as a whole
- *
- * The place of a node is its offset * 8 + how many leaves it has, 0 for two sides. Nodes stand
- * behind those below them, so that what lies together in the tree is read together. */
+/* Saves and loads the state tree. A file has a 16-byte magic string, nodes and a trailer.
+ * Numbers are big-endian.
+ *   fork     for each of the two sides, a 32-byte hash and an 8-byte position
+ *   bucket   1 to 7 leaves, each a key path and a value hash
+ *   trailer  the magic string again, the root as a side, and the file's size when it was last
+ *            rewritten in full
+ * A node's position is its offset * 8 + its number of leaves (0 for a fork). Nodes follow their
+ * children, so neighbours in the tree are close in the file. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -244,7 +243,7 @@ static void save_all(struct saver *saver)
     flush(saver);
 }
 
-/* Is it the file that the map has open, and has it not doubled? */
+/* Return true if `path` is the file that the tree has open, and it has not doubled in size. */
 static bool may_add(const struct map_file *file, const char *path)
 {
     struct stat open, named;

@@ -1,8 +1,7 @@
-/* map_internal - what the files of a map share.
- *
- *   map.c         trees, and changes to them
- *   map_prove.c   proofs
- *   map_file.c    trees in a file */
+/* map_internal - Data structures shared by the files that implement the state tree.
+ *   map.c        tree updates and versions
+ *   map_prove.c  proof generation
+ *   map_file.c   saving and loading */
 #ifndef MAP_MAP_INTERNAL_H
 #define MAP_MAP_INTERNAL_H
 
@@ -10,18 +9,19 @@
 
 #include "map/map.h"
 
-/* So few leaves stay together: a node for each would take twice the memory. */
+/* Up to this many leaves share a bucket. One node per leaf would double the memory use. */
 enum { BUCKET_MAX = 7 };
 
-/* A node as the one above it sees it: a look at that gives both hashes. */
+/* A parent's reference to a child. It includes the child's hash, so reading the parent gives
+ * both hashes. */
 struct side {
-    struct tally_hash hash; /* zeros: nothing is there */
-    struct node *node;      /* NULL: it was not read yet */
-    uint64_t filed;         /* where in the file it stands; 0: nowhere */
+    struct tally_hash hash; /* zeros for an empty subtree */
+    struct node *node;      /* NULL until it is read from the file */
+    uint64_t filed;         /* position in the file; 0 if not saved */
 };
 
 struct node {
-    uint32_t leaves_count; /* 0: their places part here */
+    uint32_t leaves_count; /* 0 for a fork */
 };
 struct fork {
     struct node node;
@@ -32,7 +32,7 @@ struct bucket {
     struct map_leaf leaves[];
 };
 
-/* Room for any node. */
+/* A buffer large enough for any node. */
 struct map_room {
     _Alignas(struct fork)
         uint8_t bytes[sizeof(struct bucket) + BUCKET_MAX * sizeof(struct map_leaf)];
@@ -43,37 +43,37 @@ struct nodes {
     size_t count, room;
 };
 
-/* A tree that was kept. */
+/* A retained version. */
 struct version {
     uint64_t number;
     struct side root;
-    struct nodes old; /* that the next one has no more */
+    struct nodes old; /* nodes that the next version has replaced */
 };
 
 struct map {
-    struct side root;       /* as of now; the writer's alone */
-    struct map_leaf *merge; /* room for the leaves of a bucket and changes to it */
+    struct side root;       /* the current root; writer only */
+    struct map_leaf *merge; /* scratch space for updating a bucket */
     size_t merge_room;
-    pthread_mutex_t lock; /* for all below, but for `old` of the newest version */
+    pthread_mutex_t lock; /* guards the rest, except the newest version's `old` */
     struct version versions[MAP_KEPT];
     uint32_t versions_count;
     struct map_file {
-        int fd; /* -1: there is none */
+        int fd; /* -1 if there is no file */
         uint64_t size;
-        uint64_t whole; /* of that, what was written at once */
+        uint64_t whole; /* size when it was last rewritten in full */
         bool damaged;
     } file;
 };
 
-/* Of leaves that are together in a bucket. */
+/* Hash the leaves of one bucket. */
 void map_hash_leaves(const struct map_leaf *leaves, size_t count, uint32_t depth,
                      struct tally_hash *ret_hash);
 
-/* The node of this side, read from the file into `room` unless it is in memory; NULL when it is
- * not what the hash stands for. The caller holds the lock. */
+/* Return the node of `side`, reading it from the file into `room` unless it is in memory.
+ * Returns NULL if it does not match its hash. The caller holds the lock. */
 const struct node *map_look(struct map *map, const struct side *side, uint32_t depth,
                             struct map_room *room);
-/* Have all nodes in memory on the way to these leaves, which are ascending. False: the file is
+/* Load all nodes on the paths to `leaves`, which must be sorted. Returns false if the file is
  * damaged. */
 bool map_fetch(struct map *map, const struct map_leaf *leaves, size_t count);
 

@@ -1,4 +1,4 @@
-/* Proofs of what a tree that was kept has in some places. */
+/* Generates proofs for key paths in a retained version of the state tree. */
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "map/map_internal.h"

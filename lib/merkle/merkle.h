@@ -1,12 +1,12 @@
-/* merkle/merkle - growing an RFC 6962 tree and proving things about it.
+/* merkle/merkle - Builds RFC 6962 Merkle trees and their proofs.
  *
- * A tree is known by its perfect subtrees ("nodes"): node (level, index) covers the
- * leaves [index << level, (index + 1) << level); level 0 are the leaf hashes. Such a node
+ * A tree is represented by its perfect subtrees ("nodes"). Node (level, index) covers the
+ * leaves [index << level, (index + 1) << level), and level 0 holds the leaf hashes. A node
  * never changes once its leaves exist, so it can be stored as soon as it is complete. The
- * frontier holds the few nodes that the next leaf needs; proofs read nodes through a
- * callback. Checking proofs is in tally/verify.h.
+ * frontier holds the few nodes needed to append the next leaf. Proof functions read nodes
+ * through a callback. tally/verify.h verifies proofs.
  *
- * Pure: no allocation, no state of its own, no recursion. Sizes are below 2^63. */
+ * The functions are pure: they do not allocate, keep state or recurse. Sizes are below 2^63. */
 #ifndef MERKLE_MERKLE_H
 #define MERKLE_MERKLE_H
 
@@ -31,24 +31,24 @@ struct merkle_frontier {
     struct tally_hash node[MERKLE_LEVELS];
 };
 
-/* Where nodes come from. read() writes *ret_hash and returns TALLY_OK, or returns an error
- * that the functions here pass on. It is asked only for complete nodes. */
+/* A source of stored nodes. read() is called only for complete nodes. It writes *ret_hash and
+ * returns TALLY_OK, or returns an error that is passed on to the caller. */
 struct merkle_reader {
     void *ctx;
     enum tally_err (*read)(void *ctx, uint32_t level, uint64_t index,
                            struct tally_hash *ret_hash);
 };
 
-/* A proof; the hashes in the order that tally_verify_*() takes. */
+/* A proof, with its hashes in the order that tally_verify_*() expects. */
 struct merkle_proof {
     uint32_t count;
     struct tally_hash hashes[TALLY_PROOF_HASHES_MAX];
 };
 
-/* Add one leaf hash.
- *   ret_nodes  room for MERKLE_LEVELS; gets the nodes that this leaf completes, the leaf
- *              itself (level 0) first, levels ascending. NULL if nobody wants them
- * Returns how many nodes there are, at least 1. */
+/* Append one leaf hash.
+ *   ret_nodes  an array of MERKLE_LEVELS, or NULL; receives the nodes that this leaf completes,
+ *              in ascending order starting with the leaf itself
+ * Returns the number of completed nodes, which is at least 1. */
 uint32_t merkle_append(struct merkle_frontier *frontier, const struct tally_hash *leaf,
                        struct merkle_node *ret_nodes);
 

@@ -11,11 +11,12 @@
 #include "wire/identity.h"
 
 /* Design notes
- * - One timer, which sleeps until the phase is over. Whoever changes the phase wakes it.
- * - Lock order: that of the dialer, then that of its link. Events come without locks.
- * - An attempt that is given up keeps threads of NNG's dialer busy for a moment. They would
- *   take the next one for it, and NNG would end the process. So there are two dialers of NNG,
- *   and the next attempt is the other one's: a patience lies between two of the same. */
+ * - One timer sleeps until the current phase ends. Code that changes the phase wakes it.
+ * - The dialer's lock is taken before its link's. Callbacks run without locks.
+ * - After an attempt is cancelled, threads of the NNG dialer stay busy with it for a moment.
+ *   They would mistake a new attempt for it, and NNG would abort the process. There are
+ *   therefore two NNG dialers, and a timeout switches to the other one. A full timeout passes
+ *   before the first is used again. */
 
 enum { REST_MS_MIN = 20, REST_MS_MAX = 250, DOORS = 2 };
 

@@ -1,6 +1,7 @@
-/* identity - a struct wire_tls at work: its files are read, and read again when they change.
+/* identity - Loads the TLS files of a struct wire_tls, and reloads them when they change.
  *
- * One thread at a time; the configuration that it gives is anybody's. */
+ * Only one thread at a time may use an identity. Any thread may use the TLS configuration that
+ * it returns. */
 #ifndef WIRE_IDENTITY_H
 #define WIRE_IDENTITY_H
 
@@ -12,21 +13,22 @@
 struct identity;
 struct tls_config;
 
-/* Those of one who listens on `url`, or dials it. tcp:// wants no files.
- * Errors: TALLY_E_INVALID (the URL; files missing or superfluous), TALLY_E_IO (a file cannot be
- * read or used; diag names it), TALLY_E_NO_MEMORY. */
+/* Load the files for a server that listens on `url`, or a client that connects to it. tcp://
+ * allows no files. Errors: TALLY_E_INVALID (a bad URL, or missing or superfluous files),
+ * TALLY_E_IO (`diag` names an unreadable or unusable file), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err identity_open(bool server, const char *url,
                                              const struct wire_tls *tls,
                                              struct identity **ret_identity,
                                              struct tally_diag *diag);
 void identity_close(struct identity *identity); /* NULL is accepted */
 
-/* For the next connection: borrowed until the next call; NULL for tcp://. */
+/* Return the configuration for the next connection, or NULL for tcp://. It is borrowed until
+ * the next call. */
 struct tls_config *identity_config(struct identity *identity);
-/* Read the files again if one of them changed. What cannot be used, as a certificate whose key
- * is not there yet, changes nothing, and is tried again with the next call. */
+/* Reload the files if one has changed. If they are unusable, for example because a new
+ * certificate's key is not there yet, the old configuration stays and the next call retries. */
 void identity_renew(struct identity *identity);
-/* Believe those of this PEM text instead, which is taken over. */
+/* Replace the trusted certificates and keys with the PEM text `ca`. Takes ownership of it. */
 void identity_believe(struct identity *identity, char *ca);
 
 #endif

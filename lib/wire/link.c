@@ -1,10 +1,11 @@
 /* Design notes
- * - NNG hands whatever completes to a thread of its own, which costs more than most work here.
- *   So an operation is first tried at once, and only what has to wait is handed over.
- * - NNG 1.5.2 never completes what is asked of a stream after it was closed. Both happen under
- *   the lock, and `over` is looked at first.
- * - Two flows may be under way: receiving, and sending what had to wait. The one that ends last
- *   tells that the link is down. */
+ * - NNG passes each completion to another thread, which costs more than most of the work here.
+ *   Each operation is therefore tried immediately, and made asynchronous only if it would
+ *   block.
+ * - NNG 1.5.2 never completes an operation that is started on a closed stream. Closing and
+ *   starting therefore both happen under the lock, after a check of `over`.
+ * - Two flows can be in progress: receiving, and sending queued data. The one that ends last
+ *   reports that the link is down. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>

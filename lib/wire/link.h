@@ -1,13 +1,12 @@
-/* link - one connection that carries messages, each with a number.
+/* link - One connection that carries numbered messages.
  *
- * What it is    The wire format of NNG's req and rep sockets (SP: a greeting, then messages
- *               behind their size), on one of NNG's TCP streams, with TLS by OpenSSL. So
- *               others' NNG sockets can talk to it. docs/decisions/wire-own-links.md says why
- *               it is not such a socket itself.
- * Who makes it  listener.h and dialer.h.
- * Threads       Thread-safe. The events of one link come one after another, without locks, on
- *               NNG's threads or one of the link's own. They must not wait.
- * Ownership     Counted: whoever keeps a link holds it. */
+ * A link implements the wire format of NNG's req and rep sockets (SP: a greeting, then
+ * length-prefixed messages) on an NNG TCP stream, with TLS from OpenSSL. It therefore
+ * interoperates with ordinary NNG sockets. docs/decisions/wire-own-links.md explains why it is
+ * not such a socket itself. listener.h and dialer.h create links.
+ *
+ * Links are thread-safe and reference-counted. The event callbacks of one link run one at a
+ * time, without locks held, on NNG's threads or the link's own. They must not block. */
 #ifndef WIRE_LINK_H
 #define WIRE_LINK_H
 
@@ -22,48 +21,48 @@ struct tls_config;
 struct nng_stream;
 
 struct link_events {
-    void (*up)(void *context, struct link *link); /* the other side has greeted */
-    /* `message` is taken over. */
+    void (*up)(void *context, struct link *link); /* the greeting has arrived */
+    /* The callback takes ownership of `message`. */
     void (*message)(void *context, struct link *link, uint32_t number, struct buffer *message);
-    /* All that had to wait in link_send has left. May come beside another event. NULL is
-     * accepted. */
+    /* All bytes that link_send() had to queue were sent. May run concurrently with another
+     * callback. May be NULL. */
     void (*sent)(void *context, struct link *link);
-    /* It is over; the last event. `why`: for people; "": it was ended. */
+    /* The link is closed; no event follows. `why` is the reason, or "" for a normal close. */
     void (*down)(void *context, struct link *link, const char *why);
 };
 
-/* So many links of a process have a thread of their own. */
+/* The maximum number of links in a process that have a dedicated thread. */
 enum { LINK_APART_MAX = 64 };
 
 struct link_config {
-    bool dialed; /* by us */
-    /* Once it is up, a thread of its own receives: what it brings does not wait behind that of
-     * all others. */
+    bool dialed; /* true if this side opened the connection */
+    /* Receive on a dedicated thread once the link is up, so that its messages do not queue
+     * behind those of other links. */
     bool apart;
-    size_t message_max;     /* bytes; one that announces more ends the link before they come */
+    size_t message_max;     /* in bytes; announcing a larger message closes the link */
     struct tls_config *tls; /* NULL: tcp */
     const struct link_events *events; /* static */
     void *context;
 };
 
-/* A link on an open stream, which it takes over in any case. Nothing happens before link_begin.
- * The caller is a holder. NULL: no memory. */
+/* Create a link with one reference on an open stream. Takes ownership of the stream, even on
+ * failure. The link is idle until link_begin(). Returns NULL if out of memory. */
 struct link *link_new(struct nng_stream *stream, const struct link_config *config);
-/* Events come from here on, perhaps before it returns. */
+/* Start the link. Callbacks may run before this returns. */
 void link_begin(struct link *link);
 struct link *link_hold(struct link *link);
 void link_release(struct link *link); /* NULL is accepted */
 
-/* Send a message, or what the kernel does not take at once later. Never blocks. False: the link
- * is not up. */
+/* Send a message, and queue whatever the kernel does not accept immediately. Never blocks.
+ * Returns false if the link is not up. */
 bool link_send(struct link *link, uint32_t number, struct bytes message);
-/* Bytes that had to wait and have not left. */
+/* Return the number of queued bytes that have not been sent. */
 size_t link_waiting(struct link *link);
-/* End it; `down` follows, but for a link that never began. `why` as there. */
+/* Close the link. The `down` callback follows with `why`, unless the link was never started. */
 void link_end(struct link *link, const char *why);
 
-/* When a link that was dialed came up last, in this process, by clock_monotonic_ms(); 0: none
- * did. */
+/* Return the clock_monotonic_ms() at which an outgoing link of this process last came up, or 0
+ * if none has. */
 uint64_t link_up_ms(void);
 
 #endif

@@ -1,4 +1,4 @@
-/* What travels: docs/protocol.md, "On the wire". */
+/* The greeting and message framing; see "On the wire" in docs/protocol.md. */
 #include <string.h>
 
 #include "wire/link_internal.h"

@@ -1,7 +1,6 @@
-/* link_internal - what the files of link share.
- *
- *   link.c         bytes come and go; the events
- *   link_format.c  what they mean: TLS, the greeting, messages */
+/* link_internal - State shared by the files that implement a link.
+ *   link.c         socket I/O and event callbacks
+ *   link_format.c  TLS, the greeting and message framing */
 #ifndef WIRE_LINK_INTERNAL_H
 #define WIRE_LINK_INTERNAL_H
 
@@ -15,7 +14,7 @@
 #include "wire/wire.h"
 
 enum {
-    LINK_HEAD_SIZE = 8 + 4, /* of a message: its size and its number */
+    LINK_HEAD_SIZE = 8 + 4, /* a message's size and number */
     LINK_READ_SIZE = 32 * 1024,
 };
 
@@ -24,45 +23,45 @@ struct link {
     struct link_config config;
     nng_stream *stream;
     nng_aio *receiving, *sending, *trying;
-    nng_aio *receiving_apart; /* by a thread that waits for it, ... */
-    bool apart;               /* ... which there is; of the flow that receives */
+    nng_aio *receiving_apart; /* used by the dedicated thread */
+    bool apart;               /* that thread exists; receiving side only */
 
-    pthread_mutex_t lock; /* of all below */
+    pthread_mutex_t lock; /* guards all fields below */
     unsigned flows;
     bool secure, up, over;
     char why[WIRE_REASON_SIZE];
     struct tls_session *tls; /* NULL: none */
-    /* what comes */
-    size_t read_size;      /* how much came at once */
-    struct bytes received; /* of that, not read yet; with TLS, the session knows */
+    /* receiving */
+    size_t read_size;      /* bytes returned by the last read */
+    struct bytes received; /* the unconsumed part; with TLS, the session tracks it */
     uint8_t head[LINK_HEAD_SIZE];
     size_t head_size;
     struct buffer *message;
-    size_t message_size; /* that is there */
-    /* what goes */
+    size_t message_size; /* bytes of `message` received so far */
+    /* sending */
     struct pile waiting, leaving;
-    size_t left; /* of `leaving` */
-    bool late;   /* it waits for the kernel */
+    size_t left; /* bytes of `leaving` already sent */
+    bool late;   /* an asynchronous send is in progress */
 
     uint8_t bytes[LINK_READ_SIZE]; /* received */
 };
 
-/* All below are under the lock. */
+/* The caller of the functions below holds the lock. */
 
-/* It is over: nothing comes and goes any more. */
+/* Mark the link as closed, and stop all I/O. */
 void link_is_over(struct link *link, const char *why);
-/* Send what is ready, until the kernel takes no more. */
+/* Send queued bytes until the kernel accepts no more. */
 void link_flush(struct link *link);
 
-/* So many bytes are in link->bytes. */
+/* Record that `size` bytes were received into link->bytes. */
 void link_take(struct link *link, size_t size);
 enum link_event { LINK_NOTHING, LINK_GREETED, LINK_MESSAGE };
-/* What the bytes say next; LINK_NOTHING: more are needed. */
+/* Parse the next event from the received bytes. LINK_NOTHING means that more are needed. */
 enum link_event link_next_event(struct link *link, uint32_t *ret_number,
                                 struct buffer **ret_message);
-/* Is the handshake done? Then we have greeted. */
+/* Advance the TLS handshake. Returns true once it is complete and the greeting is queued. */
 bool link_shake(struct link *link);
-/* Make a message ready to be sent. */
+/* Frame a message and queue it for sending. */
 void link_put_message(struct link *link, uint32_t number, struct bytes message);
 
 #endif

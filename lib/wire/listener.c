@@ -1,8 +1,9 @@
 /* Design notes
- * - A guest is somebody who connected. He waits for his turn, begins, and is up.
- * - Lock order: that of a listener, then that of a link. Events come without locks.
- * - NNG's timer threads may end an aio that was used again for another purpose meanwhile, so
- *   none here has a time limit: they sleep, or are ended by us. */
+ * - A "guest" is an accepted connection. It waits for a handshake slot, performs the handshake,
+ *   and is then up.
+ * - The listener's lock is taken before a link's. Callbacks run without locks.
+ * - NNG's timer threads can expire an aio that has since been reused for another purpose. No
+ *   aio here therefore has a timeout: each either sleeps or is cancelled explicitly. */
 #include "wire/listener.h"
 
 #include <nng/nng.h>

@@ -1,13 +1,14 @@
-/* listener - a port, and the links of those who connected to it.
+/* listener - Accepts connections on a port and manages their links.
  *
- * Handshakes    A few at a time: when a thousand clients come back after an election, the
- *               members' messages must not wait behind them. Who is not up in time is hung up
- *               on.
- * Descriptors   When the process has no more to give, the connection that is longest in coming
- *               up makes room for the next one; where there is none, the owner is asked.
- * Certificates  Files that changed are used from the next connection on; links that stand keep
- *               what they have.
- * Threads       Thread-safe, but for open and close. */
+ * Only a few handshakes run at once, so that messages between members are not delayed when a
+ * thousand clients reconnect after an election. A connection that does not complete its
+ * handshake in time is closed.
+ *
+ * At the connection limit, the listener closes the oldest connection that is not established
+ * yet. If there is none, it asks its owner to close one. Changed certificate files apply to new
+ * connections only.
+ *
+ * All functions except listener_open() and listener_close() are thread-safe. */
 #ifndef WIRE_LISTENER_H
 #define WIRE_LISTENER_H
 
@@ -20,38 +21,41 @@
 #include "wire/wire.h"
 
 enum {
-    LISTENER_HANDSHAKES = 4,      /* at once; while those before are silent, one more each ms */
-    LISTENER_PATIENCE_MS = 10000, /* with one that is not up */
+    LISTENER_HANDSHAKES = 4,      /* concurrent; while they stall, one more starts each ms */
+    LISTENER_PATIENCE_MS = 10000, /* the handshake timeout */
 };
 
 struct listener;
 
 struct listener_config {
     const char *url;     /* a port 0 is allowed */
-    struct wire_tls tls; /* with a `ca`, who shows no certificate of it gets nowhere */
+    struct wire_tls tls; /* with a `ca`, clients must present a trusted certificate */
     size_t message_max;
     bool apart;                       /* as in link.h */
-    const struct link_events *events; /* of links that came up */
-    /* There are no descriptors left: end a link. False, or NULL: none can be spared. */
+    const struct link_events *events; /* only for established links */
+    /* Called at the connection limit to close a link. Returns false if none can be closed. May
+     * be NULL. */
     bool (*crowded)(void *context);
     void *context;
 };
 
-/* Errors: TALLY_E_INVALID (the URL; files that do not fit it), TALLY_E_IO (a file that cannot
- * be read or used; an address that is in use), TALLY_E_NO_MEMORY. */
+/* Errors: TALLY_E_INVALID (a bad URL, or TLS files that do not suit its scheme), TALLY_E_IO (a
+ * TLS file is unreadable or unusable, or the address is in use), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err listener_open(const struct listener_config *config,
                                              struct listener **ret_listener,
                                              struct tally_diag *diag);
-/* Accept nobody any more, end all links, and wait until they are down. Not from an event. NULL
- * is accepted. */
+/* Stop accepting, close all links, and wait until they are down. Must not be called from an
+ * event callback. NULL is accepted. */
 void listener_stop(struct listener *listener);
 void listener_close(struct listener *listener); /* stop, and free; NULL is accepted */
 
 uint16_t listener_port(const struct listener *listener);
-/* From now on believe those of this PEM text (wire_tls.ca), which is taken over. */
+/* Replace the trusted certificates and keys (wire_tls.ca) with this PEM text. Takes ownership
+ * of it. */
 void listener_believe(struct listener *listener, char *ca);
 
-/* How many connections all listeners of the process may have; without it there is no limit. */
+/* Limit the total number of connections of all listeners in the process. The default is no
+ * limit. */
 void listener_limit(size_t connections_max);
 
 #endif

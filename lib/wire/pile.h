@@ -1,6 +1,6 @@
-/* pile - bytes that are added one after another, and taken all at once.
+/* pile - A growable byte buffer that is appended to and then consumed as a whole.
  *
- * Begins as {0}. One thread at a time. */
+ * Initialise it with {0}. It is not thread-safe. */
 #ifndef WIRE_PILE_H
 #define WIRE_PILE_H
 
@@ -11,11 +11,11 @@
 struct pile {
     uint8_t *data;
     size_t size, room;
-    bool bad; /* there was no memory for some of it: nothing of it is good */
+    bool bad; /* an allocation failed, so the contents are invalid */
 };
 
 void pile_put(struct pile *pile, const void *data, size_t size);
-/* Forget the bytes, and give memory back that is more than PILE_KEEP_SIZE. */
+/* Empty the buffer, and release its memory if it is larger than PILE_KEEP_SIZE. */
 enum { PILE_KEEP_SIZE = 32 * 1024 };
 void pile_clear(struct pile *pile);
 void pile_free(struct pile *pile);

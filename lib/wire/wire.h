@@ -1,9 +1,7 @@
-/* wire - what all connections have in common: addresses, and whom TLS believes.
+/* wire - URLs and TLS settings shared by all connections. Thread-safe.
  *
- * Read next     link.h (a connection), listener.h and dialer.h (how one comes about),
- *               identity.h and tls/ (certificates and keys). docs/protocol.md says what
- *               travels.
- * Threads       Thread-safe. */
+ * See link.h for a connection, listener.h and dialer.h for establishing one, and identity.h and
+ * tls/ for certificates and keys. docs/protocol.md describes the wire format. */
 #ifndef WIRE_WIRE_H
 #define WIRE_WIRE_H
 
@@ -11,31 +9,33 @@
 #include <stddef.h>
 #include <tally/err.h>
 
-/* Why TLS connections came to nothing, with the other side's address. */
+/* The buffer size for the reason of a TLS failure, including the remote address. */
 enum { WIRE_REASON_SIZE = 400 };
-/* Have each told as it comes, on threads of connections; begin and end none there. NULL: nobody
- * is told. */
+/* Set the callback for TLS failures, or NULL for none. It runs on connection threads and must
+ * not open or close connections. */
 typedef void wire_tell(void *context, const char *reason);
 void wire_tls_tell(wire_tell *tell, void *context);
-void wire_tls_heard(const char *reason); /* one more */
+void wire_tls_heard(const char *reason); /* report a failure to the callback */
 
-/* What a side shows, and whom it believes. Each is the name of a PEM file, or such a text
- * itself: it begins with "-----". NULL where there is none. */
+/* One side's TLS credentials and trust anchors. Each field is the path of a PEM file, PEM text
+ * (which starts with "-----"), or NULL. */
 struct wire_tls {
-    const char *cert; /* own certificate; servers, and clients that must show one */
-    const char *key;  /* its private key, exactly when there is a certificate */
-    /* Whom to believe; a server with one requires client certificates. Those in it, those that
-     * they issued, and whoever has one of the public keys in it, whatever his certificate says.
-     * Or a trust file: whoever has one of the keys that it names for TLS. */
+    const char *cert; /* own certificate; required for servers, optional for clients */
+    const char *key;  /* its private key; set if and only if `cert` is set */
+    /* The trust anchors. A server that has them requires client certificates. The other side is
+     * trusted if its certificate is listed, was issued by a listed one, or has a listed public
+     * key (whatever else it contains). This may also be a trust file, whose TLS keys are then
+     * trusted. */
     const char *ca;
 };
-/* As `ca` of a client: whoever answers is believed. For what proves itself, as a log does. */
+/* A client's `ca` value that trusts any server. Use it only for data that is verified
+ * independently, such as a log. */
 #define WIRE_ANYONE "-----ANYONE-----"
 
-/* Is it tls+tcp://...? */
+/* Return true if the URL's scheme is tls+tcp. */
 bool wire_url_tls(const char *url);
-/* Is it one of the two schemes followed by host:port, of at most LIMIT_URL_SIZE bytes?
- *   TALLY_E_INVALID  no; diag says what is expected */
+/* Check that `url` is tcp://HOST:PORT or tls+tcp://HOST:PORT and has at most LIMIT_URL_SIZE
+ * bytes. Errors: TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err wire_url_check(const char *url, struct tally_diag *diag);
 /* The address without its scheme: host:port. */
 const char *wire_url_address(const char *url);

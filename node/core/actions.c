@@ -1,4 +1,4 @@
-/* The list of actions: growth, and letting go of what actions hold. */
+/* The action list: appending to it, and releasing the resources of actions. */
 #include <stdlib.h>
 
 #include "base/assert.h"

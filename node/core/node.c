@@ -1,5 +1,6 @@
-/* Events in, actions out. The order within one step: what the event itself changes; the raft
- * step and its effects; then, always in this order, propose, begin a write, begin an apply. */
+/* Turns events into actions. Each step applies the event's direct changes, runs the Raft step
+ * and its effects, and then, always in this order, proposes, starts a write and starts an
+ * apply. */
 #include <stdlib.h>
 #include <string.h>
 

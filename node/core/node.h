@@ -1,21 +1,25 @@
-/* node - one member's decisions: consensus, publication and client sessions.
+/* node - The deterministic state machine of one member: consensus, checkpoint publication and
+ * client requests.
  *
- * What it is    A deterministic state machine around node/raft and publish.h. node_step()
- *               takes one event and appends the actions that follow from it, in the order in
- *               which they must be begun. Same start, same events: same actions, always.
- * Never does    no clock, no randomness, no I/O, no threads, no logging; time and random
- *               numbers come with every event. It does allocate: the cache of recent blocks,
- *               waiting requests, and the actions.
- * Who calls it  node/run/run.c with threads, sockets and a disk; tests/sim with none of them.
- * Contract      Actions are begun in order. WRITE jobs are done one after another, each
- *               answered by WRITTEN when it is durable: messages that promise something durable
- *               are not among the actions before that. A message may be lost, doubled or late;
- *               nothing else may. Every READ, VERIFY, APPLY and SIGN is answered once.
- * Ownership     Events are borrowed for the call. Actions hold buffers: node_actions_clear lets
- *               them go.
- * Limits        LIMIT_REQUESTS_IN_WORK appends, NODE_WAITS_MAX other waiting requests; beyond
- *               these a request is answered E_BUSY. Not thread-safe: the loop owns it.
- * Read first    docs/architecture.md "One append", then node_step(). */
+ * It combines node/raft and publish.h. node_step() handles one event and appends the resulting
+ * actions. The same initial state and events always give the same actions. The module uses no
+ * clock, randomness, I/O, threads or logging; each event carries the time and a random number.
+ * It allocates memory for recent blocks, pending requests and actions. node/run drives it with
+ * threads, sockets and a disk, and tests/sim with simulated ones.
+ *
+ * The caller must:
+ * - start the actions in order;
+ * - perform WRITE jobs one at a time, and report each with WRITTEN once it is durable (messages
+ *   that depend on a write are not emitted before then);
+ * - report the completion of each READ, VERIFY, APPLY and SIGN exactly once.
+ * Only network messages may be lost, duplicated or delayed.
+ *
+ * Events are borrowed for the call. Actions hold references to buffers, which
+ * node_actions_clear() releases. A request beyond LIMIT_REQUESTS_IN_WORK appends or
+ * NODE_WAITS_MAX other pending requests gets E_BUSY. The module is not thread-safe; the event
+ * loop owns it.
+ *
+ * Start with "One append" in docs/architecture.md, then node_step(). */
 #ifndef CORE_NODE_H
 #define CORE_NODE_H
 
@@ -37,32 +41,32 @@
 #include "store/witness.h"
 
 enum {
-    NODE_WAITS_MAX = 4096,      /* requests that wait for anything but an append ... */
-    NODE_WAITS_LONG_MAX = 1024, /* ... for a proof or for new records if they are fewer */
-    NODE_FUTURE_MS = 5000,      /* a block may be so far ahead of our own clock */
+    NODE_WAITS_MAX = 4096,              /* pending requests other than appends */
+    NODE_WAITS_LONG_MAX = 1024,         /* the lower limit for proof and record waits */
+    NODE_FUTURE_MS = 5000,              /* how far a block may be ahead of our clock */
     NODE_CACHE_SIZE = 16 * 1024 * 1024, /* bytes of recent blocks kept in memory */
-    NODE_PEERS_MAX = RAFT_PEERS_MAX,    /* members, and some that left lately */
+    NODE_PEERS_MAX = RAFT_PEERS_MAX,    /* members, plus recently removed ones */
     NODE_PROOF_EVENTS_MAX = 256,        /* events in one append that asks for proofs */
 };
 
 struct node_setup {
-    /* Origin, keys, and the members as of what is applied; borrowed for the node's life. */
+    /* The origin, keys and applied membership. Borrowed for the node's lifetime. */
     const struct publish_config *publish;
     uint32_t election_ms, heartbeat_ms;
     uint64_t future_ms;  /* NODE_FUTURE_MS unless a test says otherwise */
     uint64_t cache_size; /* NODE_CACHE_SIZE unless a test says otherwise */
-    /* The store cannot be written: the node answers reads from what it has, and neither talks
-     * to other members nor asks for any job. */
+    /* The store cannot be written. The node serves reads from its current data, sends nothing
+     * to other members and requests no jobs. */
     bool read_only;
 };
 
-/* A Config block above what is applied. */
+/* A Config (cluster configuration) block that is not applied yet. */
 struct node_config_block {
     uint64_t index;
     struct bytes config; /* encoded */
 };
 
-/* What the disk held when the node started. */
+/* The durable state at startup. */
 struct node_start {
     struct store_hard_state hard_state;
     uint64_t applied;                /* block index */
@@ -72,17 +76,18 @@ struct node_start {
         *blocks;             /* from the commit index (or applied, if higher) to the last */
     size_t blocks_count;     /* >= 1 */
     struct bytes checkpoint; /* newest published note; empty: none */
-    uint64_t signed_size;    /* of the newest tree that the witness says we signed */
+    uint64_t signed_size;    /* largest cosigned tree, from the safety file */
     const struct node_config_block *configs; /* in blocks above `applied`, ascending */
     uint32_t configs_count;
-    struct bytes former;    /* encoded Config before the one that is applied; empty: none */
-    struct bytes pending;   /* encoded Config that an applied event authorised; empty: none */
+    struct bytes former;    /* the previous Config, encoded; may be empty */
+    struct bytes pending;   /* an authorised next Config, encoded; may be empty */
     uint64_t pending_index; /* that event's record */
     uint32_t level;         /* feature level of the next record */
-    struct raft_lost lost;  /* the witness names a block that the log lacks; index 0: none */
+    struct raft_lost lost;  /* promised block that the log lacks; index 0: none */
 };
 
-/* A message of the raft core with the blocks it names, or a share of a checkpoint. */
+/* A message between members: a Raft message with its blocks, a cosignature, or a rollback check
+ * (struct peer_memory). */
 enum node_message_kind { NODE_MESSAGE_RAFT, NODE_MESSAGE_COSIGNATURE, NODE_MESSAGE_MEMORY };
 
 struct node_message {
@@ -96,24 +101,23 @@ struct node_message {
 enum node_event_type {
     NODE_TICK,
     NODE_MESSAGE,   /* from an authenticated member */
-    NODE_SESSION,   /* a new session with member `from`: what was on its way is lost */
-    NODE_APPEND,    /* a batch that passed batch_check, and what ledger_ingress said of it */
+    NODE_SESSION,   /* a new session with a member; messages in flight are lost */
+    NODE_APPEND,    /* a batch that passed batch_check, with the ingress result */
     NODE_WAIT,      /* a request that waits for a checkpoint or for records */
     NODE_WRITTEN,   /* the WRITE job is durable */
     NODE_VERIFIED,  /* a VERIFY job is done */
     NODE_APPLIED,   /* an APPLY job is done */
-    NODE_SIGNED,    /* a SIGN job is done: the witness is durable, the cosignature made */
+    NODE_SIGNED,    /* a SIGN job has synced the safety file and cosigned */
     NODE_READ_DONE, /* a READ job is done (its blocks were sent), or failed */
-    NODE_TRANSFER,  /* an operator wants another leader */
-    NODE_SPACE,     /* the disk has too little space, or has enough again */
-    NODE_LOG_KEY,   /* this node holds the log key of the ledger, or one that may become it */
+    NODE_TRANSFER,  /* an operator requests a leadership transfer */
+    NODE_SPACE,     /* the disk space state changed */
+    NODE_LOG_KEY,   /* this node holds the ledger's log key, or a proposed one */
 };
 
 enum node_wait_kind {
     NODE_WAIT_PROOF,
     NODE_WAIT_RECORDS,
-    NODE_WAIT_READ, /* until everything that was acknowledged to anyone is applied here; only a
-                       leader can tell */
+    NODE_WAIT_READ, /* until all acknowledged writes are applied here; leader only */
 };
 
 struct node_event {
@@ -126,14 +130,14 @@ struct node_event {
             uint32_t from;
             const struct node_message *message;
         } message;    /* NODE_MESSAGE */
-        bool reading; /* TICK: the ledger is still being read, and applies nothing */
+        bool reading; /* TICK: state is still loading, so nothing can be applied */
         uint32_t session_from;
         struct {
             uint64_t handle;      /* names the request in the answer; not 0 */
             struct buffer *batch; /* encoded Batch */
             uint32_t events_count;
             bool proof;             /* answer with proof files */
-            enum tally_err refused; /* what ingress found against it in applied state, or OK */
+            enum tally_err refused; /* the ingress error against applied state, or OK */
             uint64_t deadline_ms;
         } append;
         struct {
@@ -141,8 +145,9 @@ struct node_event {
             enum node_wait_kind kind;
             uint64_t index;            /* PROOF: the record; RECORDS: wait for size > index */
             uint32_t cosignatures_min; /* PROOF */
-            uint64_t since_ms; /* a leader whose newest record is older begins a checkpoint,
-                                  though there is nothing to cover; PROOF waits for that */
+            /* If the leader's newest checkpoint is older than this, it starts another even
+             * without new records, and PROOF waits for that one. */
+            uint64_t since_ms;
             uint64_t deadline_ms;
         } wait;
         struct {
@@ -160,11 +165,11 @@ struct node_event {
             uint64_t first, last; /* what was sent; last < first: failed */
             uint64_t size;        /* bytes */
         } read_done;
-        uint32_t transfer_to; /* member id; 0: whoever is furthest */
+        uint32_t transfer_to; /* member id; 0: the most up-to-date voter */
         enum space_state space;
         struct {
             const struct sign_key *key;
-            bool shared; /* a majority of the voters holds it: a leader may name it */
+            bool shared; /* a quorum holds it, so a leader may propose it */
         } log_key;
     };
 };
@@ -198,7 +203,7 @@ struct node_answer_event {
     uint16_t failed_rules[8]; /* the first ones */
 };
 
-/* Fill an answer from a result; rules beyond the room are left out. */
+/* Fill a response from a result. Failed rules that do not fit are omitted. */
 void node_answer_fill(struct node_answer_event *to, const struct ledger_event_result *from);
 
 struct node_action {
@@ -211,8 +216,9 @@ struct node_action {
             struct buffer **blocks; /* owned array */
             uint64_t first;
             size_t blocks_count;
-            /* For the witness: where the log ends after the truncation (index 0: there is
-             * none), and after all of it. `lost`: it ended further once. */
+            /* For the safety file: the end of the log after the truncation (index 0 if there is
+             * no truncation) and after the whole write. `lost` is set while the log is rolled
+             * back. */
             struct node_log_end kept, end;
             bool lost;
         } write;
@@ -259,7 +265,7 @@ struct node_action {
             struct buffer *checkpoint; /* PROOF */
         } answer_wait;
         struct {
-            struct publish_member *list; /* owned: everyone to talk to, not ourselves */
+            struct publish_member *list; /* owned; all peers, excluding this node */
             uint32_t count;
         } members;
         struct {
@@ -272,7 +278,7 @@ struct node_action {
         } log;
         struct {
             const char *why; /* static: why this node must stop */
-            char *evidence;  /* owned text, lines: the statements that contradict each other */
+            char *evidence;  /* owned; the conflicting signed statements */
         } halt;
     };
 };
@@ -291,30 +297,30 @@ TALLY_NODISCARD enum tally_err node_open(const struct node_setup *setup,
                                          uint64_t random, struct node **ret_node,
                                          struct tally_diag *diag);
 void node_close(struct node *node); /* NULL is accepted */
-/* Before node_close: answer all requests that wait, with E_TIMEOUT. */
+/* Answer all pending requests with E_TIMEOUT. Call it before node_close(). */
 void node_abandon(struct node *node, struct node_actions *actions);
 
-/* One event; actions are appended to `actions`, which starts zeroed. Running out of memory
- * stops the process: nothing is half done. */
+/* Handle one event and append the resulting actions to `actions`, which starts zeroed. Running
+ * out of memory aborts the process, so no step is left half done. */
 void node_step(struct node *node, const struct node_event *event, struct node_actions *actions);
 
-/* Release what one action holds, and all of them. */
+/* Release the resources of one action, or of all actions. */
 void node_action_release(struct node_action *action);
 void node_actions_clear(struct node_actions *actions); /* keeps the memory for the next step */
 void node_actions_free(struct node_actions *actions);
 void node_message_release(struct node_message *message); /* its blocks; not the struct */
 
-/* For status and checkers. */
+/* A snapshot for status requests and invariant checkers. */
 struct node_status {
     enum raft_role role;
     uint64_t term;
     uint32_t leader;
     uint64_t last, commit, applied, size, published;
-    uint64_t lost; /* a block that the log had once and lacks; 0: none */
+    uint64_t lost; /* the block that a rolled-back log must reach; 0: none */
     enum tally_trouble trouble;
     uint64_t leader_size; /* records that the leader is known to have signed */
     int64_t clock_off_ms; /* a leader's clock against the median of the voters' */
-    uint32_t successor;   /* leadership is being handed to it, or 0 */
+    uint32_t successor;   /* target of a leadership transfer, or 0 */
     uint32_t members_count;
     struct {
         uint32_t id;
@@ -326,14 +332,14 @@ struct node_status {
 };
 void node_status(const struct node *node, uint64_t now_ms, struct node_status *ret_status);
 const struct raft *node_raft(const struct node *node);
-/* What becomes of the ledger's log key. */
+/* Whether the ledger needs a shared log key. */
 struct node_log_key {
-    bool due;                            /* the Config in force names none, and should */
-    bool leads;                          /* then we draw it */
+    bool due;                            /* the current Config needs one and has none */
+    bool leads;                          /* this node leads, so it generates the key */
     const struct publish_config *config; /* in force; until the next step */
 };
 void node_log_key(const struct node *node, struct node_log_key *ret_log_key);
-/* A member of any Config of the log that was seen since the start, or NULL. */
+/* Find a member in any Config seen since startup. Returns NULL if there is none. */
 const struct publish_member *node_member(const struct node *node, uint32_t id);
 
 #endif

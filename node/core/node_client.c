@@ -1,6 +1,7 @@
-/* Appends and waiting requests of clients. An append moves queue -> proposed -> (proving) ->
- * answer. E_NOT_LEADER and E_BUSY say that it was not proposed; once it was, nothing but its
- * result or E_TIMEOUT (unknown) is true. Event ids make it safe to ask again either way. */
+/* Appends and other pending client requests. An append moves through queue -> proposed ->
+ * (proving) -> response. E_NOT_LEADER and E_BUSY mean that it was not proposed. Once it is
+ * proposed, the only possible responses are its result and E_TIMEOUT (outcome unknown). Event
+ * ids make retries idempotent in either case. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* What the core wants done: its effects become actions. */
+/* Turns the effects of a Raft step into actions. */
 #include <stdlib.h>
 #include <string.h>
 

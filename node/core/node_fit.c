@@ -1,5 +1,6 @@
-/* May we lead, and should somebody else? A leader whose disk is slow, that cannot get its
- * checkpoints published, or whose clock the others do not follow, holds up everyone. */
+/* Decides whether this node is fit to lead, and when to transfer leadership. A leader delays
+ * the whole cluster if its disk is slow, it cannot get checkpoints published, or its clock
+ * differs from the others'. */
 #include <stdlib.h>
 
 #include "base/assert.h"

@@ -1,4 +1,4 @@
-/* Signed statements that contradict each other: this node must stop, and keep them. */
+/* Halts the node when signed statements contradict each other, and formats them as evidence. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,17 +1,17 @@
-/* node_internal - the parts of struct node that its files share.
- *
- *   node.c          events in, in the order of one step
- *   node_start.c    opening, closing, status
- *   node_effects.c  what the core wants done
+/* node_internal - The definition of struct node, and the functions that its files share.
+ *   node.c          event dispatch and the order of one step
+ *   node_start.c    opening, closing and status
+ *   node_effects.c  turning Raft effects into actions
  *   node_lead.c     proposing blocks
- *   node_publish.c  boundaries, cosignatures, checkpoints
- *   node_log.c      recent blocks, the one write in flight, verification, apply
- *   node_client.c   appends and waiting requests
- *   node_members.c  who the members are, and changes of that
+ *   node_publish.c  boundaries, cosignatures and checkpoints
+ *   node_log.c      the block cache, writes, verification and apply
+ *   node_client.c   appends and other pending requests
+ *   node_members.c  membership and its changes
  *   node_log_key.c  the ledger's log key
- *   node_memory.c   what peers remember of a node that starts
- *   node_fit.c      whether we may lead: disk, space, clock, publication
- *   actions.c       the list of actions */
+ *   node_memory.c   the rollback check with peers at startup
+ *   node_fit.c      fitness to lead: disk, space, clock and publication
+ *   node_halt.c     halting on conflicting signed statements
+ *   actions.c       the action list */
 #ifndef CORE_NODE_INTERNAL_H
 #define CORE_NODE_INTERNAL_H
 
@@ -27,10 +27,10 @@ struct slot {
     uint32_t size; /* bytes */
     enum slot_check check;
     bool boundary;
-    struct buffer *block; /* NULL: only on disk any more */
+    struct buffer *block; /* NULL once it is evicted from memory */
 };
 
-/* A message that must not leave before a write is durable. */
+/* A message that must not be sent until a write is durable. */
 struct held_message {
     uint64_t write; /* number of that write */
     uint32_t to;
@@ -64,21 +64,21 @@ struct waiting {
     uint64_t deadline_ms;
 };
 
-/* A member that we talk to. */
+/* A member that this node exchanges messages with. */
 struct node_peer {
     uint32_t id;
-    uint64_t leave_at_ms; /* removed: forgotten then; 0: a member */
+    uint64_t leave_at_ms; /* when a removed member is dropped; 0 for a current one */
 };
 
 struct node {
     struct node_setup config;
     struct raft *raft;
     struct publish *publish;
-    struct node_actions *out;            /* of the step that runs */
-    struct raft_effects *effects;        /* of the raft step that runs */
-    uint64_t wall_ms, random;            /* of the event that is handled */
-    uint64_t now_ms;                     /* of it, too, but without ... */
-    uint64_t paused_ms;                  /* ... the time in which this process did not run */
+    struct node_actions *out;            /* output of the current step */
+    struct raft_effects *effects;        /* output of the current Raft step */
+    uint64_t wall_ms, random;            /* from the current event */
+    uint64_t now_ms;                     /* monotonic time, excluding paused_ms */
+    uint64_t paused_ms;                  /* total time that the process was paused */
     const struct node_message *incoming; /* the AppendEntries that is handled */
     bool halted;
 
@@ -91,7 +91,7 @@ struct node {
         uint64_t began_ms;        /* the one in flight */
         uint64_t last, last_term; /* blocks the write in flight ends with; 0: none */
         uint64_t hard_term;       /* of the hard state that the write in flight has */
-        uint64_t next;            /* number of the write that collects now */
+        uint64_t next;            /* number of the write being assembled */
         bool hard_state_set;      /* it has a hard state, ... */
         uint64_t truncate_from;   /* ... a truncation (0: none), ... */
         uint64_t from, to;        /* ... blocks; to < from: none */
@@ -103,15 +103,15 @@ struct node {
     uint64_t applied;        /* blocks */
     uint64_t apply_to;       /* asked for; == applied when no APPLY is on its way */
     uint64_t apply_since_ms; /* blocks wait to be applied; 0: none do */
-    uint64_t unchecked_to; /* blocks up to here come from before the start: apply checks them */
-    uint64_t size;         /* records applied */
+    uint64_t unchecked_to;   /* blocks up to here predate startup; apply verifies them */
+    uint64_t size;           /* records applied */
 
     /* publication */
     struct ledger_boundary boundary;  /* newest applied one */
     uint64_t sign_asked, signed_size; /* sizes, since the start */
-    uint64_t signed_before; /* size signed before the start: nothing below it ever is */
+    uint64_t signed_before; /* size cosigned before startup; smaller ones are never signed */
     struct publish_cosignature signature; /* our newest; size 0: none */
-    uint64_t repeat_at_ms;                /* send it again then */
+    uint64_t repeat_at_ms;                /* when to resend it */
 
     /* members */
     struct publish_member *known; /* every member that any Config of the log named */
@@ -120,26 +120,26 @@ struct node {
     uint32_t peers_count;
     struct buffer *pending; /* encoded Config that an event authorised; NULL: none */
     uint64_t pending_index; /* that event's record */
-    uint64_t let_go_at_ms;  /* so long the members before the last change are asked, too */
+    uint64_t let_go_at_ms;  /* when the old members' cosignatures stop being required */
     uint32_t level;         /* feature level of the next record */
     uint64_t log_key_for; /* the Config of this version may be followed by one that names ... */
     uint8_t log_key[32];  /* ... this log key, which a majority holds; 0: none */
 
-    /* starting: what peers remember of us */
+    /* the rollback check at startup */
     bool asking;
-    uint32_t told; /* voters that answered, by place in raft_members() */
+    uint32_t told; /* bitmap of voters that replied, in raft_members() order */
     uint64_t ask_at_ms;
-    uint64_t suffices_at_ms; /* those who answered could elect a leader with us; 0: not yet */
+    uint64_t suffices_at_ms; /* when enough voters for a quorum had replied; 0: not yet */
 
     /* fitness to lead */
-    bool reading; /* the ledger, as of the last tick */
+    bool reading; /* the ledger was still loading at the last tick */
     enum space_state space;
     bool clock_wrong;
     uint64_t slow_since_ms;        /* group commits are slow since then; 0: they are not */
     uint64_t slow_at_ms;           /* the last of them was over */
     uint64_t slow_told_ms;         /* as a follower */
     uint64_t unpublished_since_ms; /* a boundary of ours waits to be published; 0: none */
-    uint64_t hand_over_at_ms;      /* not before: the next try to hand leadership on */
+    uint64_t hand_over_at_ms;      /* earliest time of the next transfer attempt */
     struct {
         uint32_t id; /* 0: free */
         int64_t off_ms;
@@ -148,17 +148,17 @@ struct node {
         bool wrong_told;
     } clocks[LIMIT_MEMBERS]; /* the voters' clocks against ours */
     int64_t clock_off_ms;
-    uint64_t future_at_ms; /* a leader's blocks were refused: their time is not yet */
+    uint64_t future_at_ms; /* when blocks were rejected for a future timestamp */
 
     /* leading */
     uint64_t lead_term;      /* the term we lead and whose TermStart we proposed; 0: none */
     uint64_t term_block;     /* the TermStart block of that term */
     uint64_t boundary_block; /* newest boundary that we proposed in this term */
     uint64_t boundary_size;  /* its checkpoint's size once applied; 0: not yet */
-    uint64_t boundary_told;  /* the newest one whose commit need not be told */
+    uint64_t boundary_told;  /* newest boundary whose commit was announced */
     uint64_t proposed_ms;    /* the newest block */
     uint64_t boundary_ms;    /* the newest boundary */
-    bool boundary_wanted;    /* though nothing new is to be covered */
+    bool boundary_wanted;    /* even if there are no new records */
 
     /* clients */
     struct pending_list queue;    /* not proposed yet */
@@ -173,25 +173,28 @@ struct node_action *node_action_add(struct node_actions *actions, enum node_acti
 void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64_t b);
 
 /* node_effects.c */
-/* One event into the core, its effects begun. */
+/* Pass one event to Raft and turn its effects into actions. */
 void node_feed(struct node *node, struct raft_event *event);
-/* Tell the core, in order, of every block whose check is done. */
+/* Report finished block verifications to Raft, in log order. */
 void node_checks_advance(struct node *node);
-void node_send_cosignature(struct node *node); /* our newest, to everyone */
-/* node_halt.c: signed statements contradict each other. Blocks: the message's block at `index`
- * and ours; nothing happens when its leader did not sign it. Roots: publish_divergent(). */
+void node_send_cosignature(struct node *node); /* our newest, to all peers */
+/* node_halt.c: halt because signed statements conflict. node_halt_blocks() handles a received
+ * block at `index` that differs from ours, and does nothing unless its leader signed it.
+ * node_halt_roots() handles publish_divergent(). */
 void node_halt_blocks(struct node *node, uint64_t index);
 void node_halt_roots(struct node *node);
 
 /* node_members.c */
-/* Who the members are by an encoded Config; false: it does not decode. They are known then. */
+/* Decode the membership from a Config and remember its members. Returns false if the Config is
+ * malformed. */
 bool node_members_decode(struct node *node, struct bytes config,
                          struct raft_members *ret_members);
-/* Is this the Config that an applied event authorised, or one that names a log key? */
+/* Return true if an applied event authorised this Config, or if it only adds a log key. */
 bool node_members_expect(const struct node *node, struct bytes config);
-void node_members_follow(struct node *node); /* the members in force may be other ones */
+void node_members_follow(struct node *node); /* call when the membership may have changed */
 void node_members_tick(struct node *node);
-/* What the core starts with: RAFT_CONFIGS_MAX places. Errors: TALLY_E_CORRUPT. */
+/* Fill `ret_configs`, an array of RAFT_CONFIGS_MAX, with Raft's initial Configs. Errors:
+ * TALLY_E_CORRUPT. */
 TALLY_NODISCARD enum tally_err node_members_start(struct node *node,
                                                   const struct node_start *start,
                                                   uint64_t commit,
@@ -203,9 +206,9 @@ bool node_members_due(const struct node *node); /* a leader may propose node->pe
 
 /* node_log_key.c */
 void node_log_key_held(struct node *node, const struct sign_key *key, bool shared);
-/* Does this Config name a log key, and nothing else is new? Nobody else authorises that. */
+/* Return true if this Config only adds a log key. Such a change needs no authorising event. */
 bool node_log_key_names(const struct node *node, struct bytes config);
-/* May a leader propose such a Config, and which one? */
+/* Decide whether the leader may propose such a Config, and build it. */
 bool node_log_key_due(const struct node *node);
 struct buffer *node_log_key_config(const struct node *node);
 
@@ -214,7 +217,7 @@ void node_memory_tick(struct node *node);
 void node_on_memory(struct node *node, uint32_t from, const struct peer_memory *memory);
 
 /* node_fit.c */
-bool node_no_space(const struct node *node); /* it takes no appends */
+bool node_no_space(const struct node *node); /* appends are refused */
 bool node_unfit(const struct node *node);    /* it must not lead */
 enum tally_trouble node_trouble(const struct node *node);
 void node_fit_tick(struct node *node);
@@ -222,9 +225,9 @@ void node_fit_space(struct node *node, enum space_state space);
 void node_fit_written(struct node *node, uint64_t took_ms); /* a write is durable */
 void node_fit_clock(struct node *node, uint32_t from, uint64_t wall_ms);
 
-/* node_lead.c: propose what there is to propose. */
+/* node_lead.c: propose any blocks that are due. */
 void node_lead(struct node *node);
-/* Is our newest boundary not published yet? */
+/* Return true while this leader's newest boundary is unpublished. */
 bool node_lead_publishes(const struct node *node);
 
 /* node_publish.c */
@@ -236,37 +239,38 @@ void node_applied(struct node *node, const struct node_event *event);
 
 /* node_log.c */
 struct slot *node_slot(struct node *node, uint64_t index); /* NULL: not a recent block */
-/* Keep `block` (one more holder) as block `index`. False: it does not decode. */
+/* Cache `block` at `index`, adding a reference. Returns false if it cannot be decoded. */
 bool node_slot_put(struct node *node, uint64_t index, struct buffer *block);
 void node_slots_truncate(struct node *node, uint64_t from);
 void node_slots_evict(struct node *node);
-/* Add to the write that collects; messages held for it get its number. */
+/* Add to the write being assembled. Messages that wait for it are tagged with its number. */
 void node_write_collect(struct node *node, bool hard_state, uint64_t truncate_from,
                         uint64_t from, uint64_t to);
-/* The write that everything asked for so far is durable with; 0: all of it is. */
+/* Return the number of the write that makes all requested changes durable, or 0 if they already
+ * are. */
 uint64_t node_write_newest(const struct node *node);
 void node_write_begin(
     struct node *node); /* when none is in flight and something is collected */
 void node_hold(struct node *node, uint64_t write, uint32_t to, struct node_message *message);
-void node_held_release(struct node *node); /* what waited for a durable write */
+void node_held_release(struct node *node); /* send messages whose write is durable */
 void node_apply_begin(struct node *node);
 
 /* node_client.c */
 void node_client_append(struct node *node, const struct node_event *event);
 void node_client_wait(struct node *node, const struct node_event *event);
-/* Answer what was waiting for these results. */
+/* Answer the requests that wait for these results. */
 void node_client_applied(struct node *node, const struct ledger_block_result *result);
 void node_client_published(struct node *node);
-/* Does anybody wait for a checkpoint? */
+/* Return true if a request is waiting for a checkpoint. */
 bool node_client_wants_proof(const struct node *node);
-/* Reads of this round and those before may be served when the commit index is applied. */
+/* Allow reads of this and earlier rounds to be served once the commit index is applied. */
 void node_client_released(struct node *node, uint64_t round);
 void node_client_expire(struct node *node);
 void node_client_lost(struct node *node, uint64_t truncated_from); /* blocks >= it are gone */
 void node_client_stepped_down(struct node *node);
-void node_client_no_space(struct node *node); /* what is not proposed yet is refused */
-/* Batches from the queue into one body; they move to `proposed` under (block, term). The body
- * may be empty. */
+void node_client_no_space(struct node *node); /* refuse appends not yet proposed */
+/* Build a block body, possibly empty, from queued batches, and move them to `proposed` under
+ * (block, term). */
 struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term);
 size_t node_client_queued_size(const struct node *node);
 void node_client_close(struct node *node);

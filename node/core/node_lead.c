@@ -1,4 +1,4 @@
-/* Leading: when a block is proposed, and what is in it. */
+/* Decides when the leader proposes a block, and what the block contains. */
 #include <stdlib.h>
 #include <string.h>
 

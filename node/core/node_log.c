@@ -1,4 +1,5 @@
-/* Recent blocks in memory, the one write in flight, and what follows from its being durable. */
+/* The cache of recent blocks, the single write in flight, and the work that follows once a
+ * write is durable. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,7 @@
-/* A ledger has one log key, which every member holds: outsiders know one key for a log. Whoever
- * leads draws it, has it taken by a majority, and names it in a Config of its own. Until then,
- * and beside it, members sign with keys of their own. node/run carries the key about. */
+/* A ledger has one log key that all members hold, because outside verifiers expect one key per
+ * log. The leader generates it, distributes it to a quorum, and proposes a Config that names
+ * it. Members also sign with their own keys, both before and after that. node/run transfers the
+ * key between members. */
 #include <string.h>
 
 #include "base/assert.h"

@@ -1,7 +1,7 @@
-/* Who the members are, as the Config blocks of the log say: for the core from their append on,
- * for publication from their being applied on. An event authorises a change, the leader carries
- * it out with a Config block that is the one that apply worked out from the event, byte for
- * byte; nobody else's is taken over. */
+/* Tracks the membership in the log's Config blocks. A Config takes effect for Raft when it is
+ * appended, and for checkpoint publication when it is applied. An event authorises each change.
+ * The leader then proposes the Config that apply computed from that event, and followers accept
+ * only an identical one. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
-/* A machine's snapshot takes the log and its witness back in time together: then only the other
- * members can tell. So a node that starts asks them what they remember of it, and gives no vote
- * before all of them answered; or so many that, with it, they could elect a leader, and the
- * others were given some time. */
+/* The rollback check at startup. Restoring a machine snapshot rolls back the log and the safety
+ * file together, which only the other members can detect. A starting node therefore asks them
+ * what it acknowledged and cosigned. It does not vote until all have replied, or until enough
+ * to form a quorum with it have replied and the rest have had some time. */
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -104,8 +104,8 @@ void node_memory_tick(struct node *node)
     }
 }
 
-/* The first answer of each member that was asked counts. One whose key was stolen could else
- * take away, at any time and again and again, what each of the others may do. */
+/* Only the first reply of each member that was asked counts. Otherwise an attacker with one
+ * member's key could disable the other members repeatedly and at any time. */
 void node_on_memory(struct node *node, uint32_t from, const struct peer_memory *memory)
 {
     const struct raft_members *members = raft_members(node->raft);

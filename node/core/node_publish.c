@@ -1,4 +1,5 @@
-/* From applied boundaries to published checkpoints, and who waits for them. */
+/* Turns applied boundaries into published checkpoints, and answers the requests that wait for
+ * them. */
 #include <stdlib.h>
 #include <string.h>
 

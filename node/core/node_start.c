@@ -1,4 +1,4 @@
-/* Starting from what the disk held, ending, and looking in from outside. */
+/* Opens a node from its durable state, closes it, and reports its status. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -345,7 +345,7 @@ enum publish_result publish_add(struct publish *publish,
     if (cosignature->size == 0 || cosignature->size > INT64_MAX) return PUBLISH_REFUSED;
     if (place == publish->signers_count) return PUBLISH_NOTHING; /* no member that we applied */
     if (!counts(publish, place))
-        return PUBLISH_NOTHING; /* a learner's word counts for nothing */
+        return PUBLISH_NOTHING; /* learners' cosignatures do not count */
     candidate = candidate_find(publish, cosignature->size);
     if (candidate == NULL && cosignature->size <= publish->applied_size) return PUBLISH_NOTHING;
     if (candidate != NULL && candidate->given[place] &&

@@ -1,16 +1,18 @@
-/* publish - from an applied boundary to a checkpoint that outsiders can verify.
+/* publish - Collects cosignatures and assembles signed checkpoints.
  *
- * What it is    Collects the members' cosignatures over (size, root) and assembles the signed
- *               note once the publication policy of the Config is satisfied. Late cosignatures
- *               are merged into the note that is published already.
- * Never does    no I/O, no clock. It signs with the node's log key; the cosign key is used by
- *               the caller (publish_cosign) after the witness is durable.
- * Who calls it  node.c and node/run, in the loop. publish_cosign is pure and may run
- *               anywhere.
- * Invariants    a note is published only for a (size, root) that this node applied itself;
- *               sizes published never decrease; two roots for one size are reported, never
- *               mixed.
- * Read first    docs/protocol.md "Checkpoints"; C2SP tlog-checkpoint and tlog-cosignature. */
+ * A boundary is a block that ends with a StateRoot record. After a node applies one, the
+ * members cosign its (size, root). This module assembles the signed note as soon as the
+ * cosignatures satisfy the publication policy of the Config (the cluster configuration), and
+ * merges late cosignatures into the published note.
+ *
+ * It signs with the node's log key. The caller cosigns with publish_cosign(), after the safety
+ * file is durable. A note is published only for a (size, root) that this node applied itself,
+ * and published sizes never decrease. Two roots for one size are reported, and their
+ * cosignatures are never mixed.
+ *
+ * The module uses no I/O or clock. node.c and node/run call it from the event loop;
+ * publish_cosign() is pure and may run on any thread. See "Checkpoints" in docs/protocol.md,
+ * and C2SP tlog-checkpoint and tlog-cosignature. */
 #ifndef CORE_PUBLISH_H
 #define CORE_PUBLISH_H
 
@@ -46,17 +48,17 @@ struct publish_member {
     uint8_t log_key[32], cosign_key[32], peer_key[32];
     uint8_t tls_key[32]; /* zeros: none */
     uint64_t incarnation;
-    char peer_url[LIMIT_URL_SIZE + 1], client_url[LIMIT_URL_SIZE + 1]; /* "": not said */
+    char peer_url[LIMIT_URL_SIZE + 1], client_url[LIMIT_URL_SIZE + 1]; /* "" if not set */
 };
 
-/* Who the members are, and who we are. Filled by publish_config_load. */
+/* The membership and this node's identity. publish_config_load() fills it. */
 struct publish_config {
     struct tally_hash ledger_id;
     char origin[LIMIT_NAME_SIZE + 34];
-    uint32_t self;            /* member id; perhaps of no member (yet, or any more) */
+    uint32_t self;            /* this node's id, even if it is not currently a member */
     uint64_t version;         /* of the Config ... */
     struct tally_hash digest; /* ... and of its encoding */
-    uint8_t log_key[32];      /* of the ledger; zeros: each member has its own alone */
+    uint8_t log_key[32];      /* the ledger's shared key; zeros if there is none */
     uint32_t bytes_size;
     uint8_t bytes[PUBLISH_CONFIG_SIZE_MAX]; /* the encoded Config */
     uint32_t members_count;
@@ -68,9 +70,10 @@ struct publish_config {
 struct publish;
 
 /* Fill *ret_config from a ledger's identity.
- *   keys     this node's; the member of their name must have their public keys
- *   join_as  member id of a node that is no member (yet, or any more); 0: it must be one
- * Errors: TALLY_E_NOT_FOUND (no such member), TALLY_E_MISMATCH (other keys or incarnation),
+ *   keys     this node's keys, which must match those of the member with the same name
+ *   join_as  the member id to use if the node is not currently a member; 0 requires it to be
+ *            one
+ * Errors: TALLY_E_NOT_FOUND (no such member), TALLY_E_MISMATCH (different keys or incarnation),
  * TALLY_E_MALFORMED (Config or policy). */
 struct ledger_identity;
 TALLY_NODISCARD enum tally_err publish_config_load(const struct ledger_identity *identity,
@@ -78,15 +81,16 @@ TALLY_NODISCARD enum tally_err publish_config_load(const struct ledger_identity 
                                                    uint32_t join_as,
                                                    struct publish_config *ret_config,
                                                    struct tally_diag *diag);
-/* The same node under another Config. Errors: TALLY_E_MALFORMED (Config or policy),
- * TALLY_E_NO_MEMORY. */
+/* Derive this node's configuration under another Config. Errors: TALLY_E_MALFORMED (Config or
+ * policy), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err publish_config_change(const struct publish_config *now,
                                                      struct bytes config,
                                                      struct publish_config *ret_next,
                                                      struct tally_diag *diag);
-/* The same under the Config that follows, for one who did not see it come: `proof` is a receipt
- * of its record, under a checkpoint that the members of `now` signed as their policy asks.
- * Errors: TALLY_E_STALE (it is not the next Config), TALLY_E_QUORUM (too few of them signed),
+/* Derive the configuration under the next Config from a proof, for a node that missed the
+ * change. `proof` is a receipt for the Config's record, whose checkpoint satisfies the
+ * publication policy of `now`.
+ * Errors: TALLY_E_STALE (it is not the next Config), TALLY_E_QUORUM (too few cosignatures),
  * TALLY_E_SIGNATURE, TALLY_E_PROOF, TALLY_E_WRONG_LEDGER, TALLY_E_MALFORMED,
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err publish_config_follow(const struct publish_config *now,
@@ -95,7 +99,7 @@ TALLY_NODISCARD enum tally_err publish_config_follow(const struct publish_config
                                                      struct tally_diag *diag);
 const struct publish_member *publish_member(const struct publish_config *config, uint32_t id);
 
-/* The checkpoint text that everyone signs, in `room` of CHECKPOINT_TEXT_MAX bytes. */
+/* Format the checkpoint text that members sign, in `room` (CHECKPOINT_TEXT_MAX bytes). */
 struct bytes publish_text(const struct publish_config *config, uint64_t size,
                           const struct tally_hash *root, uint8_t *room);
 /* Cosign (size, root) as of `time_ms`, by our clock. Pure. */
@@ -110,54 +114,57 @@ TALLY_NODISCARD enum tally_err publish_open(const struct publish_config *config,
                                             struct tally_diag *diag);
 void publish_close(struct publish *publish); /* NULL is accepted */
 
-/* Another Config is in force from the record `size` - 1 on, which is that Config. The first
- * checkpoint that covers it needs the consent of the members before it too: who trusts those
- * can follow. Errors: TALLY_E_MALFORMED (the policy), TALLY_E_NO_MEMORY. */
+/* Switch to the Config in record `size` - 1. The first checkpoint that covers it must also
+ * satisfy the previous members' policy, so that a client that trusts them can follow the
+ * change. Errors: TALLY_E_MALFORMED (the policy), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err publish_change(struct publish *publish,
                                               const struct publish_config *config,
                                               uint64_t size, struct tally_diag *diag);
 /* The Config in force. */
 const struct publish_config *publish_now(const struct publish *publish);
-/* We hold this log key of the ledger: while the Config names it checkpoints are signed with it,
- * beside our own, and the newest one at once (PUBLISH_MERGED). */
+/* Supply the ledger's shared log key. While the Config names it, checkpoints are signed with it
+ * as well as with this node's key. The newest one is signed again immediately
+ * (PUBLISH_MERGED). */
 enum publish_result publish_log_key(struct publish *publish, const struct sign_key *key);
-/* The checkpoint that the members before the last change signed, too, once it is published: a
- * newer one, without them, may be published in the same step. The caller's; NULL: none, or
- * taken before. */
+/* Take the checkpoint that both the old and new members of the last change signed. It is kept
+ * separately because a newer one, without the old members, may be published in the same step.
+ * The caller owns the result, which is NULL if there is none or it was already taken. */
 struct buffer *publish_take_change(struct publish *publish, uint64_t *ret_size);
-/* Is the last change covered by a published checkpoint, or are those before it let go? */
+/* Return true if a published checkpoint covers the last membership change, or publish_let_go()
+ * was called. */
 bool publish_settled(const struct publish *publish);
-/* The consent of the members before the last change is not waited for any more: one that is
- * needed may have left for good. */
+/* Stop waiting for cosignatures from the previous members, because a required one may have left
+ * permanently. */
 enum publish_result publish_let_go(struct publish *publish);
 
-/* The newest published note of an earlier run. A note that this policy does not accept is
- * ignored. */
+/* Restore the newest note from before a restart. It is ignored unless it satisfies the current
+ * policy. */
 void publish_restore(struct publish *publish, struct bytes note);
 
 enum publish_result {
-    PUBLISH_NOTHING,   /* kept, or of no use: of no voter of the Configs applied here */
+    PUBLISH_NOTHING,   /* stored for later, or ignored (for example, not from a voter) */
     PUBLISH_NEW,       /* a larger checkpoint is published */
     PUBLISH_MERGED,    /* the newest checkpoint got one more cosignature */
-    PUBLISH_REFUSED,   /* not this member's signature */
+    PUBLISH_REFUSED,   /* the signature is invalid */
     PUBLISH_DIVERGENT, /* properly signed, but another root for a size that we applied */
 };
 
-/* This node applied a boundary; one that was applied before is passed over. PUBLISH_DIVERGENT:
- * the restored checkpoint of this size has another root. */
+/* Report an applied boundary. A repeated one is ignored. Returns PUBLISH_DIVERGENT if the
+ * restored checkpoint of this size has a different root. */
 enum publish_result publish_boundary(struct publish *publish, uint64_t size,
                                      const struct tally_hash *root);
 
-/* Add a cosignature; one for a size not applied here yet is kept. Another member's is verified.
- * Our own is believed: it comes from publish_cosign(), never from a message. */
+/* Add a cosignature, keeping it for later if its size is not applied yet. Those of other
+ * members are verified. This node's own is trusted, so it must come from publish_cosign() and
+ * never from a message. */
 enum publish_result publish_add(struct publish *publish,
                                 const struct publish_cosignature *cosignature);
-/* Try again what publish_add kept, after publish_boundary; PUBLISH_NOTHING when nothing came of
- * it. */
+/* After publish_boundary(), process the cosignatures that publish_add() kept. Returns
+ * PUBLISH_NOTHING if nothing changed. */
 enum publish_result publish_retry(struct publish *publish);
 
-/* What the last PUBLISH_DIVERGENT was about. Member 0: the checkpoint of an earlier run, which
- * is in the store with its signatures. */
+/* Return the cosignature that caused the last PUBLISH_DIVERGENT. Member 0 means the restored
+ * checkpoint, which is in the store with its signatures. */
 const struct publish_cosignature *publish_divergent(const struct publish *publish);
 
 /* The largest tree of which we have this member's cosignature; 0: none. */

@@ -1,4 +1,4 @@
-/* From a ledger's identity to the members as publication and the loop need them. */
+/* Derives the membership and publication policy from a ledger's identity. */
 #include <string.h>
 
 #include "base/arena.h"

@@ -1,47 +1,50 @@
-/* The state of a publication: publish.c changes it, publish_read.c answers from it. */
+/* publish_internal - The state of checkpoint publication. publish.c updates it and
+ * publish_read.c queries it. */
 #ifndef CORE_PUBLISH_INTERNAL_H
 #define CORE_PUBLISH_INTERNAL_H
 
 #include "core/publish.h"
 #include "note/trust.h"
 
-/* Boundaries that may still gain cosignatures. A member that is slower than so many boundaries
- * adds its cosignature to a later one. */
+/* The number of boundaries that can still collect cosignatures. A member that lags further
+ * behind cosigns a later one. */
 enum { CANDIDATES = 16 };
 
-/* Whose cosignatures may be on a checkpoint: the members, and the one that was just removed. */
+/* A checkpoint can be cosigned by the members and by the one that was just removed. */
 enum { SIGNERS_MAX = LIMIT_MEMBERS + 1 };
 
-/* Over the text of a checkpoint, which is the same however often its note is renewed. */
+/* A cached signature of the checkpoint text, which does not change when the note is
+ * reassembled. */
 struct log_signature {
     uint8_t key[SIGN_PUBLIC_BYTES]; /* zeros: there is none yet */
     uint8_t bytes[SIGN_SIGNATURE_BYTES];
 };
 
-/* A boundary that this node applied, and what the members say of it. */
+/* A boundary that this node applied, with its cosignatures. */
 struct candidate {
     uint64_t size; /* 0: the slot is free */
     struct tally_hash root;
-    bool given[SIGNERS_MAX]; /* by place in publish->signers; verified */
+    bool given[SIGNERS_MAX]; /* verified; indexed like publish->signers */
     uint8_t shares[SIGNERS_MAX][PUBLISH_COSIGNATURE_BYTES];
     uint32_t given_count;
     struct log_signature logs[2]; /* our own key's, and the ledger's */
     struct buffer *note;          /* published: the newest note; NULL: not yet */
 };
 
-/* One member's cosignatures of sizes that are not applied here yet, ascending. The oldest ones
- * are needed first, also while newer ones keep coming; the last one is the newest of all. */
+/* One member's cosignatures for sizes that are not applied here yet, in ascending order. When
+ * the list is full, the oldest are kept because they are needed first, and the last slot holds
+ * the newest. */
 struct ahead {
     struct publish_cosignature items[CANDIDATES];
     uint32_t count;
 };
 
-/* A publication policy, and who is who in it. */
+/* A publication policy, and the mapping from signers to its cosigners. */
 struct policy {
     struct trust trust;
-    bool ours;                       /* it believes our log key: we are a member */
-    bool voter[SIGNERS_MAX];         /* by place in publish->signers */
-    uint8_t witness_of[SIGNERS_MAX]; /* number of its witness in `trust` */
+    bool ours;                       /* it trusts our log key, so we are a member */
+    bool voter[SIGNERS_MAX];         /* indexed like publish->signers */
+    uint8_t witness_of[SIGNERS_MAX]; /* the signer's index in trust.witnesses */
 };
 
 struct signer {
@@ -68,7 +71,7 @@ struct publish {
     struct publish_cosignature divergent; /* see publish_divergent() */
 };
 
-/* The place of a member among the signers; signers_count: it is none. */
+/* Return a member's index in `signers`, or signers_count if it is not there. */
 uint32_t publish_place(const struct publish *publish, uint32_t id);
 
 #endif

@@ -3,7 +3,7 @@
 enum space_act space_look(struct space *space, uint64_t available)
 {
     if (!space->ballast) {
-        /* What is free now is what the ballast was: it is not there to be used. */
+        /* The free space is the released reserve, which must not be used for new blocks. */
         space->state = SPACE_FULL;
         if (available < SPACE_NONE_BELOW) return SPACE_END;
         return available >= SPACE_WHOLE_SIZE ? SPACE_RESTORE : SPACE_KEEP;

@@ -1,16 +1,19 @@
-/* ledger - what committed blocks mean: records, the tree, and who may do what.
+/* ledger - The replicated state machine: applies committed blocks and reads the resulting
+ * records, Merkle tree and governance state.
  *
- * What it is    apply: a pure function from (state so far, block) to (records, state). Every
- *               replica applies the same blocks and gets the same tree; every committed byte
- *               string has exactly one outcome (table in docs/formats.md).
- * Never does    let a clock, randomness or threads reach a result. It reads the store and
- *               writes it through one store_put per ledger_flush.
- * Who calls it  The apply thread owns a `struct ledger`. The ledger_read_* functions below need
- *               only the store; they are thread-safe and see what the last flush wrote.
- * Ownership     Results live in the ledger's arena until the next ledger_flush.
- * Invariants    applied index, tree frontier and state are written in one put; a record's index
- *               is one past the last; record time never decreases.
- * Read first    docs/architecture.md "Apply", then ledger_apply(). */
+ * Apply is a pure function from (state, block) to (records, state). Every replica applies the
+ * same blocks and gets the same tree, and every possible committed byte string has exactly one
+ * outcome (see the table in docs/formats.md). No result depends on a clock, randomness or
+ * thread timing.
+ *
+ * Each ledger_flush() writes the applied index, the tree frontier and the state in one
+ * store_put(). Record indexes are consecutive, and record times never decrease.
+ *
+ * The apply thread owns the struct ledger. Results live in its arena until the next
+ * ledger_flush(). The ledger_read_*() functions need only the store; they are thread-safe and
+ * see the state of the last flush.
+ *
+ * Start with "Apply" in docs/architecture.md, then ledger_apply(). */
 #ifndef LEDGER_LEDGER_H
 #define LEDGER_LEDGER_H
 
@@ -40,12 +43,11 @@ struct tally_question;
 struct tally_serving_query;
 struct tally_serving_result;
 
-/* What became of one event of an applied block. */
+/* The outcome of one event in an applied block. */
 enum ledger_outcome {
     LEDGER_RECORDED, /* a new leaf, allowed or denied */
-    LEDGER_REPEATED, /* known: the first result again, no leaf */
-    LEDGER_CONFLICT, /* its batch was refused: event id known with other bytes, or mixed; no
-                        leaf */
+    LEDGER_REPEATED, /* a duplicate: the original result, and no new leaf */
+    LEDGER_CONFLICT, /* no leaf: the batch reused an event id, or mixed old and new */
     LEDGER_VOID,     /* failed verification though committed; a Void leaf */
 };
 
@@ -57,10 +59,10 @@ struct ledger_event_result {
     bool allowed;
     uint16_t failed_rules_count;
     const uint16_t *failed_rules; /* ascending */
-    uint64_t policy_version;      /* that decided; 0: none was in force */
+    uint64_t policy_version;      /* of the deciding policy; 0 if none was in force */
 };
 
-/* What became of one block. */
+/* The outcome of one block. */
 struct ledger_block_result {
     uint64_t block;         /* block index */
     uint64_t first_record;  /* index of its first new record */
@@ -70,7 +72,7 @@ struct ledger_block_result {
     struct tally_hash root; /* valid when boundary */
     const struct ledger_event_result *events; /* in block order */
     uint32_t events_count;
-    uint32_t voids_count; /* things that failed verification: raise an alarm */
+    uint32_t voids_count; /* Void records; any is cause for an alert */
     struct bytes
         pending; /* encoded Config that an event of this block authorised; size 0: none */
     uint64_t pending_index; /* that event's record */
@@ -83,50 +85,50 @@ struct ledger_block_result {
 TALLY_NODISCARD enum tally_err ledger_create(struct store *store, struct bytes genesis_file,
                                              struct tally_diag *diag);
 
-/* The same from block 1 itself, as a store of this ledger holds it.
- * Errors: TALLY_E_CORRUPT (it is no genesis block of the ledger `ledger_id`), TALLY_E_CONFLICT,
- * TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Like ledger_create(), but from block 1 as a store of this ledger holds it. Errors:
+ * TALLY_E_CORRUPT (it is not the genesis block of `ledger_id`), TALLY_E_CONFLICT, TALLY_E_IO,
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err ledger_create_block(struct store *store,
                                                    const struct tally_hash *ledger_id,
                                                    struct bytes block, struct tally_diag *diag);
 
-/* Open the ledger of a store that ledger_create made. State is that of the last flush that
- * survived: apply blocks from ledger_applied() + 1 on (that is 1, genesis, when a crash took
- * every flush).
+/* Open the ledger in a store that ledger_create() initialised. The state is that of the last
+ * durable flush, and the caller applies blocks from ledger_applied() + 1. That is block 1, the
+ * genesis, if a crash lost every flush.
  * Errors: TALLY_E_NOT_FOUND (never created), TALLY_E_LEVEL (a newer program is needed),
  * TALLY_E_CORRUPT, TALLY_E_NO_MEMORY, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_open(struct store *store, struct ledger **ret_ledger,
                                            struct tally_diag *diag);
-/* What proofs of the present are made of is in a file beside the store (map_keeper.h). Without
- * that, it is still being read when a large ledger is open. Wait for it; applying a block does,
- * too. Errors: TALLY_E_CORRUPT (it is not what was written), TALLY_E_IO. */
+/* Wait until the state tree is loaded. It normally comes from a file beside the store
+ * (map_keeper.h). Without that file, a large ledger rebuilds it in the background after
+ * ledger_open(). Applying a block also waits. Errors: TALLY_E_CORRUPT (the state does not match
+ * its stored root), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_wait(struct ledger *ledger, struct tally_diag *diag);
-bool ledger_is_reading(const struct ledger *ledger); /* would it wait? Thread-safe. */
-/* True once for each time that the file could not be written. */
+bool ledger_is_reading(const struct ledger *ledger); /* still loading? Thread-safe. */
+/* Return true once after each failure to write the state tree file. */
 bool ledger_start_is_slow(struct ledger *ledger, struct tally_diag *ret_why);
 void ledger_close(struct ledger *ledger); /* NULL is accepted; what is not flushed is dropped */
 
-/* A later version of this program keeps more of each record than an earlier one. When something
- * is missing that this one keeps, forget all that was worked out from the blocks and apply
- * block 1 again; the others follow as after any start. Before ledger_open, on a store that can
- * be written. Errors: as ledger_open and ledger_apply. */
+/* If an older version of the program stored less derived data than this one needs, delete all
+ * derived data and apply block 1 again. The other blocks are then applied as after any start.
+ * Call this before ledger_open(), on a writable store. Errors: as ledger_open and
+ * ledger_apply. */
 TALLY_NODISCARD enum tally_err ledger_renew(struct store *store, bool *ret_renewed,
                                             struct tally_diag *diag);
 
-/* Apply the next block.
- *   block     header and body as stored; its chain was checked by the caller
- *   verified  every signature in it was verified on this node already (batch_check gave OK for
- *             every batch); false: they are checked here, and what fails becomes Void
- * *ret_result lives until the next ledger_flush.
- * Errors: TALLY_E_INVALID (not the next block), TALLY_E_LEVEL (an event in it begins a feature
- * level that this program does not know), TALLY_E_CORRUPT (state in the store), TALLY_E_BUSY
- * (the file of the map was damaged and is gone: open the ledger again), TALLY_E_IO,
- * TALLY_E_NO_MEMORY; after any of them the ledger must be closed. */
+/* Apply the next block. *ret_result is valid until the next ledger_flush().
+ *   block     the stored header and body; the caller has checked the hash chain
+ *   verified  true if this node already verified every signature (batch_check passed for every
+ *             batch); otherwise they are verified here, and failures become Void records
+ * Errors: TALLY_E_INVALID (not the next block), TALLY_E_LEVEL (an event enables a feature level
+ * that this program does not support), TALLY_E_CORRUPT (stored state), TALLY_E_BUSY (the state
+ * tree file was damaged and has been deleted; reopen the ledger), TALLY_E_IO,
+ * TALLY_E_NO_MEMORY. After any error the ledger must be closed. */
 TALLY_NODISCARD enum tally_err ledger_apply(struct ledger *ledger, struct bytes block,
                                             bool verified,
                                             struct ledger_block_result *ret_result,
                                             struct tally_diag *diag);
-/* Where it looks for the batches of a block that was verified. For any thread. */
+/* Return the decoded-batch cache that apply uses for verified blocks. Thread-safe. */
 struct shelf *ledger_shelf(const struct ledger *ledger);
 /* Write what was applied since the last flush in one store_put. Errors: as store_put. */
 TALLY_NODISCARD enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag);
@@ -168,12 +170,12 @@ TALLY_NODISCARD enum tally_err ledger_read_pending(struct store *store, struct a
                                                    struct bytes *ret_config,
                                                    uint64_t *ret_index,
                                                    struct tally_diag *diag);
-/* Has the principal of this key, enrolled and not revoked, a role of this name at this ledger
- * time? */
+/* Check whether this key is enrolled and not revoked, and its principal has `role` at the given
+ * ledger time. */
 TALLY_NODISCARD enum tally_err ledger_read_may(struct store *store, const uint8_t key_id[32],
                                                const char *role, uint64_t time_ms,
                                                bool *ret_may, struct tally_diag *diag);
-/* The id that the next new member gets: none is ever used again. */
+/* Read the id for the next new member. Ids are never reused. */
 TALLY_NODISCARD enum tally_err ledger_read_next_member(struct store *store, uint32_t *ret_id,
                                                        struct tally_diag *diag);
 
@@ -190,41 +192,41 @@ struct ledger_leaf {
     uint64_t index;
     struct bytes record;    /* the leaf bytes */
     struct tally_hash hash; /* leaf hash */
-    /* Of ledger_leaf_signers(); of genesis they are there at once. */
+    /* Filled by ledger_leaf_signers(), or immediately for the genesis record. */
     const struct tally_hash *batch_path; /* of its event in the signed batch */
     uint32_t batch_path_count;
     const uint8_t (*public_keys)[32]; /* in the order of its signers */
     uint32_t public_keys_count;
-    /* What it was rebuilt from, for the next one. */
+    /* Cached inputs, reused when the next leaf is read. */
     uint64_t block; /* 0: none */
     struct bytes body;
-    struct ledger_batch *batch; /* NULL: it is of none */
-    uint32_t place;             /* of its event in that */
+    struct ledger_batch *batch; /* NULL if it belongs to no batch */
+    uint32_t place;             /* the event's position in the batch */
     uint64_t policy;            /* version that decided; 0: none */
     struct tally_hash policy_digest;
-    struct ledger_ahead *ahead; /* where the next ones are; NULL: nobody looked */
-    struct ledger_nodes *nodes; /* of their paths; NULL: nobody asked for one */
+    struct ledger_ahead *ahead; /* prefetched locators, or NULL */
+    struct ledger_nodes *nodes; /* cached path nodes, or NULL */
 };
 /* Errors: TALLY_E_NOT_FOUND (index >= size), TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err ledger_read_leaf(struct store *store, uint64_t index,
                                                 struct arena *arena,
                                                 struct ledger_leaf *ret_leaf,
                                                 struct tally_diag *diag);
-/* The same of one after the other: what *ret_leaf, which is zeros or lives in the same arena,
- * and the next one have in common is read once. */
+/* Like ledger_read_leaf(), for sequential reads. *ret_leaf must be zeroed or hold an earlier
+ * leaf from the same arena, whose cached data is then reused. */
 TALLY_NODISCARD enum tally_err ledger_read_next_leaf(struct store *store, uint64_t index,
                                                      struct arena *arena,
                                                      struct ledger_leaf *ret_leaf,
                                                      struct tally_diag *diag);
-/* Who signed its event, and the event's path in the batch that they signed: for a receipt.
- * Nothing for a leaf that was signed by nobody. */
+/* Add the signers' public keys and the event's path in the signed batch, which a receipt needs.
+ * Does nothing for an unsigned leaf. */
 TALLY_NODISCARD enum tally_err ledger_leaf_signers(struct arena *arena,
                                                    struct ledger_leaf *leaf);
 /* Records applied as of the last flush. */
 TALLY_NODISCARD enum tally_err ledger_read_size(struct store *store, uint64_t *ret_size,
                                                 struct tally_diag *diag);
-/* Nodes of the tree that were read last, each in the place of its number: a tree that grows
- * keeps them. Begins with zeros; belongs to one thread at a time. */
+/* A direct-mapped cache of Merkle tree nodes, which stays valid as the tree grows. Initialise
+ * it with zeros. Only one thread at a time may use it. */
 struct ledger_nodes {
     struct ledger_node {
         bool known;
@@ -232,17 +234,15 @@ struct ledger_nodes {
         uint64_t index;
         struct tally_hash hash;
     } places[256];
-    uint64_t size;  /* the tree has so many leaves at least */
+    uint64_t size;  /* a lower bound on the tree size */
     uint64_t page;  /* of `leaves` */
-    uint32_t known; /* of those, a bit for each */
+    uint32_t known; /* bitmap of the valid `leaves` */
     struct tally_hash leaves[32];
 };
-/* Inclusion path of `index` in the tree of `size` leaves; index < size <= records.
- *   nodes      for paths of one leaf after the other: what they have in common is read once.
- *              May be NULL
- *   ret_proof  holds LIMIT_PROOF_HASHES
- * Errors: TALLY_E_INVALID, TALLY_E_CORRUPT, TALLY_E_IO.
- */
+/* Read the inclusion path of `index` in the tree of `size` leaves; index < size <= records.
+ *   nodes      a cache that speeds up consecutive paths; may be NULL
+ *   ret_proof  an array of LIMIT_PROOF_HASHES
+ * Errors: TALLY_E_INVALID, TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_read_inclusion(struct store *store, uint64_t index,
                                                      uint64_t size, struct ledger_nodes *nodes,
                                                      struct tally_hash *ret_proof,
@@ -264,8 +264,9 @@ TALLY_NODISCARD enum tally_err ledger_read_event_index(struct store *store,
                                                        const struct tally_hash *event_hash,
                                                        uint64_t *ret_index,
                                                        struct tally_diag *diag);
-/* Up to `limit` record indexes >= from, < to, ascending, of a subject and everything below it
- * (empty: all) and of one event type (0: all records). *ret_next: where to ask on. */
+/* List up to `limit` record indexes in [from, to), in ascending order. `subject` selects a
+ * subject and all subjects below it (empty: all), and `type` an event type (0: all records).
+ * *ret_next is the `from` of the next page. */
 TALLY_NODISCARD enum tally_err ledger_read_list(struct store *store, const char *subject,
                                                 uint32_t type, uint64_t from, uint64_t to,
                                                 uint32_t limit, uint64_t *ret_indexes,
@@ -275,11 +276,12 @@ TALLY_NODISCARD enum tally_err ledger_read_list(struct store *store, const char 
 TALLY_NODISCARD enum tally_err ledger_read_key(struct store *store, const uint8_t key_id[32],
                                                struct ledger_key *ret_key,
                                                struct tally_diag *diag);
-/* What is known of a subject now. TALLY_E_NOT_FOUND when no allowed event names it. */
+/* The current state of a subject. Reading it fails with TALLY_E_NOT_FOUND if no allowed event
+ * names the subject. */
 struct ledger_subject {
     struct tally_hash head;          /* event hash of the last state-changing event */
     struct tally_hash registered;    /* event hash of the event that created it */
-    struct tally_hash manifest_root; /* zeros when the subject has no bytes */
+    struct tally_hash manifest_root; /* zeros if the subject has no artifact */
     uint64_t head_index;
     uint64_t events;
 };
@@ -287,23 +289,25 @@ TALLY_NODISCARD enum tally_err ledger_read_subject(struct store *store, const ch
                                                    struct ledger_subject *ret_subject,
                                                    struct tally_diag *diag);
 
-/* May this artifact run there (docs/eligibility.md)? The time of the question is `now_ms`, or
- * that of the newest record if it is later. The answer lives in `arena`.
+/* Decide whether an artifact may run in an environment (docs/eligibility.md), at `now_ms` or
+ * the time of the newest record, whichever is later. The answer lives in `arena`. Errors:
  *   TALLY_E_NOT_FOUND  the environment, endpoint or version is not registered
- *   TALLY_E_BUSY       the entries of the answer kept changing while they were read */
+ *   TALLY_E_BUSY       the state entries kept changing while they were read */
 TALLY_NODISCARD enum tally_err ledger_check(struct store *store, struct arena *arena,
                                             const struct tally_question *question,
                                             uint64_t now_ms, struct tally_answer *ret_answer,
                                             struct tally_diag *diag);
 
-struct map *ledger_map(const struct ledger *ledger); /* for any thread, while it is open */
-/* The same as of the tree of `size` records, which a published checkpoint has, and what proves
- * it: the entries that it rests on and their place in the map, in *ret_extra. All lives in
- * `arena`.
- *   TALLY_E_BUSY       one of them changed since, the answer can have changed with time by
- *                      `now_ms`, or the map of that tree is not kept: ask for a newer one
- *   TALLY_E_LEVEL      the feature level is below 3, or below 4 with a base or strict
- *   TALLY_E_TOO_LARGE  it rests on too much for one file */
+struct map *ledger_map(const struct ledger *ledger); /* thread-safe while the ledger is open */
+/* Like ledger_check(), but as of the published checkpoint of `size` records. *ret_extra
+ * receives the state entries that the answer depends on and their state tree proof. All results
+ * live in `arena`. Errors:
+ *   TALLY_E_BUSY       retry with a newer checkpoint: an entry has changed, the answer may have
+ *                      changed with time by `now_ms`, or that version of the state tree is not
+ *                      retained
+ *   TALLY_E_LEVEL      the feature level is below 3, or below 4 for a question with a base or
+ *                      `strict`
+ *   TALLY_E_TOO_LARGE  the entries do not fit in one proof file */
 TALLY_NODISCARD enum tally_err ledger_prove_check(
     struct store *store, struct map *map, struct arena *arena,
     const struct tally_question *question, uint64_t size, uint64_t now_ms,
@@ -324,47 +328,45 @@ TALLY_NODISCARD enum tally_err ledger_serving(struct store *store, struct arena 
                                               uint64_t now_ms,
                                               struct tally_serving_result *ret_result,
                                               struct tally_diag *diag);
-/* The same for tally_client_live(). The result also borrows from `query`. */
+/* Like ledger_serving(), for tally_client_live(). The result also borrows from `query`. */
 TALLY_NODISCARD enum tally_err ledger_live(struct store *store, struct arena *arena,
                                            const struct tally_live_query *query,
                                            uint64_t now_ms,
                                            struct tally_live_result *ret_result,
                                            struct tally_diag *diag);
 
-/* Versions on their way to approval, and what the policy in force at `now_ms` still asks for;
- * *ret_result lives in `arena`. TALLY_E_NOT_FOUND: the version is not registered. */
+/* List the versions that await approval, and what the policy in force at `now_ms` still
+ * requires. *ret_result lives in `arena`. TALLY_E_NOT_FOUND: the version is not registered. */
 TALLY_NODISCARD enum tally_err ledger_approvals(struct store *store, struct arena *arena,
                                                 const struct tally_approvals_query *query,
                                                 uint64_t now_ms,
                                                 struct tally_approvals_result *ret_result,
                                                 struct tally_diag *diag);
 
-/* What would become of an event now, if all signed whom it requires? By the functions that
- * decide when it is applied; nothing is written.
- *   event    encoded; any bytes
- *   time_ms  now; its record would have this time, or that of the newest record if it is later
- * ret_result->outcome is LEDGER_REPEATED when it is recorded already, else LEDGER_RECORDED and
- * the index is 0. *ret_slip: it would be denied, and for slips alone (governance/rules/slip.h).
- * Errors: those of batch_decode and ledger_ingress; TALLY_E_BUSY (blocks are applied faster
- * than can be looked at). */
+/* Evaluate an event as a dry run, assuming that all required signers have signed it. This uses
+ * the same functions as apply and writes nothing.
+ *   event    the encoded event; untrusted
+ *   time_ms  the current time; the time of the newest record is used if it is later
+ * ret_result->outcome is LEDGER_REPEATED if the event is already recorded, and otherwise
+ * LEDGER_RECORDED with index 0. *ret_slip is true if it would be denied only for precondition
+ * failures.
+ * Errors: those of batch_decode and ledger_ingress; TALLY_E_BUSY (the state kept changing). */
 TALLY_NODISCARD enum tally_err ledger_ask(struct store *store, struct bytes event,
                                           uint64_t time_ms, struct arena *arena,
                                           struct ledger_event_result *ret_result,
                                           bool *ret_slip, struct tally_diag *diag);
 
-/* Ingress: may this batch be proposed? It passed batch_check. Looks at applied state only, so a
- * later apply may still differ; apply has the last word.
- *
+/* Check whether a batch that passed batch_check may be proposed. This sees only applied state,
+ * so apply may still decide differently.
  *   TALLY_OK             propose it, unless *ret_known
- *   TALLY_E_MALFORMED    the ledger's feature level does not know a type yet
+ *   TALLY_E_MALFORMED    an event type requires a higher feature level
  *   TALLY_E_UNKNOWN_KEY  a signer's key is not enrolled
- *   TALLY_E_SIGNERS      not exactly one signature of the actor with the meaning its type
- *                        requires, or none of the principal it acts for
- *   TALLY_E_CONFLICT     an event id is known with other bytes, the batch mixes known and new,
- *                        or it has one id twice
- *
- * *ret_known: every event is known with the same bytes; ret_results (one for each event of the
- * batch) then holds the first results, rules in `arena`. */
+ *   TALLY_E_SIGNERS      there is not exactly one signature by the actor with the meaning that
+ *                        the type requires, or none by the principal that it acts for
+ *   TALLY_E_CONFLICT     an event id was used for a different event, occurs twice, or the batch
+ *                        mixes recorded and new events
+ * *ret_known is true if every event is already recorded unchanged. ret_results (one per event)
+ * then holds the original results, whose rules live in `arena`. */
 TALLY_NODISCARD enum tally_err ledger_ingress(struct store *store, const struct batch *batch,
                                               struct arena *arena, bool *ret_known,
                                               struct ledger_event_result *ret_results,

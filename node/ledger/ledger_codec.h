@@ -1,23 +1,22 @@
-/* ledger_codec - keys and values of the derived families, byte by byte.
+/* ledger_codec - Encodes and decodes the keys and values of the derived column families.
  *
- * Numbers are big-endian, so that keys sort by them. `path` is a subject or a prefix of one in
- * whole segments; `id` is a principal without "principal/".
+ * Numbers are big-endian, so that keys sort numerically.
  *
- *   family   key                      value
- *   RECORDS  index u64                leaf hash (tree node of level 0), struct locator
- *            index u64, 0 u8          those of the page that begins there: locators.h
- *   NODES    level u8, index u64      hash of a complete subtree
- *   STATE    any                      the entries of lib/governance/state (entry.h)
- *   INDEX    list u64, chunk u64      LIST_CHUNK entries: record index u64, type u16
- *   META     "applied"                struct applied
- *            "level"                  u32: the feature level that a program must know
- *            "map"                    the root of the map over STATE, from feature level 3 on
- *            "map file"               its size u64, the first note that it lacks u64
- *            "note", number u64       leaves of the map that changed: map_keeper.h
- *            "heap", number u64       the store's own: store/scattered.h
+ *   family   key                   value
+ *   RECORDS  index u64             leaf hash (tree node of level 0), struct locator
+ *   RECORDS  index u64, 0 u8       the same for a whole page: locators.h
+ *   NODES    level u8, index u64   hash of a complete subtree
+ *   STATE    any                   the governance state entries (entry.h)
+ *   INDEX    list u64, chunk u64   LIST_CHUNK entries: record index u64, type u16
+ *   META     "applied"             struct applied
+ *   META     "level"               u32: the feature level that a program must support
+ *   META     "map"                 root of the state tree, from feature level 3 on
+ *   META     "map file"            state tree file: size u64, first missing note u64
+ *   META     "note", number u64    changed state tree leaves: map_keeper.h
+ *   META     "heap", number u64    internal to the store: store/scattered.h
  *
- * Decoders return false for bytes that the encoders do not make: the store is damaged.
- * Thread-safe; decoded values borrow from the bytes. */
+ * A decoder returns false for bytes that no encoder produces, which means that the store is
+ * damaged. Decoded values borrow from the input. Thread-safe. */
 #ifndef LEDGER_LEDGER_CODEC_H
 #define LEDGER_LEDGER_CODEC_H
 
@@ -38,8 +37,8 @@ static inline struct bytes codec_bytes(const struct entry_key *key)
 
 void codec_key_record(uint64_t index, struct entry_key *ret_key);
 void codec_key_page(uint64_t first, struct entry_key *ret_key);
-/* Programs of feature levels below 3 find inner nodes from this level up. This one makes those
- * within a page of its leaf hashes. */
+/* Programs for feature levels below 3 expect inner nodes to be stored from this tree level up.
+ * This program computes the nodes within a page from its leaf hashes. */
 enum { CODEC_NODE_LEVEL = 3 };
 void codec_key_node(uint32_t level, uint64_t index, struct entry_key *ret_key);
 void codec_key_chunk(uint64_t list, uint64_t chunk, struct entry_key *ret_key);
@@ -50,11 +49,11 @@ struct bytes codec_key_map(void);
 struct bytes codec_key_map_file(void);
 void codec_key_map_note(uint64_t number, struct entry_key *ret_key);
 
-/* Where a record's bytes are. */
+/* A locator records where the contents of a record are stored. */
 enum locator_form {
     LOCATOR_EVENT = 1,  /* an event in a block of kind EVENTS, and its decision */
     LOCATOR_BODY = 2,   /* the record is the body of the block: genesis */
-    LOCATOR_INLINE = 3, /* here: records that are no events are small and rare */
+    LOCATOR_INLINE = 3, /* in the locator; non-event records are small and rare */
 };
 struct locator {
     struct tally_hash hash; /* decoded: the leaf hash */
@@ -90,10 +89,10 @@ void codec_entry_put(const struct list_entry *entry, uint32_t place,
 void codec_entry_get(const uint8_t entries[LIST_CHUNK_SIZE], uint32_t place,
                      struct list_entry *ret_entry);
 
-/* How far apply is. */
+/* The progress of apply. */
 struct applied {
     uint64_t block, size, time_ms;
-    uint64_t lists; /* list numbers given out */
+    uint64_t lists; /* number of list ids allocated */
     struct ledger_boundary boundary;
 };
 enum { CODEC_APPLIED_SIZE = 1 + 7 * 8 + 32 };

@@ -1,5 +1,5 @@
-/* ledger_entries - the entries of a ledger (entry.h): as they are with what apply has pending,
- * or as the store has them. */
+/* ledger_entries - Adapters that expose the ledger's state as a struct entries (entry.h),
+ * either with apply's pending writes or as stored. */
 #ifndef LEDGER_LEDGER_ENTRIES_H
 #define LEDGER_LEDGER_ENTRIES_H
 

@@ -1,5 +1,5 @@
-/* apply - the ledger's insides, and the block that is being applied. For the files of
- * node/ledger that make records. */
+/* ledger_internal - The internal state of a ledger and of the block being applied, shared by
+ * the files in node/ledger. */
 #ifndef LEDGER_LEDGER_INTERNAL_H
 #define LEDGER_LEDGER_INTERNAL_H
 
@@ -31,21 +31,21 @@ struct ledger {
     struct merkle_frontier frontier; /* frontier.size == applied.size */
     struct locators locators;
     struct applied applied;
-    uint64_t flushed;       /* the block that the store has as applied */
+    uint64_t flushed;       /* the applied index in the store */
     uint32_t level;         /* the feature level that the store is for; 0: none yet */
     struct tally_hash leaf; /* hash of the newest leaf that was added */
-    struct bytes expected;  /* the next leaf, probably ... */
-    const struct tally_hash *expected_hash; /* ... and its hash; size 0: not known */
+    struct bytes expected;  /* the predicted next leaf; empty if there is none */
+    const struct tally_hash *expected_hash; /* its hash */
     struct govern govern;           /* its ledger id is zeros until genesis is applied */
-    struct map *map;                /* readers may prove by it */
-    struct map_keeper *keeper;      /* has it on the disk */
-    bool mapped;                    /* it has the entries: from feature level 3 on */
-    uint32_t map_level;             /* feature level whose entries the map has */
-    struct ledger_mapping *mapping; /* they are being read; the four are its own until then */
-    atomic_bool reading;            /* that goes on */
+    struct map *map;                /* the state tree; readers use it for proofs */
+    struct map_keeper *keeper;      /* persists the state tree */
+    bool mapped;                    /* the tree is populated (feature level 3 and up) */
+    uint32_t map_level;             /* feature level whose entries the tree contains */
+    struct ledger_mapping *mapping; /* background load; it owns the four fields above */
+    atomic_bool reading;            /* the background load is running */
 };
 
-/* The rules, for the record that comes next. */
+/* Return the governance context for the next record. */
 struct govern *ledger_govern(struct ledger *ledger, struct tally_diag *diag);
 
 /* The block that is being applied. */
@@ -57,7 +57,7 @@ struct apply {
     bool verified; /* its signatures were verified on this node */
     struct ledger_block_result *result;
     struct ledger_event_result *events; /* room for the events of the block */
-    /* By place in `events`: the leaf that it will probably be, and its hash; or NULL. */
+    /* The predicted leaves and their hashes, indexed like `events`; or NULL. */
     struct bytes *leaves;
     struct tally_hash *hashes;
     struct tally_diag *diag;
@@ -68,7 +68,7 @@ struct apply {
 TALLY_NODISCARD enum tally_err ledger_read_node(struct store *store, uint32_t level,
                                                 uint64_t index, struct tally_hash *ret_hash,
                                                 struct tally_diag *diag);
-/* What the tree of `size` records goes on from. Errors: the same. */
+/* Read the frontier of the tree of `size` records. Errors: as ledger_read_node. */
 TALLY_NODISCARD enum tally_err ledger_read_frontier(struct store *store, uint64_t size,
                                                     struct merkle_frontier *ret_frontier,
                                                     struct tally_diag *diag);
@@ -85,31 +85,32 @@ TALLY_NODISCARD enum tally_err ledger_add_leaf(struct ledger *ledger, struct byt
                                                uint8_t *locator, size_t size);
 /* Add a record that is no event; index and time are filled in here. */
 TALLY_NODISCARD enum tally_err ledger_add_record(struct ledger *ledger, struct record *record);
-/* A Void record for this thing (its first 64 bytes are kept). */
+/* Add a Void record that keeps the first 64 bytes of `thing`. */
 TALLY_NODISCARD enum tally_err ledger_add_void(struct apply *apply, uint8_t reason,
                                                struct bytes thing);
 
 /* Apply the body of an EVENTS block. */
 TALLY_NODISCARD enum tally_err apply_events(struct apply *apply);
-/* The steps of it that an offline replay (replay.h) shares. The signers of a batch, as each of
- * its records holds them. */
+/* The following steps of apply are shared with the offline replay (replay.h). This one copies a
+ * batch's signers into a record. */
 void apply_signers(const struct batch *batch, struct record *record);
-/* Decide on event `place` of an authentic, new batch, add its leaf at the ledger's size and
- * time, and write what follows from it. `record` has the signers; `part` says which batch of
- * the block it is. */
+/* Decide event number `place` of a new, authenticated batch, append its leaf at the ledger's
+ * current size and time, and write its effects. `record` holds the signers, and `part` is the
+ * batch's position in the block. */
 TALLY_NODISCARD enum tally_err apply_event(struct apply *apply, const struct batch *batch,
                                            uint32_t part, uint32_t place, struct record *record,
                                            struct facts *facts,
                                            struct decide_verdict *ret_verdict);
 /* Add the StateRoot leaf that ends a boundary block. */
 TALLY_NODISCARD enum tally_err apply_boundary(struct apply *apply);
-/* Apply a CONFIG block: the Config that waits, byte for byte, or Void. */
+/* Apply a CONFIG block. It becomes a Void record unless it is identical to the authorised
+ * Config. */
 TALLY_NODISCARD enum tally_err apply_config(struct apply *apply);
 /* Apply the genesis block: record 0, its principals and keys, the ledger's identity. */
 TALLY_NODISCARD enum tally_err apply_genesis(struct apply *apply);
 
-/* answers/duties.c: the duties of an answer, but for those that the person (NULL: nobody)
- * cannot take. */
+/* answers/duties.c: add the duties to `result`, omitting those that `person` (which may be
+ * NULL) cannot perform. */
 struct tally_approvals_result;
 TALLY_NODISCARD enum tally_err ledger_duties(struct store *store, const struct entries *entries,
                                              const char *person,
@@ -119,8 +120,8 @@ TALLY_NODISCARD enum tally_err ledger_read_event(struct store *store, uint64_t i
                                                  struct arena *scratch, struct event *ret_event,
                                                  struct tally_diag *diag);
 
-/* ledger_ingress.c: the first results of a batch that is known, outcome LEDGER_REPEATED; rules
- * live in `results`. */
+/* ledger_ingress.c: read the original results of an already recorded batch, with outcome
+ * LEDGER_REPEATED. The rules live in `results`. */
 TALLY_NODISCARD enum tally_err ledger_first_results(const struct entries *entries,
                                                     const struct batch *batch,
                                                     struct arena *results,
@@ -138,19 +139,20 @@ TALLY_NODISCARD enum tally_err effects_topic_put(struct ledger *ledger,
                                                  const struct entry_key *key,
                                                  const struct topic *topic);
 
-/* ledger_level.c: from now on the store is for programs that know this level. TALLY_E_LEVEL:
- * this one does not. */
+/* ledger_level.c: mark the store as requiring this feature level. Returns TALLY_E_LEVEL if this
+ * program does not support it. */
 TALLY_NODISCARD enum tally_err level_need(struct ledger *ledger, uint32_t level,
                                           struct tally_diag *diag);
-/* Is it for this program? Errors: TALLY_E_LEVEL, and as lookups. */
+/* Check that this program supports the store's feature level. Errors: TALLY_E_LEVEL, and those
+ * of reading. */
 TALLY_NODISCARD enum tally_err level_check(struct ledger *ledger, struct tally_diag *diag);
 
 /* Apply block 1 of a store in which nothing was applied, and flush. */
 TALLY_NODISCARD enum tally_err ledger_apply_first(struct store *store, struct bytes block,
                                                   struct tally_diag *diag);
 
-/* answers/proven.c: prove that the map of this tree had these entries as they were read; they
- * may have changed since. Errors: as ledger_prove_check(). */
+/* answers/proven.c: prove that the state tree at `size` records contained the entries in
+ * `notes`. They may have changed since. Errors: as ledger_prove_check(). */
 struct status_notes;
 TALLY_NODISCARD enum tally_err ledger_prove_notes(struct map *map, uint64_t size,
                                                   const struct status_notes *notes,
@@ -158,19 +160,21 @@ TALLY_NODISCARD enum tally_err ledger_prove_notes(struct map *map, uint64_t size
                                                   struct proof_extra *extra,
                                                   struct tally_diag *diag);
 
-/* ledger_map.c: the map has all that was written until now, if the ledger's level has one.
- * Errors: as scans; TALLY_E_CORRUPT; TALLY_E_BUSY as ledger_apply. */
+/* ledger_map.c: bring the state tree up to date with all writes so far, if the feature level
+ * has one. Errors: those of scans; TALLY_E_CORRUPT; TALLY_E_BUSY as for ledger_apply. */
 TALLY_NODISCARD enum tally_err ledger_map_follow(struct ledger *ledger,
                                                  struct tally_diag *diag);
-/* The same, and keep its root with the next flush. */
+/* Like ledger_map_follow(), and store the root with the next flush. */
 TALLY_NODISCARD enum tally_err ledger_map_note(struct ledger *ledger, struct tally_diag *diag);
-/* Read it at a start, that of a large ledger beside what follows: ledger_wait(). */
+/* Load the state tree at startup. A large one may be rebuilt in the background; see
+ * ledger_wait(). */
 TALLY_NODISCARD enum tally_err ledger_map_restore(struct ledger *ledger,
                                                   struct tally_diag *diag);
-/* Read no further; the ledger is closed next. */
+/* Cancel the background load before the ledger is closed. */
 void ledger_map_stop(struct ledger *ledger);
 
-/* ledger_renew.c: with each flush, that this program applied up to there. */
+/* ledger_renew.c: record with each flush that this version of the program derived the data up
+ * to the applied index. */
 TALLY_NODISCARD enum tally_err renew_say_kept(struct ledger *ledger);
 
 #endif

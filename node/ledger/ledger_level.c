@@ -1,4 +1,5 @@
-/* The feature level that a program must know to take part (event/level.h): META "level". */
+/* Stores and checks the feature level that a program must support (event/level.h), in META
+ * "level". */
 #include "event/level.h"
 #include "ledger/ledger_internal.h"
 

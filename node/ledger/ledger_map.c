@@ -1,5 +1,5 @@
-/* The map over the entries that a ledger can show (governance/state/shown.h), which its
- * StateRoot records name from feature level 3 on. */
+/* Maintains the state tree over the entries that a status proof can contain
+ * (governance/state/shown.h). StateRoot records contain its root from feature level 3 on. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -35,8 +35,8 @@ static void add(void *context, struct bytes key, struct bytes value)
     shown_leaf(key, part, &leaves->items[leaves->count++]);
 }
 
-/* In a large ledger every letter has a thread, and the whole has one that nobody waits for
- * before the next block is applied. */
+/* A large ledger is read by one thread per key prefix. These run under a background thread,
+ * which is not waited for until the next block is applied. */
 enum { LETTERS = sizeof shown_letters - 1, LARGE = 4096 };
 
 struct ledger_mapping {
@@ -183,7 +183,7 @@ static enum tally_err check_map(struct ledger *ledger, struct tally_diag *diag)
 
 /* ---- at a start ---- */
 
-/* Afterwards the ledger is `mapped`, if its keeper has the map. */
+/* Sets `mapped` if the state tree could be restored from its file. */
 static enum tally_err load_map(struct ledger *ledger, struct tally_diag *diag)
 {
     struct tally_hash noted;
@@ -264,8 +264,8 @@ void ledger_map_stop(struct ledger *ledger)
 
 /* ---- from then on ---- */
 
-/* Entries of a higher level are stored all along, and enter the map with the upgrade. There may
- * be millions, so the file of the map is written again instead of noting each of them. */
+/* Entries of a higher level are always stored, and enter the state tree with the upgrade. There
+ * may be millions, so the tree's file is rewritten instead of logging each of them. */
 static enum tally_err raise_map(struct ledger *ledger, uint32_t level, struct tally_diag *diag)
 {
     struct leaves stored = {.above = ledger->map_level, .up_to = level}, pending = stored;
@@ -283,7 +283,7 @@ static enum tally_err raise_map(struct ledger *ledger, uint32_t level, struct ta
     return err;
 }
 
-/* The map begins, or grows, with the first record of a level. */
+/* The state tree is created, or extended, with the first record of a feature level. */
 static enum tally_err follow_level(struct ledger *ledger, struct tally_diag *diag)
 {
     uint32_t level = 0;

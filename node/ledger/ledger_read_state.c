@@ -1,4 +1,4 @@
-/* What a node asks of the entries as of the last flush. */
+/* Queries of the state entries as of the last flush. */
 #include "governance/state/member.h"
 #include "ledger/ledger_internal.h"
 #include "record/genesis.h"
@@ -153,7 +153,7 @@ struct may {
     uint64_t time_ms;
 };
 
-/* A principal may be suspended, or rest on a stolen key: then it does not count. */
+/* A principal does not count if it is suspended or depends on a compromised key. */
 static enum tally_err ask_may(const struct entries *entries, const void *what, void *ret)
 {
     struct principal *principal = arena_zalloc(entries->arena, 1, sizeof *principal);

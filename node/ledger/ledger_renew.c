@@ -1,4 +1,4 @@
-/* What a store keeps of each record depends on the program that applied it: META "kept". */
+/* Tracks, in META "kept", which derived data the program that applied the blocks has stored. */
 #include <stdlib.h>
 
 #include "ledger/ledger_internal.h"

@@ -1,9 +1,8 @@
-/* ledger_topics - the lists and subjects that apply is at, decoded.
+/* ledger_topics - A cache of decoded topics (per-subject state and record lists) for apply.
  *
- * What it is    Topics (ledger_codec.h) by their keys, as they are now. Every event stands in
- *               some five lists, and nearly all events in the same ones: those are changed in
- *               place, and encoded once for each flush.
- * Who calls it  ledger_state.c alone. Thread: the owner of the state. */
+ * Each event is added to about five lists, and most events share the same ones. Those are
+ * therefore modified in place and encoded once per flush. Only ledger_state.c calls this
+ * module, on the thread that owns the state. */
 #ifndef LEDGER_LEDGER_TOPICS_H
 #define LEDGER_LEDGER_TOPICS_H
 
@@ -26,11 +25,12 @@ TALLY_NODISCARD enum tally_err topics_find(struct topics *topics, struct store *
                                            struct state_topic **ret_topic,
                                            struct tally_diag *diag);
 void topics_changed(struct topics *topics, struct state_topic *topic, bool told);
-/* As state_written(), of topics that were told of something. */
+/* Like state_written(), for topics that changed with `told` set. */
 void topics_told(struct topics *topics, state_visit *visit, void *context);
-/* state_add those that changed. Errors: TALLY_E_NO_MEMORY. */
+/* Write the changed topics with state_add(). Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err topics_put(struct topics *topics, struct ledger_state *state);
-/* They are flushed: pointers to topics end here, and when there are many, all are forgotten. */
+/* Call this after a flush. It invalidates pointers to topics, and empties the cache if it has
+ * grown large. */
 void topics_flushed(struct topics *topics);
 
 #endif

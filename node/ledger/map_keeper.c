@@ -34,7 +34,7 @@ struct job {
 struct map_keeper {
     struct store *store;
     char path[PATH_MAX]; /* "": it does nothing */
-    bool filed;          /* `mark` leads to the map; else nothing is noted */
+    bool filed;          /* `mark` is valid; otherwise no notes are logged */
     struct file_mark mark, stored;
     uint64_t next;        /* number of the next note */
     uint64_t weight, due; /* of what changed since the last save began */
@@ -161,9 +161,10 @@ static bool put_changes(struct map *map, const struct changes *changes)
     return done;
 }
 
-/* Behind `size` may be half a save, or one of what a power cut took from the store. Or the file
- * was written anew since: then its end counts, and becomes `size`. NULL: neither leads to
- * `root`. */
+/* Restore the tree with `root` from the snapshot at `size`. Bytes after it may be a partial
+ * save, or a save of state that the store lost in a power failure. If the file has since been
+ * rewritten, the snapshot at its end is used and `size` is updated. Returns NULL if neither
+ * gives `root`. */
 static struct map *bring_forward(const char *path, uint64_t *size,
                                  const struct changes *changes, const struct tally_hash *root)
 {

@@ -1,55 +1,59 @@
-/* map_keeper - the map on the disk, so that no start has to make it of all entries.
+/* map_keeper - Persists the state tree, so that startup need not rebuild it from all entries.
  *
- * What it is    A file beside the store has the map as it was a while ago. The leaves that
- *               changed since are in STORE_META, written together with their entries. When they
- *               are many, a thread does what a start would do, with a map of its own, and saves
- *               that; then they are erased.
- * Never does    make anybody believe it: a map counts when it has the root that is asked for.
- *               Where the file fails, nothing but the time of a start is lost.
- * Invariant     The changes that are stored reach up to the last flush without a hole. So they
- *               lead to the same map from any file that is not older than the first of them.
- * Threads       One at a time. */
+ * A file beside the store holds a snapshot of the tree. Leaves that changed since then are
+ * logged as "notes" in STORE_META, in the same write as their entries. When enough notes
+ * accumulate, a background thread loads the snapshot into a tree of its own, applies the notes
+ * and saves the result. The notes are then erased.
+ *
+ * The stored notes are contiguous up to the last flush, so they give the same tree from any
+ * snapshot that is not older than the first note. The file is not trusted: a restored tree is
+ * used only if it has the expected root. Losing the file only makes the next startup slower.
+ *
+ * Only one thread at a time may use a keeper. */
 #ifndef LEDGER_MAP_KEEPER_H
 #define LEDGER_MAP_KEEPER_H
 
 #include "ledger/ledger_state.h"
 #include "map/map.h"
 
-/* The file follows after so many leaves; each keeper_note() counts as some more. */
+/* The snapshot is updated after KEEPER_DUE changed leaves. Each keeper_note() counts as
+ * KEEPER_NOTE_WEIGHT more. */
 enum { KEEPER_DUE = 16384, KEEPER_NOTE_WEIGHT = 8 };
-/* Bytes of the file system that it does not take: a save is broken off before. */
+/* A save is cancelled if fewer than this many bytes are free on the file system. */
 enum { KEEPER_SPACE_LEFT = 640 << 20 };
 
 struct map_keeper;
 
-/* NULL without memory. That of a store without a path does nothing: `tallyd check` is to read
- * all entries, and a node that cannot write could not put damage right. */
+/* Returns NULL if out of memory. The keeper does nothing for a store without a path, because
+ * `tallyd check` must read all entries and a read-only node could not repair a damaged file. */
 struct map_keeper *keeper_open(struct store *store);
-void keeper_stop(struct map_keeper *keeper);  /* saves are broken off; from any thread */
+void keeper_stop(struct map_keeper *keeper);  /* cancels saves; thread-safe */
 void keeper_close(struct map_keeper *keeper); /* stops it; NULL is accepted */
 
-/* At a start: the map of the last flush, which has this root. *ret_map is NULL when the file
- * does not lead there. Errors, of the store: TALLY_E_CORRUPT, TALLY_E_IO. */
+/* At startup, restore the state tree of the last flush, which must have this root. *ret_map is
+ * NULL if the file and the notes do not produce it. Errors, from the store: TALLY_E_CORRUPT,
+ * TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err keeper_restore(struct map_keeper *keeper,
                                               const struct tally_hash *root,
                                               struct map **ret_map, struct tally_diag *diag);
-/* Begin anew with the map of the last flush: write all of it, now. */
+/* Write a complete new snapshot now. `map` must be the tree of the last flush. */
 void keeper_renew(struct map_keeper *keeper, struct map *map);
-/* The map changed without a note: write the file again after the next flush. */
+/* Report that the tree changed without a note. The file is rewritten after the next flush. */
 void keeper_outdate(struct map_keeper *keeper);
-/* The file is damaged: remove it. The diag says so. */
+/* Delete the damaged file, and describe that in `diag`. */
 void keeper_give_up(struct map_keeper *keeper, struct tally_diag *diag);
 
-/* These leaves change with the next flush. Errors, of both: TALLY_E_NO_MEMORY. */
+/* Log leaves that change with the next flush. This and keeper_flush() can fail with
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err keeper_note(struct map_keeper *keeper,
                                            struct ledger_state *state,
                                            const struct map_leaf *leaves, size_t count);
-/* Before each flush, and after it. */
+/* Call these before and after each flush, respectively. */
 TALLY_NODISCARD enum tally_err keeper_flush(struct map_keeper *keeper,
                                             struct ledger_state *state);
 void keeper_flushed(struct map_keeper *keeper, struct map *map);
 
-/* True once for each time that the file could not be written. */
+/* Return true once after each failure to write the file. */
 bool keeper_failed(struct map_keeper *keeper, struct tally_diag *ret_why);
 
 #endif

@@ -1,20 +1,21 @@
-/* recent_ids - which event ids are surely new, without asking the store.
+/* recent_ids - A filter that recognises most new event ids without reading the store.
  *
- * Ids begin with the time of their making, but an actor's clients overtake each other. So the
- * newest few thousand are remembered by a hash; of all older ones, the largest beginning. An id
- * above that whose hash is unknown was never used. One from the far future ends the gain, and
- * nothing else. Pure; one thread. */
+ * Ids start with their creation time, but an actor's clients can submit them out of order. The
+ * filter keeps a hash bit for each of the newest few thousand ids, and the largest prefix of
+ * all older ones. An id with a larger prefix and an unknown hash has never been used. An id
+ * from the far future makes the filter ineffective, but not incorrect. The functions are pure
+ * and not thread-safe. */
 #ifndef LEDGER_RECENT_IDS_H
 #define LEDGER_RECENT_IDS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { RECENT_IDS = 8192, RECENT_IDS_WORDS = RECENT_IDS / 2 }; /* one in 16 is taken for used */
+enum { RECENT_IDS = 8192, RECENT_IDS_WORDS = RECENT_IDS / 2 }; /* 1 in 16 false positives */
 
-/* Begins with zeros, and `older`. */
+/* Initialise it with zeros, then set `older`. */
 struct recent_ids {
-    uint64_t older; /* no id begins with more, but for those of the two halves */
+    uint64_t older; /* the largest prefix of any id that is not in `halves` */
     uint64_t count;
     struct {
         uint64_t largest;
@@ -24,7 +25,7 @@ struct recent_ids {
 
 /* `beginning`: the id's first 8 bytes, big-endian. */
 void recent_ids_add(struct recent_ids *ids, uint64_t beginning, uint64_t hash);
-/* False: it may have been used. */
+/* Return true if the id is certainly new, and false if it may have been used. */
 bool recent_ids_new(const struct recent_ids *ids, uint64_t beginning, uint64_t hash);
 
 #endif

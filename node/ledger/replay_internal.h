@@ -1,11 +1,12 @@
-/* replay_internal - what the files of the replay share. */
+/* replay_internal - State and functions shared by the files that implement the replay. */
 #ifndef LEDGER_REPLAY_INTERNAL_H
 #define LEDGER_REPLAY_INTERNAL_H
 
 #include "ledger/ledger_internal.h"
 #include "ledger/replay.h"
 
-/* Voids in a row, of one block and one reason: some reasons must show in one of them. */
+/* Consecutive Void records with the same block and reason. For some reasons, at least one of
+ * the records must contain the evidence. */
 struct replay_void_run {
     bool open, shown;
     uint8_t reason;
@@ -29,25 +30,25 @@ struct ledger_replay {
     enum record_kind last;
 };
 
-/* Puts become visible to readers of the store, and are not kept for an undo. */
+/* Make pending writes visible to readers of the store, and discard their undo data. */
 TALLY_NODISCARD enum tally_err replay_flush(struct ledger_replay *replay,
                                             struct tally_diag *diag);
-/* replay_event.c: one event of a batch; the last one makes the batch judged. Errors: as
- * replay_push, and replay->fault is the record. */
+/* replay_event.c: add one event of a batch, and evaluate the batch after its last event.
+ * Errors: as replay_push; replay->fault is the offending record. */
 TALLY_NODISCARD enum tally_err replay_event(struct ledger_replay *replay,
                                             const struct replay_item *item,
                                             struct tally_diag *diag);
-/* replay_why.c: hand out the decision on event `place` of this batch, which are those that
- * wait, when somebody asks for it. */
+/* replay_why.c: pass the decision on event number `place` of the pending batch to the sink, if
+ * the sink requested it. */
 TALLY_NODISCARD enum tally_err replay_why(struct ledger_replay *replay,
                                           const struct batch *batch, uint32_t place,
                                           struct tally_diag *diag);
-/* replay_void.c: is this Void one that can be, as far as its leaf shows? */
+/* replay_void.c: check that a Void record is plausible, as far as its leaf shows. */
 TALLY_NODISCARD enum tally_err replay_void(struct ledger_replay *replay,
                                            const struct replay_item *item,
                                            struct tally_diag *diag);
-/* Before each record (NULL: the end): does the row of Voids before it end here, and did it show
- * its reason? */
+/* Call this before each record, and with NULL at the end. If a run of Void records ends here,
+ * it checks that the run contained the evidence for its reason. */
 TALLY_NODISCARD enum tally_err replay_void_run(struct ledger_replay *replay,
                                                const struct replay_item *item,
                                                struct tally_diag *diag);

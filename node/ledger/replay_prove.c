@@ -1,4 +1,4 @@
-/* How many records were about each of some subjects, and which: told, and proven. */
+/* Reports and proves how many records are about a subject, and which. */
 #include "crypto/hash.h"
 #include "governance/proof/status.h"
 #include "governance/state/governance.h"

@@ -1,5 +1,6 @@
-/* Voids: the event is not in the log, only its first 64 bytes. An event begins with its schema
- * (08 01) and its ledger id (12 20 and 32 bytes), so that some reasons can be told from it. */
+/* Checks Void records, which contain only the first 64 bytes of the event. An event starts with
+ * its schema (08 01) and its ledger id (12 20 and 32 bytes), which is enough to check some void
+ * reasons. */
 #include <string.h>
 
 #include "crypto/hash.h"

@@ -1,5 +1,5 @@
-/* Why: the facts of a decision for people, and decisions on events that nobody has signed. They
- * are gathered once more, as apply_event() does it; gathering changes nothing. */
+/* Explains decisions and evaluates unsigned events during a replay. The facts are gathered
+ * again as in apply_event(), which has no side effects. */
 #include <string.h>
 
 #include "base/assert.h"

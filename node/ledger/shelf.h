@@ -1,10 +1,9 @@
-/* shelf - batches that were decoded to be checked wait here, so that apply need not hash and
- * decode them again.
+/* shelf - A cache of batches that were decoded for verification, so that apply need not hash
+ * and decode them again.
  *
- * Never does    change a result: a batch is found by all of its bytes, and what is not here is
- *               decoded.
- * Memory        SHELF_SIZE. What is never applied makes room for what comes later.
- * Threads       Any may put; one finds and sweeps. */
+ * A lookup compares the whole encoded batch and a miss is simply decoded, so the cache never
+ * changes a result. It holds at most SHELF_SIZE bytes; batches that are never applied are
+ * evicted by later ones. Any thread may insert, but only one may look up and sweep. */
 #ifndef LEDGER_SHELF_H
 #define LEDGER_SHELF_H
 
@@ -18,12 +17,12 @@ struct shelf;
 struct shelf *shelf_open(void);        /* NULL without memory */
 void shelf_close(struct shelf *shelf); /* NULL is accepted */
 
-/* Parts without a fault, which live in `arena` and borrow from `bytes`. Takes the arena, and
- * holds the buffer: the caller looks at the parts no more. */
+/* Cache valid parts, which live in `arena` and borrow from `bytes`. Takes ownership of the
+ * arena and adds a reference to the buffer. The caller must not use the parts afterwards. */
 void shelf_put(struct shelf *shelf, const struct body_part *parts, uint32_t count,
                struct arena *arena, struct buffer *bytes);
-/* The context is a shelf. Each part is found once, those of one put in their order. It lives
- * until the next sweep. */
+/* Look up a part; the context is the cache. Each part is returned once, and the parts of one
+ * shelf_put() in their order. The result is valid until the next sweep. */
 body_find shelf_find;
 void shelf_sweep(struct shelf *shelf);
 

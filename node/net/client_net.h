@@ -1,12 +1,13 @@
-/* client_net - receives the requests of clients and sends the responses.
+/* client_net - The client port: receives requests and sends responses.
  *
- * What it is    A listener (wire/listener.h), and the requests that came and are not answered.
- * Never does    it does not look into requests (client/rpc.h does) and never blocks.
- * Who calls it  `on_request` runs on threads of connections and only enqueues. Whoever has the
- *               answer calls client_net_reply, on any thread, exactly once for each request.
- * Trust         Anyone who reaches the port may ask; nothing about a request is authenticated.
- * Limits        A request over LIMIT_REQUEST_SIZE closes its connection unseen. So many
- *               connections, and so much for each of them: net/connections.h. */
+ * It wraps a listener (wire/listener.h) and tracks unanswered requests. It never blocks and
+ * does not parse requests; client/rpc.h does that. `on_request` runs on connection threads and
+ * should only enqueue. The owner calls client_net_reply() exactly once for each request, from
+ * any thread.
+ *
+ * Requests are not authenticated: anyone who can reach the port may send one. A request larger
+ * than LIMIT_REQUEST_SIZE closes its connection without being read. net/connections.h limits
+ * the number of connections and their resources. */
 #ifndef NET_CLIENT_NET_H
 #define NET_CLIENT_NET_H
 
@@ -22,9 +23,9 @@ struct client_request; /* one request, until it is answered */
 
 struct client_net_config {
     const char *listen_url; /* tls+tcp:// or tcp://; a port 0 is allowed, see client_net_port */
-    struct wire_tls tls;    /* no `ca`: clients show none */
-    /* A request came. Called on threads of connections, several at once: it only enqueues, or
-     * calls client_net_reply. client_request_bytes stay valid until client_net_reply. */
+    struct wire_tls tls;    /* without `ca`; clients present no certificate */
+    /* Called for each request, concurrently on connection threads. It should only enqueue the
+     * request or call client_net_reply(). client_request_bytes() is valid until the reply. */
     void (*on_request)(void *context, struct client_request *request);
     void *context;
 };
@@ -33,15 +34,15 @@ struct client_net_config {
 TALLY_NODISCARD enum tally_err client_net_open(const struct client_net_config *config,
                                                struct client_net **ret_net,
                                                struct tally_diag *diag);
-/* Let no new request in and end the connections. Requests stay valid, and answering them is
- * allowed and leads nowhere. NULL is accepted. */
+/* Stop accepting requests and close the connections. Pending requests stay valid, and replies
+ * to them are discarded. NULL is accepted. */
 void client_net_stop(struct client_net *net);
-/* Stop and free; each request was answered. NULL is accepted. */
+/* Stop and free. Every request must have been answered. NULL is accepted. */
 void client_net_close(struct client_net *net);
 
 /* The bytes of a request; the pointer is valid until client_net_reply. */
 struct bytes client_request_bytes(const struct client_request *request);
-/* Bytes of all requests that are not answered, this one among them. Thread-safe. */
+/* Return the total size of all unanswered requests, including this one. Thread-safe. */
 size_t client_request_held_size(const struct client_request *request);
 
 /* Requests that are not answered. Thread-safe, before client_net_close. */

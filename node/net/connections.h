@@ -1,14 +1,15 @@
-/* connections - which clients are connected to a node, and how much each may hold of it.
+/* connections - A table of client connections that limits the resources each can hold.
  *
- * Why           A client may ask without reading answers, each of which stays in memory, and
- *               anyone may open as many connections as he likes.
- * How           A table of fixed size. When it is full, or when the answers that were not read
- *               grow too large, the connection that was silent for longest is to be closed: an
- *               honest client comes back, and needs no more than one connection and one request
- *               at a time. An answer counts from when it is given until the next one of its
- *               connection leaves or the connection ends: nobody tells when it is read.
- * Ownership     The table has what it is given until it gives it back, and looks into none.
- * Threads       Thread-safe; the lock is a leaf. */
+ * Anyone can open many connections, or send requests without reading the responses, which then
+ * stay in memory. The table has a fixed size. When it is full, or when unread responses grow
+ * too large, it selects the connection that has been idle longest for closing. A well-behaved
+ * client reconnects, and needs only one connection and one request at a time.
+ *
+ * The node cannot see when a response is read. A response therefore counts as unread until the
+ * next one on its connection is sent or the connection closes.
+ *
+ * The table owns each link reference until it returns it, and never dereferences it. It is
+ * thread-safe, and takes no other lock while it holds its own. */
 #ifndef NET_CONNECTIONS_H
 #define NET_CONNECTIONS_H
 
@@ -18,10 +19,10 @@
 #include <tally/err.h>
 
 enum {
-    CONNECTIONS_MAX = 2048,                          /* each takes some 0.1 MB */
-    CONNECTIONS_REQUESTS_MAX = 2,                    /* in work or unread, for each */
-    CONNECTIONS_UNREAD_SIZE_MAX = 128 * 1024 * 1024, /* bytes of answers, of all */
-    CONNECTIONS_UNREAD_SIZE_SMALL = 32 * 1024,       /* not worth closing for its bytes */
+    CONNECTIONS_MAX = 2048,                          /* each uses about 0.1 MB */
+    CONNECTIONS_REQUESTS_MAX = 2,                    /* pending or unread, per connection */
+    CONNECTIONS_UNREAD_SIZE_MAX = 128 * 1024 * 1024, /* total bytes of responses */
+    CONNECTIONS_UNREAD_SIZE_SMALL = 32 * 1024,       /* too small to justify closing */
 };
 
 struct connections;
@@ -31,20 +32,22 @@ struct link;
 TALLY_NODISCARD enum tally_err connections_open(struct connections **ret_connections);
 void connections_free(struct connections *connections); /* of an empty table; or NULL */
 
-/* A connection came. Returns the one to close for it, which the table had, or NULL. */
+/* Add a connection. Returns the one that was evicted for it, which the caller must close, or
+ * NULL. */
 struct link *connections_add(struct connections *connections, struct link *link);
-/* It ended. False: the table does not have it any more. What follows accepts such ones. */
+/* Remove a closed connection. Returns false if it was already evicted. The functions below also
+ * accept evicted connections. */
 bool connections_remove(struct connections *connections, struct link *link);
-/* It sent a request. False: it asks for too much at once; close it. */
+/* Count a request. Returns false if the connection has too many pending and must be closed. */
 TALLY_NODISCARD bool connections_request(struct connections *connections, struct link *link);
-/* A request of it gets an answer of `size` bytes, now. */
+/* Count a response of `size` bytes. */
 void connections_answer(struct connections *connections, struct link *link, size_t size);
-/* All its answers have left. */
+/* Record that all responses of the connection were sent. */
 void connections_sent(struct connections *connections, struct link *link);
-/* Are there too many unread bytes? Then a connection to close, which the table had; else NULL.
- * To be called after connections_answer, until it is NULL. */
+/* If there are too many unread bytes, evict a connection and return it for closing; otherwise
+ * return NULL. After connections_answer(), call this until it returns NULL. */
 struct link *connections_crowded(struct connections *connections);
-/* The one that was silent for longest, which the table had; NULL: it is empty. */
+/* Evict and return the connection that has been idle longest, or NULL if the table is empty. */
 struct link *connections_oldest(struct connections *connections);
 
 #endif

@@ -1,10 +1,11 @@
-/* page_net - serves small pages of text over HTTP, to GET and HEAD.
+/* page_net - A minimal HTTP server for small text pages, used by the monitoring endpoint.
  *
- * What it is    libmicrohttpd with one thread of its own. Every answer ends its connection.
- * Never does    it knows no page, takes no body, and changes nothing.
- * Trust         Anyone who reaches the port may ask.
- * Limits        PAGE_NET_CONNECTIONS at once, each with PAGE_NET_REQUEST_SIZE of request and
- *               PAGE_NET_SILENT_S of silence; a page has PAGE_NET_PAGE_SIZE. */
+ * It runs libmicrohttpd on one thread, supports only GET and HEAD, ignores request bodies, and
+ * closes the connection after each response. A callback produces the pages. Requests are not
+ * authenticated.
+ *
+ * It allows PAGE_NET_CONNECTIONS connections, requests of PAGE_NET_REQUEST_SIZE bytes,
+ * PAGE_NET_SILENT_S seconds of inactivity, and pages of PAGE_NET_PAGE_SIZE bytes. */
 #ifndef NET_PAGE_NET_H
 #define NET_PAGE_NET_H
 
@@ -25,8 +26,8 @@ enum {
  * time. */
 typedef unsigned page_net_page(void *context, const char *path, struct text *page);
 
-/* Listen on `address` (base/address.h). Errors: TALLY_E_INVALID (it is none), TALLY_E_IO (one
- * cannot listen there; the diag says why), TALLY_E_NO_MEMORY. */
+/* Listen on `address` (base/address.h). Errors: TALLY_E_INVALID (a malformed address),
+ * TALLY_E_IO (listening failed), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err page_net_open(const char *address, page_net_page *page,
                                              void *context, struct page_net **ret_net,
                                              struct tally_diag *diag);

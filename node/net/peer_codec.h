@@ -1,7 +1,7 @@
-/* peer_codec - messages between members, between bytes and plain structs.
+/* peer_codec - Encodes and decodes the messages between members.
  *
- * The schema is proto/peer.proto. Decoding checks shape, sizes and counts and nothing else:
- * whether a message makes sense is for raft and publish. Thread-safe. */
+ * The schema is proto/peer.proto. Decoding checks only structure, sizes and counts; raft and
+ * publish check the meaning. Thread-safe. */
 #ifndef NET_PEER_CODEC_H
 #define NET_PEER_CODEC_H
 
@@ -17,16 +17,16 @@
 #include "net/peer_session.h"
 #include "raft/raft.h"
 
-/* What a member remembers of another one, for one that starts: its disk and its witness may
- * both have gone back in time. */
+/* The rollback check. A starting node asks each peer what it last acknowledged and cosigned,
+ * because its database and safety file may both have been restored from an old copy. */
 struct peer_memory {
-    bool answer;                    /* false: the question; the rest is zero */
+    bool answer;                    /* false for a request, whose other fields are zero */
     uint64_t signed_size;           /* of the newest tree that it cosigned */
     uint64_t match;                 /* blocks that it acknowledged to us, if we lead */
-    uint64_t last_index, last_term; /* end of our own log: what it may have had at most */
+    uint64_t last_index, last_term; /* end of our log, which bounds what it can have had */
 };
 
-/* Another member, for one whose own log does not name it yet. */
+/* Introduces a member to a node whose log does not contain that member yet. */
 struct peer_introduction {
     uint32_t member;
     uint64_t incarnation;
@@ -35,13 +35,13 @@ struct peer_introduction {
     char url[LIMIT_URL_SIZE + 1];
 };
 
-/* A block that the asker cannot read any more. */
+/* A request for, or a copy of, a block that is damaged on the requester's disk. */
 struct peer_block {
     uint64_t index;
-    struct bytes block; /* borrowed; empty: the question */
+    struct bytes block; /* borrowed; empty in a request */
 };
 
-/* The ledger's log key between members: run/run_log_key.c. */
+/* Messages that distribute the ledger's log key; see run/run_log_key.c. */
 enum peer_log_key_kind {
     PEER_LOG_KEY_OFFER = 1,
     PEER_LOG_KEY_ASK = 2,

@@ -106,7 +106,7 @@ enum tally_err peer_net_open(const struct peer_net_config *config, struct peer_n
         err = queue_open(PEER_NET_RECEIVE_QUEUE, &net->inboxes[channel].frames);
     for (size_t i = 0; i < config->peers_count && err == TALLY_OK; i++)
         err = peer_net_add(net, &config->peers[i], diag);
-    if (err == TALLY_OK) err = listen_for_peers(net, diag); /* it knows whom to believe */
+    if (err == TALLY_OK) err = listen_for_peers(net, diag); /* needs the peers' keys */
     net->config.peers = NULL;
     if (err != TALLY_OK) {
         peer_net_close(net);

@@ -1,18 +1,17 @@
-/* peer_net - sends bytes to the other members and receives theirs, authenticated.
+/* peer_net - The authenticated transport between members.
  *
- * What it is    connections (wire/) around peer_session: one listener, and two dialers for each
- *               peer, so that a transfer of blocks (bulk) cannot delay a heartbeat (control).
- * Never does    it never blocks and never retries: what does not fit a bounded queue, what
- *               comes before a session stands, and what fails its check is dropped and counted.
- *               Raft asks again.
- * Who calls it  The loop calls peer_net_poll whenever `wake` was called or a timer ran
- *               out (at least every PEER_NET_POLL_MS). Any thread may send.
- * Threads       Those of connections put frames on a bounded queue and call `wake`.
- *               Sessions are under one lock, which is never held across a callback.
- * Ownership     The configuration is copied. A received message is lent for the callback.
- * Trust         An attacker on the wire of a tcp:// link reads, drops and delays; without a
- *               member's peer key he makes no message that reaches on_message.
- * Read first    docs/protocol.md, "Peer channel". */
+ * It runs a peer_session over wire/ connections: one listener, and two dialers per peer so that
+ * block transfers (bulk) cannot delay heartbeats (control). It never blocks or retransmits. It
+ * drops and counts a message if its queue is full, no session is established, or authentication
+ * fails; Raft then retries.
+ *
+ * Connection threads push frames onto a bounded queue and call `wake`. The event loop calls
+ * peer_net_poll() after each `wake`, and at least every PEER_NET_POLL_MS. Any thread may send.
+ * One lock guards the sessions, and it is never held during a callback. The configuration is
+ * copied, and received messages are borrowed for the callback.
+ *
+ * An attacker on the path of a tcp:// link can read, drop and delay messages, but cannot get
+ * one to on_message without a member's peer key. See "Peer channel" in docs/protocol.md. */
 #ifndef NET_PEER_NET_H
 #define NET_PEER_NET_H
 
@@ -27,10 +26,10 @@
 struct peer_net;
 
 enum {
-    PEER_NET_PEERS_MAX = 64,       /* members that one process ever speaks with */
-    PEER_NET_POLL_MS = 100,        /* poll at least so often: handshakes are driven by it */
-    PEER_NET_IDLE_MS = 1000,       /* a sign of life to each peer, so often */
-    PEER_NET_SILENT_MS = 4000,     /* a peer not heard for so long is dialed anew */
+    PEER_NET_PEERS_MAX = 64,       /* distinct peers in the life of a process */
+    PEER_NET_POLL_MS = 100,        /* longest poll interval; polls drive handshakes */
+    PEER_NET_IDLE_MS = 1000,       /* keepalive interval */
+    PEER_NET_SILENT_MS = 4000,     /* reconnect after this much silence */
     PEER_NET_RECEIVE_QUEUE = 4096, /* frames that wait for peer_net_poll, by channel ... */
     PEER_NET_RECEIVE_SIZE_MAX = 64 * 1024 * 1024, /* ... and their bytes */
     PEER_NET_POLL_FRAMES = 64,                    /* handled in one poll */
@@ -40,7 +39,7 @@ enum {
 
 struct peer_net_peer {
     uint32_t id;
-    uint64_t incarnation;   /* another one is refused: docs/protocol.md */
+    uint64_t incarnation;   /* any other value is rejected: docs/protocol.md */
     uint8_t public_key[32]; /* its peer key */
     uint8_t tls_key[32];    /* of its certificate; zeros: none */
     const char *url;        /* where it listens: tls+tcp:// or tcp:// */
@@ -52,13 +51,14 @@ struct peer_net_config {
     uint64_t incarnation;   /* own */
     struct sign_key key;    /* own peer key */
     const char *listen_url; /* a port 0 is allowed, see peer_net_port */
-    /* Without a `ca` the peers are believed whose certificates have their tls_key. */
+    /* Without a `ca`, a peer is trusted if its certificate has its tls_key. */
     struct wire_tls tls;
     const struct peer_net_peer *peers; /* the others, at most LIMIT_MEMBERS; not `self` */
     size_t peers_count;
 
-    /* Something waits for peer_net_poll. Called on threads of connections, many times, and
-     * by peer_net_poll itself, without locks. It may poll, if nobody else does. */
+    /* Signals that peer_net_poll() has work. It is called repeatedly, without locks held, on
+     * connection threads and by peer_net_poll() itself. It may poll if no other thread is
+     * polling. */
     void (*wake)(void *context);
     /* A message of member `from`. Called inside peer_net_poll, in the order of its channel;
      * duplicates never occur, gaps do. `message` is lent for the call. */
@@ -67,15 +67,15 @@ struct peer_net_config {
     /* A session with `peer` was established: it is reachable, and it may have restarted. Called
      * inside peer_net_poll. NULL is accepted. */
     void (*on_session)(void *context, uint32_t peer);
-    /* Nothing came from `peer` for PEER_NET_SILENT_MS; once, until it is heard again. Called
-     * inside peer_net_poll. NULL is accepted. */
+    /* Called inside peer_net_poll() when nothing has arrived from `peer` for
+     * PEER_NET_SILENT_MS, once per period of silence. May be NULL. */
     void (*on_silent)(void *context, uint32_t peer);
     void *context;
 };
 
-/* What happened so far; see docs/operations.md. */
+/* Cumulative counters; see docs/operations.md. */
 struct peer_net_counters {
-    uint64_t sent, sent_size;           /* to a connection that stands */
+    uint64_t sent, sent_size;           /* on an established connection */
     uint64_t send_dropped;              /* no session, not connected, or queue full */
     uint64_t received, received_size;   /* passed to on_message */
     uint64_t receive_dropped;           /* receive queue full */
@@ -88,30 +88,31 @@ struct peer_net_counters {
 TALLY_NODISCARD enum tally_err peer_net_open(const struct peer_net_config *config,
                                              struct peer_net **ret_net,
                                              struct tally_diag *diag);
-/* Stop, forget keys and free; NULL is accepted. Waits for those of connections; no other thread
- * may be inside a function of `net`, and no callback comes afterwards. */
+/* Stop, wipe the keys and free; NULL is accepted. It waits for the connection threads, and no
+ * callback runs afterwards. No other thread may be using `net`. */
 void peer_net_close(struct peer_net *net);
 
-/* Speak with one more member from now on; one that is known with the same key stays as it is.
- * The loop only. Errors: TALLY_E_INVALID (its URL; another scheme than ours), TALLY_E_BUSY
- * (PEER_NET_PEERS_MAX members since the start), TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Add a peer. Adding an identical one again has no effect. Event loop only. Errors:
+ * TALLY_E_INVALID (a bad URL, or a scheme that differs from ours), TALLY_E_BUSY
+ * (PEER_NET_PEERS_MAX peers were added since startup), TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err peer_net_add(struct peer_net *net,
                                             const struct peer_net_peer *peer,
                                             struct tally_diag *diag);
-/* Neither send to nor hear this member any more. The loop only. */
+/* Stop exchanging messages with this member. Event loop only. */
 void peer_net_remove(struct peer_net *net, uint32_t id);
 
-/* Queue `message` (1..PEER_NET_MESSAGE_MAX bytes, copied) for member `to`. Thread-safe, never
- * blocks. True: it was queued, which promises nothing. False: dropped and counted. */
+/* Queue a copy of `message` (1..PEER_NET_MESSAGE_MAX bytes) for member `to`. Returns true if it
+ * was queued, which does not guarantee delivery, and false if it was dropped. Thread-safe;
+ * never blocks. */
 bool peer_net_send(struct peer_net *net, uint32_t to, enum peer_channel channel,
                    struct bytes message);
-/* Deliver what has arrived and drive handshakes. The loop only. `now_ms` is monotonic.
- * Returns the time at which it wants to be called again at the latest. */
+/* Deliver received messages and advance handshakes. Event loop only. `now_ms` is monotonic.
+ * Returns the latest time for the next call. */
 uint64_t peer_net_poll(struct peer_net *net, uint64_t now_ms);
 
-/* Does a session with `peer` stand? Thread-safe. */
+/* Return true if a session with `peer` is established. Thread-safe. */
 bool peer_net_connected(struct peer_net *net, uint32_t peer);
-/* And did it say anything within PEER_NET_SILENT_MS? Thread-safe. */
+/* Return true if, in addition, a frame arrived within PEER_NET_SILENT_MS. Thread-safe. */
 bool peer_net_heard(struct peer_net *net, uint32_t peer);
 /* The port that is listened on. Thread-safe. */
 uint16_t peer_net_port(struct peer_net *net);

@@ -1,5 +1,5 @@
-/* One member: its session and connections. They are added while the node runs, and freed at its
- * end. */
+/* The session and connections of each peer. Peers are added while the node runs, and freed only
+ * at shutdown. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@
 #include "net/peer_net_internal.h"
 #include "wire/wire.h"
 
-/* ---- whom TLS believes ---- */
+/* ---- TLS trust anchors ---- */
 
 bool peer_net_by_keys(const struct peer_net *net)
 {

@@ -1,20 +1,23 @@
-/* peer_session - who is speaking: the handshake with one peer, and the envelope of a message.
+/* peer_session - The authentication handshake with one peer, and the framing of authenticated
+ * messages.
  *
- * What it is    A state machine for one pair of members, without sockets, clock or randomness:
- *               all three come in as arguments.
- * Handshake     Knock {ledger, own nonce}           unsigned: "prove that you are there now"
- *               Hello {ledger, incarnation, ephemeral key, own nonce, receiver's nonce} signed
- *               A session stands when the other's Hello names our nonce and its signature
- *               verifies. Its keys come from both ephemeral keys and both Hellos, one for each
- *               direction and channel.
- * Replay        A nonce is used for one session. A new session replaces the old one, never a
- *               Knock alone. Inside a session a counter below or at the last one of its channel
- *               is dropped.
- * Trust         A thief of our own peer key can speak as us, not as others to us: their Hello
- *               needs their key, and the session keys need their ephemeral secret.
- * Owner         One thread, or a lock of the caller's. Holds secrets: end with
- *               peer_session_wipe.
- * Read first    docs/protocol.md, "Peer channel"; docs/formats.md, "Peer sessions". */
+ * This is a state machine for one pair of members. The caller supplies frames, time and
+ * randomness. The handshake has two messages:
+ *   Knock  {ledger, own nonce}; an unsigned challenge
+ *   Hello  {ledger, incarnation, ephemeral key, own nonce, receiver's nonce}; signed
+ * A session is established when the peer's Hello contains our nonce and has a valid signature.
+ * The session keys, one per direction and channel, are derived from the handshake's ephemeral
+ * keys.
+ *
+ * To prevent replays, each nonce is used for one session, and a frame is dropped unless its
+ * counter exceeds the last one on its channel. Only a completed handshake replaces a session; a
+ * Knock alone does not.
+ *
+ * An attacker who has our peer key can impersonate us, but cannot impersonate others to us:
+ * their Hello requires their key, and the session keys require their ephemeral secret.
+ *
+ * The caller serialises access. The struct holds secrets, so finish with peer_session_wipe().
+ * See "Peer channel" in docs/protocol.md and "Peer sessions" in docs/formats.md. */
 #ifndef NET_PEER_SESSION_H
 #define NET_PEER_SESSION_H
 
@@ -43,26 +46,26 @@ enum {
     PEER_RANDOM_SIZE = 64, /* a nonce and the seed of an ephemeral key */
     PEER_KNOCK_MS = 200,   /* between two Knocks of one side */
     PEER_HELLO_MS = 20,    /* between two Hellos as answers to Knocks */
-    PEER_SILENT_MS = 500,  /* frames of an unknown session count only after such a silence */
+    PEER_SILENT_MS = 500,  /* silence before an unknown session's frame triggers a Knock */
 };
 
-/* Why bytes were not let through. */
+/* The reason for dropping a frame. */
 enum peer_drop {
     PEER_DROP_NONE,
-    PEER_DROP_FORMAT,      /* not one of ours */
+    PEER_DROP_FORMAT,      /* malformed */
     PEER_DROP_ADDRESS,     /* not from this peer to us */
     PEER_DROP_LEDGER,      /* of another ledger */
     PEER_DROP_NONCE,       /* a Hello for no nonce of ours, or seen before */
     PEER_DROP_INCARNATION, /* the member was wiped, copied or restored */
     PEER_DROP_SIGNATURE,   /* not signed with the member's key, or an unusable ephemeral key */
     PEER_DROP_SESSION,     /* outside the current session */
-    PEER_DROP_MAC,         /* changed on the way, or made up */
-    PEER_DROP_COUNTER,     /* seen before, or overtaken */
+    PEER_DROP_MAC,         /* modified or forged */
+    PEER_DROP_COUNTER,     /* replayed or reordered */
     PEER_DROP_RATE,        /* a Knock too soon after another */
 };
 enum { PEER_DROPS_COUNT = PEER_DROP_RATE + 1 };
 
-/* Who the two are. Keys are those of Config. */
+/* The identities of the two members, with the keys from the Config. */
 struct peer_session_config {
     uint8_t ledger_id[32];
     uint32_t self;
@@ -73,7 +76,7 @@ struct peer_session_config {
     uint8_t peer_key[32]; /* its public peer key */
 };
 
-/* A nonce and an ephemeral key on their way to a session. Private to peer_session.c. */
+/* The nonce and ephemeral key of a handshake in progress. Private to peer_session.c. */
 struct peer_attempt {
     bool used;
     uint8_t nonce[SESSION_NONCE_BYTES];
@@ -84,8 +87,8 @@ struct peer_attempt {
 struct peer_session {
     struct peer_session_config config;
     struct peer_attempt attempt;
-    uint64_t knock_at_ms; /* not before */
-    uint64_t hello_at_ms; /* answers to Knocks, not before */
+    uint64_t knock_at_ms; /* earliest time of the next Knock */
+    uint64_t hello_at_ms; /* earliest time of the next reply to a Knock */
 
     bool established;
     struct session session;
@@ -94,10 +97,11 @@ struct peer_session {
     uint64_t heard_ms;                       /* last valid frame, or the start of the session */
 };
 
-/* What receiving gave. `reply`, when reply_size is not 0, goes to the peer on PEER_CONTROL. */
+/* The result of receiving a frame. If reply_size is not 0, send `reply` to the peer on
+ * PEER_CONTROL. */
 struct peer_received {
-    enum peer_drop drop; /* PEER_DROP_NONE: it was for us and good */
-    bool established;    /* a session begins with it */
+    enum peer_drop drop; /* PEER_DROP_NONE if the frame was accepted */
+    bool established;    /* the frame established a session */
     bool message;        /* `payload` is the peer's, borrowed from the input */
     enum peer_channel channel;
     struct bytes payload;
@@ -110,23 +114,23 @@ void peer_session_init(struct peer_session *session, const struct peer_session_c
 /* Overwrite keys and everything else. */
 void peer_session_wipe(struct peer_session *session);
 
-/* The sender that a frame claims, for choosing its session; 0 when it is none of ours. */
+/* Return the unauthenticated sender id of a frame, for choosing its session; 0 if the frame is
+ * malformed. */
 uint32_t peer_frame_sender(struct bytes frame);
-/* The channel that a frame claims; PEER_BULK for what is none of ours. */
+/* Return the unauthenticated channel of a frame; PEER_BULK if the frame is malformed. */
 enum peer_channel peer_frame_channel(struct bytes frame);
 
-/* Time passes. Without a session, every PEER_KNOCK_MS, writes a Knock to `ret_knock` and gives
- * its size, else 0.
- *   random  PEER_RANDOM_SIZE fresh random bytes */
+/* Advance the timers. While there is no session, this writes a Knock to `ret_knock` every
+ * PEER_KNOCK_MS and returns its size; otherwise it returns 0. `random` is PEER_RANDOM_SIZE
+ * fresh random bytes. */
 size_t peer_session_tick(struct peer_session *session, uint64_t now_ms, const uint8_t *random,
                          uint8_t ret_knock[PEER_KNOCK_SIZE]);
-/* Take a frame as it came from the network: any bytes. *ret_received is always written.
- *   random  PEER_RANDOM_SIZE fresh random bytes */
+/* Process an untrusted frame from the network. *ret_received is always written. `random` is
+ * PEER_RANDOM_SIZE fresh random bytes. */
 void peer_session_receive(struct peer_session *session, uint64_t now_ms, const uint8_t *random,
                           struct bytes frame, struct peer_received *ret_received);
-/* Put a message into an envelope of the session that stands.
- *   ret_frame  payload.size + PEER_FRAME_OVERHEAD bytes
- * False: there is no session. */
+/* Wrap a message in an authenticated frame. `ret_frame` must hold payload.size +
+ * PEER_FRAME_OVERHEAD bytes. Returns false if there is no session. */
 bool peer_session_seal(struct peer_session *session, enum peer_channel channel,
                        struct bytes payload, uint8_t *ret_frame);
 

@@ -16,9 +16,10 @@ struct raft_message *raft_message_add(struct raft *raft, enum raft_message_type 
     m = &fx->messages[fx->messages_count++];
     *m = (struct raft_message){
         .type = type, .from = raft->config.self, .to = to, .term = raft->term};
-    /* Who speaks in a term must remember it: else a follower could still follow an older
-     * leader, and a sole voter, which leads at once, open the same term again with another
-     * block. A pre-vote promises nothing. */
+    /* A node must make a term durable before it sends messages in that term. Otherwise a
+     * follower could still follow an older leader after a crash, and a sole voter, which leads
+     * immediately, could open the same term again with a different block. A pre-vote promises
+     * nothing. */
     m->after_persist =
         raft->hard_term < raft->term && type != RAFT_PREVOTE && type != RAFT_PREVOTE_REPLY;
     return m;
@@ -62,7 +63,7 @@ void raft_adopt_term(struct raft *raft, uint64_t term, uint32_t from)
     const uint64_t campaign_at_ms = raft->campaign_at_ms;
 
     raft_step_down(raft, 0);
-    /* A newer term alone is no reason to wait longer: only a leader's word or our vote is. */
+    /* Only the leader's message or our own vote resets the timer; a newer term does not. */
     if (!led) raft->campaign_at_ms = campaign_at_ms;
     raft->term = term;
     raft->vote = RAFT_NOBODY;
@@ -339,7 +340,7 @@ static void check_lost(struct raft *raft)
     raft_acknowledge_more(raft);
 }
 
-/* Peers know of more than we do when our disk went back in time, its witness included. */
+/* Peers recorded more than we have if our whole disk was rolled back. */
 static void on_remembered(struct raft *raft, const struct raft_lost *lost)
 {
     if (lost->index == 0) raft->mute = false;

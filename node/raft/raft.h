@@ -1,47 +1,51 @@
-/* raft - who leads, and which blocks are committed. A pure state machine.
+/* raft - The Raft consensus algorithm as a pure state machine.
  *
- * What it is
- *     Raft (Ongaro 2014, fig. 3.1, with pre-vote 9.6, check-quorum 6.2, single-server
- * membership change 4.1, learners 4.2.1, leadership transfer 3.10, ReadIndex 6.4) as one
- * function: raft_step() takes the state and one event, updates the state and fills a list of
- *     effects. Same state, same event: same result, always. Of a block it knows term, size
- *     and hash, and of a Config block who is a member; the bytes are the caller's.
- * What it never does
- *     No clock, no randomness, no I/O, no logging, no threads, no callbacks; no allocation
- *     after raft_open(). It includes lib/base and <std*> only.
- * Who calls it
- *     node/core in production and in simulation; tests. Nobody else. One thread.
+ * It implements Ongaro 2014, figure 3.1, with pre-vote (9.6), check-quorum (6.2), single-server
+ * membership changes (4.1), learners (4.2.1), leadership transfer (3.10) and ReadIndex (6.4).
+ * raft_step() handles one event, updates the state and fills a list of effects,
+ * deterministically. A log entry is called a block. The module keeps only each block's term,
+ * size and hash, and the membership of Config blocks; the caller keeps the contents.
+ *
+ * It uses no clock, randomness, I/O, logging, threads or callbacks, allocates only in
+ * raft_open(), and depends only on lib/base and the C library. It is not thread-safe. Only
+ * node/core and tests call it.
+ *
  * Contract
- *     After a step the caller begins its effects in this order: truncate and append, with
- *     the hard state, as one atomic write; messages; verification; backfills. Writes become
- *     durable in the order in which they were begun (several steps may share one), and each
- *     is answered by PERSISTED. A message with `after_persist` leaves only when every write
- *     of this step and before is durable; the others may leave at once: what they promise
- *     was durable already. A leader may so send blocks that its own disk does not have yet;
- *     it counts itself only after PERSISTED. Every hard state written has the newest
- *     raft_commit() in it; a commit index alone is never worth a write.
- *     The first PROPOSE after `became_leader` is the block that opens the term.
- *     The caller drops, before the core sees it, a message whose blocks do not decode, do
- *     not follow each other by hash, or lie too far in the future: for Raft it was lost.
- * Departures
- *     Blocks carry hashes, and a message names the hash of the block before its own. A block
- *     that contradicts one of ours is never taken over (see `halt`). A follower acknowledges
- *     what is durable *and* verified. An AppendEntries below the commit index is answered
- *     with the commit index (Leader Completeness, 3.6.3): to check one, nothing below the
- *     ring is ever needed. A vote asked for in a transfer is considered beside a live leader
- *     only when that leader itself named the asker its successor.
- *     A node whose log ends before what it acknowledged once (`lost`) compares votes with what
- *     it had, and neither campaigns nor acknowledges until it has that much again.
+ * - After a step, the caller starts its effects in this order: one atomic write of the
+ *   truncation, new blocks and hard state; messages; verification; backfills.
+ * - Writes become durable in the order in which they were started, and the caller reports each
+ *   with PERSISTED. Several steps may share one write.
+ * - A message with `after_persist` may be sent only when all writes up to this step are
+ *   durable. Other messages may be sent immediately. A leader can therefore send blocks before
+ *   they are on its own disk; it counts itself towards a quorum only after PERSISTED.
+ * - Every hard state written includes the newest raft_commit(), but a change of the commit
+ *   index alone causes no write.
+ * - The first PROPOSE after `became_leader` must be the block that opens the term.
+ * - The caller drops messages whose blocks are malformed, are not chained by hash, or have
+ *   timestamps too far in the future. Raft treats them as lost.
+ *
+ * Differences from standard Raft
+ * - AppendEntries includes the hash of the preceding block. A block that contradicts one of
+ *   ours is never accepted (see `halt`).
+ * - A follower acknowledges only blocks that are both durable and verified.
+ * - An AppendEntries below the commit index is answered with the commit index (Leader
+ *   Completeness, 3.6.3), so entries older than the ring are never needed to check one.
+ * - While a leader is alive, a vote request for a transfer is considered only if that leader
+ *   named the candidate as its successor.
+ * - If a node's log was rolled back behind a block that it acknowledged (`lost`), it votes as
+ *   if it still had that block, and neither campaigns nor acknowledges until it has caught up.
+ *
  * Limits
- *     RAFT_RING entries are known. The ring always covers what is not *settled*: committed,
- *     durable and verified here. A leader proposes below LIMIT_UNCOMMITTED_BLOCKS and
- *     LIMIT_UNCOMMITTED_SIZE of that; a follower takes over no more than RAFT_UNSETTLED_MAX
- *     blocks and twice the size: the leader sends the rest again.
+ * A ring holds the newest RAFT_RING entries, and always includes those that are not "settled"
+ * (committed, durable and verified on this node). A leader proposes only while unsettled
+ * entries are below LIMIT_UNCOMMITTED_BLOCKS and LIMIT_UNCOMMITTED_SIZE. A follower accepts up
+ * to RAFT_UNSETTLED_MAX blocks and twice that size, and the leader resends the rest.
+ *
  * Invariants
- *     Term and commit index never decrease. A vote never changes within a term. Nothing at
- *     or below the commit index is truncated. No message of a peer reaches an assertion.
- * Read first
- *     docs/protocol.md "Raft core", then raft_step() in raft.c. Not thread-safe. */
+ * The term and commit index never decrease, a vote never changes within a term, and committed
+ * entries are never truncated. No message from a peer can trigger an assertion.
+ *
+ * Start with "Raft core" in docs/protocol.md, then raft_step() in raft.c. */
 #ifndef RAFT_RAFT_H
 #define RAFT_RAFT_H
 
@@ -54,33 +58,33 @@
 #include "base/limits.h"
 
 enum {
-    RAFT_RING = 4096,             /* newest entries that the core knows */
+    RAFT_RING = 4096,             /* newest entries kept in memory */
     RAFT_BATCH_MAX = 64,          /* entries in one AppendEntries */
     RAFT_NOBODY = 0,              /* no member has this id */
     RAFT_TERM_JUMP_MAX = 1 << 20, /* a message further ahead than this is dropped */
     RAFT_CONFIGS_MAX = 8,         /* Config blocks above the commit index */
-    RAFT_LEAVING_MAX = 8,         /* removed members that still hear the news */
+    RAFT_LEAVING_MAX = 8,         /* removed members that still get messages */
     RAFT_PEERS_MAX = LIMIT_MEMBERS + RAFT_LEAVING_MAX,
     RAFT_MESSAGES_MAX = RAFT_PEERS_MAX * (LIMIT_INFLIGHT_BLOCKS + 3),
     RAFT_NOTES_MAX = 16,
-    RAFT_UNSETTLED_MAX = RAFT_RING - 1, /* one place is the last settled entry's */
-    RAFT_DISK_ELECTIONS = 10,    /* a leader's disk may hang for so many election time-outs */
-    RAFT_TRANSFER_ELECTIONS = 2, /* a transfer may take so many */
-    RAFT_LEAVE_ELECTIONS = 64,   /* a removed member is still served for so many */
+    RAFT_UNSETTLED_MAX = RAFT_RING - 1, /* one slot holds the last settled entry */
+    RAFT_DISK_ELECTIONS = 10,           /* election timeouts that a leader's disk may stall */
+    RAFT_TRANSFER_ELECTIONS = 2,        /* election timeouts that a transfer may take */
+    RAFT_LEAVE_ELECTIONS = 64,          /* election timeouts to keep serving a removed member */
 };
 _Static_assert(LIMIT_UNCOMMITTED_BLOCKS <= RAFT_RING / 2,
                "room for the first blocks of terms beyond what a leader may propose");
 
 enum raft_role { RAFT_FOLLOWER, RAFT_PRECANDIDATE, RAFT_CANDIDATE, RAFT_LEADER };
 
-/* What the core knows of a block. */
+/* The metadata of a block. */
 struct raft_entry {
     uint64_t term;
     uint32_t size; /* bytes */
     struct tally_hash hash;
 };
 
-/* Who belongs to the cluster, as a Config block says. */
+/* The cluster membership of a Config block. */
 struct raft_members {
     uint32_t count;              /* 1..LIMIT_MEMBERS */
     uint32_t ids[LIMIT_MEMBERS]; /* ascending, not 0 */
@@ -98,7 +102,7 @@ enum raft_message_type {
     RAFT_TIMEOUT_NOW = 8, /* the leader wants the receiver to campaign at once */
 };
 
-/* As the round of a HEARTBEAT: it is only news, and wants no answer. */
+/* The round of a HEARTBEAT that needs no reply. */
 #define RAFT_ROUND_NONE UINT64_MAX
 
 /* Fields not named for a type are zero. */
@@ -118,7 +122,7 @@ struct raft_message {
     uint64_t prev_index, prev_term;
     struct tally_hash prev_hash;
     uint32_t entries_count;
-    uint64_t commit; /* APPEND, HEARTBEAT: safe for the receiver to take over */
+    uint64_t commit; /* APPEND, HEARTBEAT: a commit index the receiver may adopt */
 
     uint64_t round;     /* HEARTBEAT: counts rounds of reads, or RAFT_ROUND_NONE; APPEND_REPLY:
                            of the heartbeat that it answers, or 0 */
@@ -126,7 +130,7 @@ struct raft_message {
     uint64_t wall_ms;   /* APPEND_REPLY: the sender's clock; for node/core, not for Raft */
 
     /* APPEND_REPLY */
-    bool lost; /* our disk lost blocks that we acknowledged: forget what `match` said before */
+    bool lost; /* our log was rolled back, so discard our earlier `match` */
     bool rejected;
     uint64_t match;    /* durable, verified and the same as the leader's up to here */
     uint64_t received; /* the same as the leader's up to here, in memory at least */
@@ -136,18 +140,18 @@ struct raft_message {
 enum raft_event_type {
     RAFT_EVENT_TICK,
     RAFT_EVENT_MESSAGE,
-    RAFT_EVENT_PROPOSE,    /* a leader's new block; raft_may_propose() said so */
+    RAFT_EVENT_PROPOSE,    /* a leader's new block, if raft_may_propose() */
     RAFT_EVENT_PERSISTED,  /* a write is durable */
     RAFT_EVENT_VERIFIED,   /* a block's signatures were checked */
     RAFT_EVENT_RANGE_SENT, /* a backfill was sent, or failed */
-    RAFT_EVENT_PEER_RESET, /* what was on its way to a peer is lost */
-    RAFT_EVENT_TRANSFER,   /* hand leadership on; ignored by who does not lead */
-    RAFT_EVENT_READ,       /* a leader's client wants to read what is committed now */
-    RAFT_EVENT_TELL,       /* who has this committed block should hear now that it is */
-    RAFT_EVENT_REMEMBERED, /* a peer remembers more of us than we do, or: enough said what */
+    RAFT_EVENT_PEER_RESET, /* messages in flight to a peer are lost */
+    RAFT_EVENT_TRANSFER,   /* transfer leadership; ignored unless leader */
+    RAFT_EVENT_READ,       /* start a linearizable read (ReadIndex) */
+    RAFT_EVENT_TELL,       /* announce a block's commit to the peers that have it */
+    RAFT_EVENT_REMEMBERED, /* a result of the rollback check at startup */
 };
 
-/* The last block that this node said to have. */
+/* The last block that this node acknowledged before its log was rolled back. */
 struct raft_lost {
     uint64_t index, term;   /* index 0: nothing is lost */
     struct tally_hash hash; /* zeros: not known */
@@ -159,12 +163,13 @@ struct raft_event {
     uint64_t random; /* fresh for every event: election jitter */
     bool unfit;      /* we must not lead: cannot apply, no space, wrong clock */
     union {
-        struct { /* MESSAGE: shape is checked here, content is hostile */
+        struct { /* MESSAGE: the structure is valid, but the content is untrusted */
             struct raft_message message;
             const struct raft_entry *entries; /* APPEND: entries_count of them, chained by hash
                                                  from prev_hash, none too far in the future */
-            /* Who is a member from that entry on, for each entry; NULL: it is no Config. NULL
-             * instead of the array: none is. Each names an authorised change. */
+            /* For each entry, its membership if it is a Config and NULL otherwise. The array
+             * may be NULL if there is no Config. The caller has checked that each change is
+             * authorised. */
             const struct raft_members *const *entries_members;
         };
         struct {
@@ -179,7 +184,7 @@ struct raft_event {
         } persisted;
         struct {
             uint64_t index, term; /* every block up to here, in order, was checked */
-            bool ok;              /* false: all but this one are good */
+            bool ok;              /* false if only this last block is invalid */
         } verified;
         struct {
             uint32_t to;
@@ -188,9 +193,10 @@ struct raft_event {
         } range_sent;
         uint64_t tell_index;
         uint32_t peer;
-        uint32_t transfer_to;  /* a voter; RAFT_NOBODY: whoever is furthest */
-        struct raft_lost lost; /* REMEMBERED: what a peer had from us; index 0: enough of
-                                  them answered */
+        uint32_t transfer_to; /* a voter; RAFT_NOBODY: the most up-to-date one */
+        /* REMEMBERED: a block that a peer recorded as acknowledged by us; index 0 means that
+         * enough peers have replied. */
+        struct raft_lost lost;
     };
 };
 
@@ -217,11 +223,11 @@ enum raft_note_code {
     RAFT_NOTE_MEMBERS_CHANGED,  /* index of the Config, voters: in force from now on */
     RAFT_NOTE_MEMBERS_BACK,     /* index of the Config that was truncated, voters */
     RAFT_NOTE_TRANSFER_BEGUN,   /* to, our last index */
-    RAFT_NOTE_TRANSFER_REFUSED, /* to: no voter that is heard */
-    RAFT_NOTE_TRANSFER_ENDED,   /* to: it took too long, we lead on */
+    RAFT_NOTE_TRANSFER_REFUSED, /* to: not a reachable voter */
+    RAFT_NOTE_TRANSFER_ENDED,   /* to: it timed out, and we remain leader */
     RAFT_NOTE_TIMEOUT_NOW,      /* from, term: we campaign because the leader asks */
-    RAFT_NOTE_LOST,             /* index, term: what we once had, beyond our log's end */
-    RAFT_NOTE_RECOVERED,        /* index: we have again what was lost */
+    RAFT_NOTE_LOST,             /* index, term: the end of the log before the rollback */
+    RAFT_NOTE_RECOVERED,        /* index: the log has caught up after a rollback */
 };
 
 struct raft_note {
@@ -234,7 +240,7 @@ struct raft_backfill {
     uint64_t from, last; /* send blocks from here on, at most up to `last` */
 };
 
-/* What one step wants done; see Contract for the order. */
+/* The effects of one step. See "Contract" above for their order. */
 struct raft_effects {
     bool persist;            /* anything of the next four is set */
     bool persist_hard_state; /* raft_term(), raft_vote(), raft_commit() */
@@ -243,14 +249,15 @@ struct raft_effects {
     uint64_t verify_first, verify_last; /* check the signatures in these, our own included */
     bool became_leader;                 /* the next PROPOSE must be the term's first block */
     bool stepped_down;
-    bool members_changed;     /* raft_members() is another one */
+    bool members_changed;     /* raft_members() has changed */
     uint64_t read_round;      /* READ: released with this round; 0: we do not lead */
     uint64_t rounds_released; /* reads of this round and those before may be served once the
                                  commit index of now is applied; 0: none */
-    /* The message's block at `halt_index` contradicts ours: another hash for the same (index,
-     * term), or another block where ours is committed. Nothing was taken over and the sender
-     * is not believed any more in this term. Keep both blocks and stop the node, if the
-     * sender's is signed by the leader it names; if not, it was only noise. */
+    /* The message's block at `halt_index` contradicts ours: it has a different hash for the
+     * same (index, term), or differs from a committed block. Nothing was accepted, and the
+     * sender is distrusted for the rest of the term. If the block is signed by the leader that
+     * it names, the caller must keep both blocks and halt the node. Otherwise the caller
+     * ignores it. */
     bool halt;
     uint64_t halt_index;
     uint32_t messages_count, backfills_count, notes_count;
@@ -261,17 +268,17 @@ struct raft_effects {
 
 struct raft_config {
     uint32_t self;         /* member id, not 0 */
-    uint32_t election_ms;  /* without a leader for so long (to twice as long): campaign */
-    uint32_t heartbeat_ms; /* a fifth of it, say; must be less than half */
+    uint32_t election_ms;  /* election timeout; randomised up to twice this */
+    uint32_t heartbeat_ms; /* typically a fifth of it; must be less than half */
 };
 
-/* A Config block of the log, and who is a member from it on. */
+/* A Config block in the log, and the membership that it establishes. */
 struct raft_config_at {
     uint64_t index;
     struct raft_members members;
 };
 
-/* What the disk held. */
+/* The durable state at startup. */
 struct raft_start {
     uint64_t term, commit;
     uint32_t vote;
@@ -281,7 +288,7 @@ struct raft_start {
     /* The newest Config at or below `commit`, and all those above it; ascending. */
     const struct raft_config_at *configs;
     uint32_t configs_count; /* 1..RAFT_CONFIGS_MAX */
-    struct raft_lost lost;  /* said to be durable once and not in the log; index 0: nothing */
+    struct raft_lost lost;  /* an acknowledged block that the log lacks; index 0: none */
     bool ask_peers;         /* no vote before REMEMBERED */
     uint64_t now_ms, random;
 };
@@ -306,22 +313,23 @@ uint64_t raft_commit(const struct raft *raft);
 uint64_t raft_last_index(const struct raft *raft);
 /* The entry at `index`, NULL when the ring does not cover it. Borrowed until the next step. */
 const struct raft_entry *raft_entry(const struct raft *raft, uint64_t index);
-/* Leading, and the caps on unsettled blocks and bytes leave room for a block of `size` bytes.
- * The first block of a term needs no leave. */
+/* Return true if this node is the leader and a block of `size` bytes fits within the limits on
+ * unsettled entries. The first block of a term is exempt from the limits. */
 bool raft_may_propose(const struct raft *raft, uint32_t size);
-/* Leading, and a Config may be proposed now: a block of this term is committed (the fix of
- * 2015 to Ongaro's 4.1), and so is the last Config; there is room for a block of any size. */
+/* Return true if this node is the leader and may propose a Config: a block of this term is
+ * committed (the 2015 fix to Ongaro 4.1), the last Config is committed, and a block of any size
+ * fits. */
 bool raft_may_change(const struct raft *raft);
-/* In force: what the newest Config of the log says. Borrowed until the next step. */
+/* Return the current membership, from the newest Config in the log. Borrowed until the next
+ * step. */
 const struct raft_members *raft_members(const struct raft *raft);
 uint64_t raft_members_index(const struct raft *raft); /* of that Config */
 bool raft_is_voter(const struct raft *raft, uint32_t id);
-/* What the log lacks; index 0: nothing. */
+/* Return the block that a rolled-back log must reach; its index is 0 if there is none. */
 struct raft_lost raft_lost(const struct raft *raft);
-/* A leader's successor while leadership is being handed on, or RAFT_NOBODY. */
+/* Return the target of a leadership transfer in progress, or RAFT_NOBODY. */
 uint32_t raft_successor(const struct raft *raft);
-/* What a leader knows of a member: acknowledged blocks, and when it was heard last (0: never).
- */
+/* On a leader, get a member's match index and the time of its last message (0: never). */
 void raft_peer(const struct raft *raft, uint32_t id, uint64_t *ret_match,
                uint64_t *ret_heard_ms);
 const char *raft_note_name(enum raft_note_code code); /* static, stable: docs/operations.md */

@@ -9,7 +9,7 @@ bool raft_leader_alive(const struct raft *raft)
            raft->now_ms - raft->leader_heard_ms < raft->config.election_ms;
 }
 
-/* Is the asker's log at least as complete as ours (3.6.1)? */
+/* Is the candidate's log at least as up to date as ours (3.6.1)? */
 static bool up_to_date(const struct raft *raft, const struct raft_message *m)
 {
     uint64_t term = raft->durable_term, index = raft->durable;
@@ -125,7 +125,7 @@ void raft_on_prevote(struct raft *raft, const struct raft_message *m)
     reply = raft_message_add(raft, RAFT_PREVOTE_REPLY, m->from);
     reply->granted = granted;
     if (granted) let_campaign(raft, m->from);
-    /* A denial carries our own term, so that an asker of an older one catches up with it. */
+    /* A denial carries our own term, so that a candidate with an older term catches up. */
     if (granted) reply->term = m->term;
 }
 

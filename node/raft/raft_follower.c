@@ -43,7 +43,7 @@ void raft_acknowledge_more(struct raft *raft)
     if (matched_own(raft) > raft->told) (void)raft_acknowledge(raft);
 }
 
-/* A message of this term's leader: follow it. False: it is not to be believed. */
+/* Follow the sender as this term's leader. Returns false if it is not trusted. */
 static bool follow(struct raft *raft, const struct raft_message *m)
 {
     if (raft->distrusted_term == m->term) return false;

@@ -1,24 +1,23 @@
-/* raft_internal - the state of the core and what its files share.
- *
- *   raft.c              raft_step(), terms, timers, durability
- *   raft_note.c         what happened, for people
+/* raft_internal - The Raft state, and the functions that its files share.
+ *   raft.c              raft_step(), terms, timers and durability
+ *   raft_note.c         log events
  *   raft_log.c          the ring of entries
- *   raft_members.c      who is a member, and what a leader keeps of each
- *   raft_election.c     pre-vote, vote, who may lead
- *   raft_transfer.c     handing leadership on
- *   raft_read.c         rounds of heartbeats that make reads safe
- *   raft_replication.c  a leader's side of AppendEntries, commit
- *   raft_follower.c     a follower's side of it */
+ *   raft_members.c      membership, and the leader's per-member progress
+ *   raft_election.c     pre-vote, vote and eligibility to lead
+ *   raft_transfer.c     leadership transfer
+ *   raft_read.c         heartbeat rounds for ReadIndex
+ *   raft_replication.c  the leader's side of AppendEntries, and commit
+ *   raft_follower.c     the follower's side of AppendEntries */
 #ifndef RAFT_RAFT_INTERNAL_H
 #define RAFT_RAFT_INTERNAL_H
 
 #include "raft/raft.h"
 
-/* How a leader feeds one member. */
+/* The replication mode for one member. */
 enum raft_feed {
-    RAFT_FEED_PROBE,    /* where does its log match? One message at a time */
-    RAFT_FEED_STREAM,   /* it matches: keep the window full */
-    RAFT_FEED_BACKFILL, /* its next block is below the ring: the disk is being read for it */
+    RAFT_FEED_PROBE,    /* find the match index, one message at a time */
+    RAFT_FEED_STREAM,   /* the log matches, so keep the window full */
+    RAFT_FEED_BACKFILL, /* its next block is older than the ring and is read from disk */
 };
 
 struct raft_sent {
@@ -28,17 +27,17 @@ struct raft_sent {
 
 struct raft_progress {
     uint32_t id;
-    uint64_t leave_at_ms;           /* removed: served until then; 0: a member */
+    uint64_t leave_at_ms;           /* when a removed member is dropped; 0: current */
     uint64_t round;                 /* newest round of reads that it answered */
     uint64_t match, received, next; /* match <= received < next */
     enum raft_feed feed;
     bool probe_sent;
-    bool flows;                      /* blocks were taken over since the last probe */
-    bool below;                      /* it said that it ends below the ring: read the disk */
-    bool probe_again;                /* the last one got no answer: ask without blocks */
+    bool flows;                      /* it accepted blocks since the last probe */
+    bool below;                      /* it reported that its log ends before the ring */
+    bool probe_again;                /* no reply; probe again without blocks */
     uint64_t heard_ms;               /* its last message of our term; 0: never */
-    uint64_t progress_ms;            /* `received` moved, or nothing was on its way */
-    uint32_t sent_first, sent_count; /* messages on their way, oldest first */
+    uint64_t progress_ms;            /* when `received` advanced or nothing was in flight */
+    uint32_t sent_first, sent_count; /* messages in flight, oldest first */
     uint64_t sent_size;
     struct raft_sent sent[LIMIT_INFLIGHT_BLOCKS];
 };
@@ -64,21 +63,21 @@ struct raft {
     uint64_t verify_asked;
     uint64_t settled;         /* committed, durable and verified up to here */
     uint64_t unsettled_size;  /* bytes above that */
-    uint64_t matched;         /* follower: the same up to here as the log of the leader ... */
-    uint64_t matched_term;    /* ... of this term; its log only grows */
+    uint64_t matched;         /* follower: our log matches the leader's up to here */
+    uint64_t matched_term;    /* that leader's term, in which its log only grows */
     uint64_t told;            /* `match` of our last reply to it */
-    uint64_t acked;           /* highest match told to anyone since the start */
+    uint64_t acked;           /* highest match sent to any leader since startup */
     uint64_t distrusted_term; /* its leader sent a bad block */
     uint64_t leader_heard_ms; /* when a leader was heard last */
     uint64_t campaign_at_ms;  /* without a leader until then: campaign */
-    uint32_t elections;       /* that we began since a leader was there */
-    uint32_t granted;         /* members that said yes, by place in raft_members() */
+    uint32_t elections;       /* started since there last was a leader */
+    uint32_t granted;         /* bitmap of votes, in raft_members() order */
     bool handover;            /* our candidacy was asked for by the leader */
-    bool mute;                /* no vote yet: peers were asked what they remember of us */
+    bool mute;                /* do not vote until the rollback check is done */
     bool unfit;               /* of the event that is handled */
     struct raft_lost lost;
-    uint32_t successor;      /* whom the leader of ... */
-    uint64_t successor_term; /* ... this term names, ourselves included */
+    uint32_t successor;      /* the transfer target, which may be this node */
+    uint64_t successor_term; /* the term whose leader named it */
 
     /* by index, ascending: the newest committed Config, and those above; the last is in force
      */
@@ -88,10 +87,10 @@ struct raft {
     /* leader */
     bool term_started;
     uint64_t heartbeat_at_ms, quorum_check_at_ms;
-    uint64_t disk_moved_ms;     /* our disk finished a write, or had none to do */
-    uint64_t transfer_until_ms; /* 0: none under way */
-    uint32_t declined;          /* the successor that did not take over the last time */
-    bool transfer_sent;         /* TIMEOUT_NOW left */
+    uint64_t disk_moved_ms;               /* our disk finished a write, or had none to do */
+    uint64_t transfer_until_ms;           /* deadline of the transfer; 0: none */
+    uint32_t declined;                    /* the target of the last failed transfer */
+    bool transfer_sent;                   /* TIMEOUT_NOW was sent */
     uint64_t round_sent, round_confirmed; /* of reads; they only grow */
     bool round_wanted;                    /* reads wait for the round after the one sent */
     uint32_t peers_count;
@@ -110,7 +109,7 @@ void raft_step_down(struct raft *raft, uint64_t reason);
 void raft_campaign_later(struct raft *raft);
 
 /* raft_members.c */
-/* Is this list one that a Config may have? */
+/* Return true if this is a valid membership for a Config. */
 bool raft_members_valid(const struct raft_members *members);
 uint32_t raft_place(const struct raft *raft, uint32_t id); /* count: not a member */
 uint32_t raft_voters(const struct raft *raft);
@@ -120,10 +119,10 @@ bool raft_members_room(
     const struct raft *raft); /* for one more Config above the commit index */
 void raft_members_append(struct raft *raft, uint64_t index, const struct raft_members *members);
 void raft_members_truncate(struct raft *raft, uint64_t from);
-void raft_members_settle(struct raft *raft); /* forget what the commit index made old */
-/* What a leader keeps of a member, or NULL. */
+void raft_members_settle(struct raft *raft); /* drop Configs superseded by a committed one */
+/* Return the leader's progress record for a member, or NULL. */
 struct raft_progress *raft_peer_find(struct raft *raft, uint32_t id);
-void raft_peers_open(struct raft *raft);  /* we lead now */
+void raft_peers_open(struct raft *raft);  /* on becoming leader */
 void raft_peers_leave(struct raft *raft); /* forget removed members whose time is over */
 
 /* raft_log.c */
@@ -134,7 +133,7 @@ void raft_log_append(struct raft *raft, const struct raft_entry *entry,
 void raft_log_truncate(struct raft *raft, uint64_t from);
 /* Move `settled` as far as commit, durable and verified allow. */
 void raft_log_settle(struct raft *raft);
-/* May a block of `size` bytes be taken over from a leader? */
+/* Return true if a follower has capacity for a block of `size` bytes. */
 bool raft_log_room(const struct raft *raft, uint32_t size);
 uint64_t raft_own_match(const struct raft *raft); /* durable and verified up to here */
 
@@ -145,14 +144,14 @@ bool raft_may_campaign(const struct raft *raft);
 void raft_on_prevote(struct raft *raft, const struct raft_message *m);
 void raft_on_vote(struct raft *raft, const struct raft_message *m);
 void raft_on_vote_reply(struct raft *raft, const struct raft_message *m);
-/* Was a leader heard so lately that an election would only disturb? */
+/* Return true if a leader was in contact so recently that an election would be disruptive. */
 bool raft_leader_alive(const struct raft *raft);
 
 /* raft_transfer.c */
 void raft_transfer_begin(struct raft *raft, uint32_t to); /* RAFT_NOBODY: choose */
 void raft_transfer_advance(struct raft *raft);            /* leader: at the end of every step */
 void raft_on_timeout_now(struct raft *raft, const struct raft_message *m);
-/* Is this vote part of a transfer that our leader told us of? */
+/* Return true if this vote request belongs to a transfer that our leader announced. */
 bool raft_transfer_allows(const struct raft *raft, const struct raft_message *m);
 
 /* raft_read.c */
@@ -175,8 +174,8 @@ void raft_on_append(struct raft *raft, const struct raft_message *m,
                     const struct raft_entry *entries,
                     const struct raft_members *const *members);
 void raft_on_heartbeat(struct raft *raft, const struct raft_message *m);
-/* Tell the leader how far we are. The message, or NULL: there is no leader. */
+/* Send our match index to the leader. Returns the message, or NULL if there is no leader. */
 struct raft_message *raft_acknowledge(struct raft *raft);
-void raft_acknowledge_more(struct raft *raft); /* if it is further than we told it */
+void raft_acknowledge_more(struct raft *raft); /* only if the match index has advanced */
 
 #endif

@@ -1,5 +1,5 @@
-/* Who is a member: the newest Config of the log is in force from the moment it is appended, and
- * until it is truncated (Ongaro 4.1). */
+/* Cluster membership. The newest Config in the log is in force from the moment it is appended,
+ * unless it is truncated (Ongaro 4.1). */
 #include "base/assert.h"
 #include "raft/raft_internal.h"
 

@@ -1,4 +1,4 @@
-/* Notes: what happened, for people. */
+/* Notes: the Raft events that are written to the node's log output. */
 #include "base/assert.h"
 #include "raft/raft_internal.h"
 

@@ -1,6 +1,6 @@
-/* Handing leadership on (Ongaro 3.10): take no more blocks, bring the successor up to date, and
- * ask it to campaign at once. The others vote for it beside their live leader because that
- * leader named it in a heartbeat. */
+/* Leadership transfer (Ongaro 3.10). The leader stops accepting blocks, brings its successor up
+ * to date, and tells it to start an election immediately. The others vote although their leader
+ * is alive, because that leader named the successor in a heartbeat. */
 #include "base/assert.h"
 #include "raft/raft_internal.h"
 

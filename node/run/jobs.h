@@ -1,7 +1,8 @@
-/* jobs - what the actions of node/core/node.h come down to, one call each.
+/* jobs - Performs the storage and verification work for the actions of node/core/node.h.
  *
- * Shared by the threads of run.c and by the simulator: no threads, no sockets, no clock here.
- * All but job_apply are thread-safe. Running out of memory stops the process. */
+ * The threads of a real node and the simulator share these functions, so they use no threads,
+ * sockets or clock. All except job_apply() are thread-safe. Running out of memory aborts the
+ * process. */
 #ifndef RUN_JOBS_H
 #define RUN_JOBS_H
 
@@ -18,14 +19,14 @@
 #include "record/block.h"
 #include "store/store.h"
 
-/* VERIFY: is the block its leader's, its body the one it names, and every signature in it good?
- * Then its batches go to the shelf. */
+/* VERIFY: check the leader's signature, the body hash and all signatures in the block. If they
+ * are valid, add its batches to the decoded-batch cache. */
 bool job_verify(const struct tally_hash *ledger_id, const struct node_action *verify,
                 struct shelf *shelf, struct tally_diag *diag);
 
-/* The blocks and the hard state of a WRITE, in one batch: durable afterwards, unless they are
- * to be `carried` by the witness. What that says before and after is the caller's. Errors: as
- * store_append. */
+/* WRITE: store the blocks and hard state in one batch. The batch is synced unless `carried` is
+ * set, which means that the safety file's journal will hold the blocks. The caller updates the
+ * safety file before and after. Errors: as store_append. */
 TALLY_NODISCARD enum tally_err job_write(struct store *store, const struct node_action *write,
                                          bool carried, struct tally_diag *diag);
 
@@ -49,7 +50,7 @@ void job_applied_free(struct job_applied *applied);
 TALLY_NODISCARD enum tally_err job_header(struct store *store, uint64_t index,
                                           struct block_header *ret_header,
                                           struct tally_diag *diag);
-/* Its hash. Errors: the same. */
+/* The hash of a stored block. Errors: as job_header. */
 TALLY_NODISCARD enum tally_err job_block_hash(struct store *store, uint64_t index,
                                               struct tally_hash *ret_hash,
                                               struct tally_diag *diag);
@@ -60,18 +61,17 @@ TALLY_NODISCARD enum tally_err job_read(struct store *store, const struct node_a
                                         struct node_message **ret_message, uint64_t *ret_size,
                                         struct tally_diag *diag);
 
-/* What ingress found out about an append. */
+/* The result of the ingress checks on an append. */
 struct job_ingress {
     uint32_t events_count;
-    bool known; /* all of it was recorded before: `events` has the first results */
+    bool known;                       /* already recorded; `events` has the original results */
     struct node_answer_event *events; /* in the arena; NULL unless known */
     uint64_t index_max;
-    enum tally_err
-        refused; /* what ledger_ingress said: for the leader to confirm; the diag has why */
+    enum tally_err refused; /* from ledger_ingress, for the leader to confirm; see the diag */
 };
-/* Check an append against limits, signatures and applied state; a new one goes to the shelf.
- * Errors: as batch_check, and those of reading; an error of ledger_ingress that newer state may
- * take back is `refused`. */
+/* Check an append against the limits, its signatures and the applied state, and add a new batch
+ * to the decoded-batch cache. Errors: as batch_check, and those of reading. An error of
+ * ledger_ingress that newer state could resolve is returned in `refused` instead. */
 TALLY_NODISCARD enum tally_err job_ingress(struct store *store,
                                            const struct tally_hash *ledger_id,
                                            struct buffer *batch, struct shelf *shelf,
@@ -99,49 +99,50 @@ TALLY_NODISCARD enum tally_err job_prove_subject(struct store *store, struct map
                                                  const char *subject, struct bytes checkpoint,
                                                  struct arena *arena, struct bytes *ret_proof,
                                                  struct tally_diag *diag);
-/* How the tree of its first `since` records grew into that of a published checkpoint, which is
- * no smaller. `ret_path` and errors as ledger_read_consistency. */
+/* Build the consistency proof from the first `since` records to a published checkpoint of at
+ * least that size. `ret_path` and errors are as for ledger_read_consistency. */
 TALLY_NODISCARD enum tally_err job_growth(struct store *store, uint64_t since,
                                           struct bytes checkpoint, struct tally_hash *ret_path,
                                           uint32_t *ret_count, struct tally_diag *diag);
 
-/* What the witness has to say before a WRITE begins (a truncation takes blocks away that it may
- * name), and once it is durable. A log that came back shorter than it was keeps the further of
- * the two ends, as votes compare them, until it is whole again. */
+/* Compute what the safety file must record before a WRITE starts (a truncation may remove the
+ * block that it names) and after the write is durable. While the log is rolled back, the file
+ * keeps the more up-to-date of the old and new ends, by Raft's voting order. */
 struct witness_log job_witness_before(const struct witness_log *old,
                                       const struct node_action *write);
 struct witness_log job_witness_after(const struct witness_log *old,
                                      const struct node_action *write);
 bool job_witness_same(const struct witness_log *a, const struct witness_log *b);
-/* May the witness carry the blocks of a WRITE? It does nothing but add them to those
- * promised. */
+/* Return true if the WRITE only extends the recorded log, so that the journal may hold its
+ * blocks. */
 bool job_witness_may_carry(const struct witness_log *old, const struct node_action *write);
 
-/* Ask others for block `index`, whose hash is `hash`: its bytes, or NULL when nobody has it.
- * The answer may be anything. */
+/* Request block `index` with this hash from other members. Returns an untrusted copy, or NULL
+ * if no member has it. */
 typedef struct buffer *job_ask(void *context, uint64_t index, const struct tally_hash *hash);
-/* Is this the block of that hash, with its body? */
+/* Return true if the block has this hash and its body matches its header. */
 bool job_block_is(struct bytes block, const struct tally_hash *hash);
-/* Put a block right that store_read calls damaged, and those that follow it as long as they are
- * damaged, too: *ret_last is the last of them. Which bytes are the right ones the block after
- * them says. Errors: TALLY_E_NOT_FOUND (nobody has it, or no good block follows yet), those of
- * store_read and store_mend. */
+/* Repair a block that store_read() reports as damaged, and any consecutive damaged blocks after
+ * it, up to *ret_last. Copies are verified against the hash chain from the next intact block.
+ * Errors: TALLY_E_NOT_FOUND (no member has the block, or no intact block follows yet), and
+ * those of store_read and store_mend. */
 TALLY_NODISCARD enum tally_err job_mend(struct store *store, uint64_t index, job_ask *ask,
                                         void *context, uint64_t *ret_last,
                                         struct tally_diag *diag);
 
-/* At a start: give the log back what a power cut took of the blocks that the witness carried.
- * Those count that lead to the block which it names, by their hashes. A log that they do not
- * continue stays as it is. Errors: as store_append. */
+/* At startup, restore blocks from the journal that a power failure removed from the log. Only
+ * blocks on the hash chain to the one in the safety file are used. If they do not extend the
+ * log, it is left unchanged. Errors: as store_append. */
 TALLY_NODISCARD enum tally_err job_restore(struct store *store, const struct witness_log *said,
                                            struct witness_blocks carried, size_t *ret_restored,
                                            struct tally_diag *diag);
 
-/* The newer of two hard states: the database may have come back older than the witness. */
+/* Return the newer of the hard states in the database and the safety file. The database may
+ * have been rolled back. */
 struct store_hard_state job_hard_state(struct store *store, const struct witness_log *said);
-/* What node_open needs, from a store and the witness; Configs live in `arena`. *ret_blocks and
- * *ret_checkpoint are the caller's to free. Errors: TALLY_E_CORRUPT, TALLY_E_IO,
- * TALLY_E_NO_MEMORY. */
+/* Read the input of node_open() from the store and the safety file. The Configs live in
+ * `arena`, and the caller frees *ret_blocks and *ret_checkpoint. Errors: TALLY_E_CORRUPT,
+ * TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err job_start(struct store *store, const struct ledger *ledger,
                                          const struct witness_data *witness,
                                          struct arena *arena, struct node_start *ret_start,
@@ -155,16 +156,15 @@ TALLY_NODISCARD enum tally_err job_keep_checkpoint(struct store *store, struct b
 TALLY_NODISCARD enum tally_err job_checkpoint(struct store *store,
                                               struct store_value *ret_checkpoint);
 
-/* Is the tree that was signed last a beginning of this one? Asked before the first signature of
- * a process: the database may be another one than the signature was given over. At least that
- * many records are applied. Errors: TALLY_E_SPLIT_VIEW (it is not), TALLY_E_CORRUPT,
- * TALLY_E_IO. */
+/* Check that the last cosigned tree is a prefix of the stored one, which must have at least as
+ * many records. This runs before a process first cosigns, because the database may have been
+ * replaced. Errors: TALLY_E_SPLIT_VIEW (it is not a prefix), TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err job_signed_before(struct store *store,
                                                  const struct witness_data *witness,
                                                  struct tally_diag *diag);
-/* Take over what can be read of a damaged store's log, as far as it chains, into a store that
- * has its genesis block; with its hard state. Nothing of a log that does not follow that block.
- * Errors: TALLY_E_CORRUPT (the new store), TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Copy the readable, correctly chained prefix of a damaged store's log, and its hard state,
+ * into a store that has only the genesis block. Nothing is copied if the log does not follow
+ * that block. Errors: TALLY_E_CORRUPT (in the new store), TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err job_salvage(struct store *from, struct store *to,
                                            struct tally_diag *diag);
 

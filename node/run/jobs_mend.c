@@ -1,5 +1,5 @@
-/* A damaged block is put right with the copy of another member. Whose word counts is no
- * question: the block after it names its hash. */
+/* Repairs a damaged block with a copy from another member. That member need not be trusted,
+ * because the following block contains the hash. */
 #include "crypto/hash.h"
 #include "record/block.h"
 #include "run/jobs.h"

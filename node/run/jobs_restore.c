@@ -1,5 +1,5 @@
-/* Blocks come back from the witness's journal. A power cut takes the end of the log, or a piece
- * before the end: docs/disk.md. */
+/* Restores blocks from the safety file's journal. A power failure can remove the end of the
+ * log, or a part just before the end; see docs/disk.md. */
 #include <stdlib.h>
 
 #include "base/assert.h"

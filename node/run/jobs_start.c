@@ -1,5 +1,4 @@
-/* jobs_start - the jobs of a start: what the witness and the log say, and what can be saved of
- * a damaged one. */
+/* Startup jobs: reconciling the safety file with the log, and salvaging a damaged log. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -56,8 +55,8 @@ bool job_witness_may_carry(const struct witness_log *old, const struct node_acti
            write->write.hard_state.vote == old->vote;
 }
 
-/* Does the log hold the block that the witness names? A log that reaches further is fine: the
- * witness is written after it. */
+/* Check that the log contains the block that the safety file names. A longer log is fine,
+ * because the safety file is written after it. */
 static enum tally_err find_lost(struct store *store, const struct witness_log *said,
                                 struct raft_lost *ret_lost, struct tally_diag *diag)
 {

@@ -1,8 +1,9 @@
-/* log_limit - keeps one kind of log line from filling the log.
+/* log_limit - A rate limiter for log lines, by event name.
  *
- * A member with a stolen key may cause a line with every message. Of lines with one name the
- * first LOG_LIMIT_LINES in LOG_LIMIT_MS are written; the next one after that says how many were
- * not. Pure: no clock, no I/O. Not thread-safe. */
+ * A member with a compromised key could cause a log line with every message. For each name,
+ * only the first LOG_LIMIT_LINES lines in LOG_LIMIT_MS are written, and the next line that is
+ * written reports how many were suppressed. The module uses no clock or I/O, and is not
+ * thread-safe. */
 #ifndef RUN_LOG_LIMIT_H
 #define RUN_LOG_LIMIT_H
 
@@ -19,9 +20,9 @@ struct log_limit {
     } names[LOG_LIMIT_NAMES];
 };
 
-/* A line of this name (static text) at `now_ms`, which never goes back: is it to be written?
- * Then *ret_left_out is how many of its name were left out since the last one that was. Names
- * beyond LOG_LIMIT_NAMES share the last place. */
+/* Return true if a line with this name (a static string) should be written at the monotonic
+ * time `now_ms`. *ret_left_out is then the number suppressed since the last one written. Names
+ * beyond LOG_LIMIT_NAMES share the last slot. */
 bool log_limit_pass(struct log_limit *limit, const char *name, uint64_t now_ms,
                     uint64_t *ret_left_out);
 

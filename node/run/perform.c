@@ -1,4 +1,4 @@
-/* What the loop does with the actions of one step: nothing here waits. */
+/* Dispatches the actions of one step from the event loop. Nothing here blocks. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -304,7 +304,7 @@ static enum tally_err start_threads(struct run *run)
     run->reader_started = start(run, &run->reader, run_reader_main, "reader");
     run->loop_started = start(run, &run->loop, run_loop_main, "loop");
     run->spacer_started = start(run, &run->spacer, run_space_main, "space");
-    /* What a scrub finds cannot be mended without space. */
+    /* A scrub cannot repair anything without disk space. */
     run->scrub_started = !run->read_only && start(run, &run->scrub, run_scrub_main, "scrub");
     return run->writer_started && run->applier_started && run->workers_count == workers &&
                    run->askers_count == workers && run->reader_started && run->loop_started &&

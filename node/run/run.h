@@ -1,7 +1,18 @@
-/* run - a node with its threads, sockets and disk.
+/* run - Runs a node with its threads, sockets and disk, and maintains its data directory.
  *
- * Threads: the caller's (waits), loop, writer, apply, workers, and NNG's own;
- * docs/architecture.md, "Threads of a node". One run per process. */
+ * A process can run only one node. The caller's thread only waits for signals. The others are:
+ *   loop             the event loop around node/core
+ *   writer           writes the block log and the safety file, and cosigns
+ *   apply            applies committed blocks
+ *   workers          verify blocks, send stored blocks to members and answer appends; one per
+ *                    core, from 2 to 16
+ *   request workers  check and answer client requests; as many as there are workers
+ *   reader           serves long reads, such as logs and receipts
+ *   scrub            checks all stored data and repairs damaged blocks
+ *   space            monitors free disk space
+ * Further threads serve connections (NNG's and those of lib/wire) and the monitoring endpoint,
+ * follow missed membership changes, and save or rebuild the state tree. See "Threads of a node"
+ * in docs/architecture.md. */
 #ifndef RUN_RUN_H
 #define RUN_RUN_H
 
@@ -18,90 +29,89 @@ enum run_log_level { RUN_LOG_DEBUG, RUN_LOG_INFO, RUN_LOG_WARNING, RUN_LOG_ERROR
 struct run_peer {
     const char *name;
     const char *peer_url, *client_url;
-    uint32_t id;          /* with a key_file: who joined after genesis, for a new node */
-    const char *key_file; /* its public one, or NULL */
+    uint32_t id;          /* with key_file: a member that joined after genesis */
+    const char *key_file; /* its public key file, or NULL */
 };
 
 /* Borrowed for the life of the run. */
 struct run_config {
     const char *data; /* directory that run_init made */
-    char **restart; /* arguments to start this program with again, NULL-terminated, when damage
-                       was found on the disk or its space is back; NULL: the process ends */
+    /* The NULL-terminated arguments for re-executing the program after damage is found or disk
+     * space returns; if NULL, the process exits instead. */
+    char **restart;
     const char *peer_listen, *client_listen, *advertise;
     const struct run_peer *peers; /* the other members */
     uint32_t peers_count;
     struct wire_tls peer_tls, client_tls;
     uint32_t election_ms, heartbeat_ms;
-    uint64_t future_ms; /* a block may be so far ahead of our own clock */
+    uint64_t future_ms; /* how far a block may be ahead of our clock */
     enum run_log_level log_level;
-    const char *watch; /* address:port of the pages for monitoring; NULL: none */
+    const char *watch; /* address:port of the monitoring endpoint, or NULL */
 };
 
-/* Make the data directory `data` for the node whose key file is `key_path`, from a sealed
- * genesis. The key file moves into the directory: it cannot be used for a second one.
- *   join_as  the member id that `tally cluster add` gave to a node that genesis does not name;
- * 0: genesis names it Errors: TALLY_E_CONFLICT (the directory exists), TALLY_E_NOT_FOUND (no
- * such member, no key file), TALLY_E_MISMATCH (the member has other keys), TALLY_E_SIGNERS,
- * TALLY_E_MALFORMED (genesis), TALLY_E_IO (also: too little space). */
+/* Create the data directory `data` from a sealed genesis. The node's key file `key_path` is
+ * moved into it, so that the key cannot be used for a second directory.
+ *   join_as  the member id from `tally cluster add`, or 0 if the genesis lists this node
+ * Errors: TALLY_E_CONFLICT (the directory exists), TALLY_E_NOT_FOUND (no such member or key
+ * file), TALLY_E_MISMATCH (the member has different keys), TALLY_E_SIGNERS, TALLY_E_MALFORMED
+ * (genesis), TALLY_E_IO (including too little space). */
 TALLY_NODISCARD enum tally_err run_init(const char *data, struct bytes genesis,
                                         const char *key_path, uint32_t join_as,
                                         struct tally_diag *diag);
 
-/* Called now and then, on the thread of the check. */
+/* Called periodically on the thread that called run_check(). */
 typedef void run_check_progress(void *context, const char *what, uint64_t done, uint64_t all);
 struct run_check_config {
     run_check_progress *progress; /* NULL is accepted */
     void *context;
 };
 struct run_checked {
-    uint64_t blocks, records, keys, bytes; /* looked at, and good; bytes: of blocks */
+    uint64_t blocks, records, keys, bytes; /* checked; `bytes` counts blocks only */
     uint64_t signed_size;    /* records of the largest tree that this node signed */
     uint64_t published;      /* records that its checkpoint covers */
-    uint64_t lost_to;        /* the log should reach this block and does not; 0: it does */
-    unsigned witness_copies; /* damaged ones; the next start writes them again */
+    uint64_t lost_to;        /* the block that a short log should reach, or 0 */
+    unsigned witness_copies; /* damaged safety file copies; the next start repairs them */
     bool halted;             /* it halted and must not start */
-    bool ballast;            /* the reserve of space is there; a node that runs makes it */
+    bool ballast;            /* the reserved disk space exists */
 };
-/* Read everything in the data directory of a node that does not run, and change nothing.
- * `ret_checked` says how far it came, also after an error: TALLY_E_CORRUPT (the diag says what
- * is damaged), TALLY_E_SPLIT_VIEW (signed roots differ, or it halted), TALLY_E_BUSY (a process
- * works in it), TALLY_E_NOT_FOUND (no data directory), TALLY_E_MISMATCH, TALLY_E_WRONG_LEDGER
- * (files of different nodes or ledgers), TALLY_E_MALFORMED (key file), TALLY_E_IO,
- * TALLY_E_NO_MEMORY. */
+/* Check the whole data directory of a stopped node without changing it. `ret_checked` reports
+ * the progress even after an error.
+ * Errors: TALLY_E_CORRUPT (described in `diag`), TALLY_E_SPLIT_VIEW (signed roots differ, or
+ * the node halted), TALLY_E_BUSY (a process is using the directory), TALLY_E_NOT_FOUND (no data
+ * directory), TALLY_E_MISMATCH and TALLY_E_WRONG_LEDGER (files of different nodes or ledgers),
+ * TALLY_E_MALFORMED (key file), TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err run_check(const char *data,
                                          const struct run_check_config *config,
                                          struct run_checked *ret_checked,
                                          struct tally_diag *diag);
 
-/* What is in the new witness file. */
+/* A summary of the recreated safety file. */
 struct run_recovered {
-    char ledger[LIMIT_NAME_SIZE + 1]; /* whose it is */
+    char ledger[LIMIT_NAME_SIZE + 1]; /* the ledger's name */
     uint64_t last_block, signed_size;
 };
-/* Write a new witness file for a stopped node whose own is missing or damaged, from what its
- * database says, and what is left of witness and journal. What the node promised beyond that is
- * forgotten: only for who accepts it.
- * Errors: TALLY_E_INVALID (the file is whole), those of run_check. */
+/* Recreate a stopped node's missing or damaged safety file from its database and the remains of
+ * the old file and journal. Any later votes and cosignatures are forgotten, so the operator
+ * must have accepted that risk.
+ * Errors: TALLY_E_INVALID (the file is intact), and those of run_check. */
 TALLY_NODISCARD enum tally_err run_recover(const char *data,
                                            struct run_recovered *ret_recovered,
                                            struct tally_diag *diag);
 
 struct run;
 
-/* Start a node on a data directory and return while it works.
- * A damaged database is rebuilt first: run_rebuild. With too little space to open it, the node
- * only answers reads, until there is space: then it starts itself anew.
- * Errors: TALLY_E_NOT_FOUND (run_init has not finished here), TALLY_E_CORRUPT, TALLY_E_INVALID
- * and TALLY_E_MALFORMED (configuration), TALLY_E_WRONG_LEDGER, TALLY_E_MISMATCH (key),
- * TALLY_E_SPLIT_VIEW (it halted once, and nobody has removed the file that says so), TALLY_E_IO
- * (also: port in use). */
+/* Start a node on a data directory, and return while it runs. A damaged database is rebuilt
+ * first (run_rebuild). If there is too little space to open the database, the node serves only
+ * reads, and restarts itself when space is available.
+ * Errors: TALLY_E_NOT_FOUND (run_init has not completed), TALLY_E_CORRUPT, TALLY_E_INVALID and
+ * TALLY_E_MALFORMED (configuration), TALLY_E_WRONG_LEDGER, TALLY_E_MISMATCH (key),
+ * TALLY_E_SPLIT_VIEW (the file `halted` exists), TALLY_E_IO (including a port in use). */
 TALLY_NODISCARD enum tally_err run_open(const struct run_config *config, struct run **ret_run,
                                         struct tally_diag *diag);
-/* A signal came, which the caller waited for: SIGUSR1 begins a scrub, SIGHUP does nothing but a
- * line in the log. True: the node has to end, by run_close(). */
+/* Handle a signal that the caller received. SIGUSR1 starts a scrub; SIGHUP and SIGUSR2 are only
+ * logged. Returns true if the caller must stop the node with run_close(). */
 bool run_signal(struct run *run, int signal);
-/* Stop and free; NULL is accepted. A storage error ends the process inside, without a return.
- */
+/* Stop and free; NULL is accepted. A storage error exits the process instead of returning. */
 void run_close(struct run *run);
 
 #endif

@@ -1,5 +1,5 @@
-/* The certificate that is made of our key; and those in files that end soon: all of a cluster
- * often end on one day. */
+/* Generates a certificate from the node's key, and warns of certificate files that expire soon.
+ * The certificates of a cluster often all expire on the same day. */
 #include <stdlib.h>
 
 #include "base/clock.h"

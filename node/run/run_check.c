@@ -1,8 +1,8 @@
-/* tallyd check: is everything in a stopped node's data directory what was written?
+/* Implements `tallyd check`, which checks a stopped node's data directory without changing it.
  *
- * Nothing is changed. What is read: key file, witness, genesis, every block with its chain,
- * signature and body, every record with the tree above it, every key of the derived families;
- * and the tree must have the roots that were signed. */
+ * It reads the key file, the safety file and the genesis; every block with its hash chain,
+ * signature and body; every record with the Merkle nodes above it; and every key of the derived
+ * families. The tree must have the roots that were signed. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -354,7 +354,8 @@ static enum tally_err check_checkpoint(struct check *check, struct bytes note)
                       &found->checkpoint.root);
 }
 
-/* What a start looks at: hard state, witness and log fit together, the checkpoint is there. */
+/* Run the startup checks: the hard state, safety file and log agree, and the checkpoint is
+ * valid. */
 static enum tally_err check_signed(struct check *check)
 {
     struct store_block *blocks = NULL;

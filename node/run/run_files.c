@@ -1,4 +1,5 @@
-/* What a start reads of the data directory: key, witness, space, database; and its end. */
+/* Opens the data directory at startup: the key, the safety file, disk space and the
+ * database. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -135,7 +136,8 @@ static enum tally_err open_database(struct run *run, struct arena *arena,
     return err == TALLY_OK ? try_database(run, arena, ret_identity, diag) : err;
 }
 
-/* A missing witness is damage that nobody can repair: what this node promised is unknown. */
+/* A missing safety file cannot be repaired, because the node's votes and cosignatures are
+ * unknown. */
 static enum tally_err open_witness(struct run *run, struct tally_diag *diag)
 {
     char path[4096];

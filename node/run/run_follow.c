@@ -1,10 +1,10 @@
-/* Who comes back after all others were replaced knows nobody who is there, and so believes no
- * key that it is shown. It follows the members first: each Config is proven by the members
- * before it, who signed the checkpoint that covers it (core/publish.h, publish_config_follow).
+/* A node that returns after all other members were replaced trusts none of the current members'
+ * keys. It first follows the chain of Configs. Each is proven by a checkpoint that the previous
+ * members cosigned (publish_config_follow in core/publish.h).
  *
- * Every member keeps these proofs, receipts like any other, as configs/VERSION.tlog-proof in
- * its data directory, and gives them to whoever asks at the port of clients. They prove
- * themselves, so it does not matter who gives them. */
+ * Every member stores these proofs, which are ordinary receipts, as configs/VERSION.tlog-proof
+ * in its data directory, and serves them on the client port. They are verified on receipt, so
+ * their source need not be trusted. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -256,7 +256,7 @@ static bool is_heard(struct run *run)
     return heard;
 }
 
-/* The loop is to speak with the members of the newest Config: run_introduce.c. */
+/* Have the event loop connect to the members of the newest Config; see run_introduce.c. */
 static void meet(struct follower *follower)
 {
     struct run *run = follower->run;

@@ -1,5 +1,5 @@
-/* A node that halted does not start again by itself: a file in its data directory says why, and
- * a person removes it. */
+/* Keeps a halted node from starting again. A file in its data directory records the reason, and
+ * an operator must remove it. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

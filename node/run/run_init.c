@@ -1,4 +1,4 @@
-/* Making a data directory, and finding one's way in it. */
+/* Creates a data directory, and provides helpers for its paths and lock. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -32,7 +32,7 @@ enum tally_err run_stopped(const char *data, struct tally_diag *diag)
 
     if (err != TALLY_OK) return err;
     fd = open(path, O_RDWR | O_CLOEXEC);
-    if (fd < 0) return TALLY_OK; /* a lost LOCK is made anew, and nobody holds it */
+    if (fd < 0) return TALLY_OK; /* nobody can hold a missing LOCK */
     if (fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK) {
         tally_diag_set(diag,
                        "process %d is using %s; stop it first (a running node checks its own "

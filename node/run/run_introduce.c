@@ -1,8 +1,9 @@
-/* A member whose log is behind does not know those who joined since: a new node knows the
- * members of genesis, one that was away those of then. It could not hear a leader among them,
- * for a session needs the other one's key. So every member tells its peers of the others, and
- * who is introduced is heard as long as a member speaks of it. That is not membership: whose
- * vote counts, and whose key verifies a block, the log alone says. */
+/* Introductions. A new node has only the members of the genesis in its log, and a node that was
+ * offline lacks those that joined meanwhile. It could not follow such a leader, because a
+ * session requires the peer's key. Every member therefore introduces the others to its peers,
+ * which accept sessions from an introduced node for as long as the introductions continue. This
+ * does not grant membership: only the log determines whose votes count and which keys verify
+ * blocks. */
 #include <stdio.h>
 #include <string.h>
 
@@ -75,7 +76,8 @@ static bool is_listed(const struct run *run, uint32_t id)
     return false;
 }
 
-/* Whose word counts: a member's by our log, or theirs whom the configuration names. */
+/* Introductions are trusted from members in our log and from those that the configuration file
+ * names. */
 static bool is_believed(const struct run *run, uint32_t id)
 {
     for (uint32_t i = 0; i < run->guests_count; i++)
@@ -95,8 +97,9 @@ static void forget_guests(struct run *run, uint64_t now_ms)
     }
 }
 
-/* Not one whose key our log says: nobody else may speak for it. Ids grow: who joined after our
- * log ends has a higher one than all members that it names, and who has a lower one left. */
+/* An introduction cannot replace a member whose key is in our log. Ids increase, so a member
+ * that joined after our log ends has a higher id than all members in it, and one with a lower
+ * id has left. */
 static bool is_new(const struct run *run, uint32_t id)
 {
     for (uint32_t i = 0; i < run->directory.count; i++)
@@ -119,7 +122,8 @@ static struct run_guest *guest_of(struct run *run, const struct peer_introductio
     return &run->guests[run->guests_count++];
 }
 
-/* Speak with it until then; `from`: who said so, 0: a Config did. */
+/* Accept the node as a peer until `until_ms`. `from` is the introducing member, or 0 for a
+ * Config. */
 static void welcome(struct run *run, uint32_t from, const struct peer_introduction *who,
                     uint64_t until_ms)
 {

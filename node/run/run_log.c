@@ -1,4 +1,4 @@
-/* One line on standard error for each event: docs/operations.md, "Log". */
+/* Writes one line to standard error for each log event; see "Log" in docs/operations.md. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,14 +1,13 @@
-/* The log key of the ledger travels between its members, whoever has it to whoever lacks it.
- *
- *   draw    a leader draws one while the Config names none, offers it to all, and has it named
- *           when a majority of the voters has it on disk
- *   offer   "I hold this key", to a member that may lack it
- *   ask     "send it": with a fresh key, signed by the asker's peer key, since sessions
- *           authenticate and do not encrypt
- *   give    the key, sealed to that fresh one
- *   held    "I have it on my disk"
- *
- * All in the loop. `log.key` in the data directory holds what this node has. */
+/* Distributes the ledger's log key from the members that have it to those that lack it.
+ *   draw   while the Config names no key, the leader generates one, offers it to all, and
+ *          proposes it once a quorum of voters has stored it
+ *   offer  announces the key to a member that may lack it
+ *   ask    requests the key with a fresh encryption key, signed with the requester's peer key,
+ *          because sessions authenticate but do not encrypt
+ *   give   sends the key, sealed to that fresh key
+ *   held   confirms that the key is stored on disk
+ * Everything runs on the event loop. This node's keys are in `log.key` in the data
+ * directory. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,7 +19,7 @@
 enum {
     LOOK_MS = 250,
     MISSING_MS = 30 * 1000,                /* between two lines about it */
-    MESSAGE_BYTES = 18 + 32 + 4 + 32 + 32, /* what an asker signs */
+    MESSAGE_BYTES = 18 + 32 + 4 + 32 + 32, /* the signed part of a request */
 };
 static const char domain[18] = "tally/log-key/v1\n"; /* with its NUL */
 
@@ -118,7 +117,7 @@ static void send_all(struct run *run, const struct publish_config *config,
             send(run, config->members[i].id, log_key);
 }
 
-/* What member `asker` signs: that this fresh key is its own, for this log key. */
+/* Build the message with which a requester binds its fresh key to this log key. */
 static void asked_message(const struct run *run, uint32_t asker,
                           const struct peer_log_key *log_key, uint8_t message[MESSAGE_BYTES])
 {

@@ -1,9 +1,9 @@
-/* The loop: one event after the other goes through node/core.
+/* The event loop, which passes events through node/core one at a time.
  *
- * Most events take less time than a thread needs to wake. So the loop is a turn that one thread
- * has at a time: who brings the end of a job, or a member's message, takes it if it is free.
- * The loop's own thread has the ticks, what clients bring, and what is more than a few events.
- * Who gives the turn back looks into the inbox afterwards: nothing stays there unseen. */
+ * Most events take less time than waking a thread. The loop is therefore a role, guarded by the
+ * mutex `turn`: a thread that delivers a job result or a peer message takes the role if it is
+ * free. The loop's own thread handles ticks, client events and longer backlogs. A thread checks
+ * the inbox after it releases the role, so that no event is left unhandled. */
 #include <stdlib.h>
 
 #include "base/assert.h"

@@ -1,5 +1,5 @@
-/* The members change while a node runs: whom the network talks to, and where clients are sent.
- */
+/* Updates the peer connections and the client redirect addresses when the membership
+ * changes. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
-/* Blocks that a disk spoiled are asked of the other members, one after the other, while this
- * node goes on: what it says rests on none of them. */
+/* Requests damaged blocks from the other members, one member at a time. The node keeps running
+ * meanwhile, because none of its responses is built from those blocks. */
 #include <stdlib.h>
 
 #include "base/clock.h"

@@ -1,7 +1,7 @@
-/* A damaged database is set aside and built anew: what can still be read of its log is taken
- * over, the rest comes from the other members, like for any node that lags behind. The witness
- * stays as it is, so that the node votes by what it had and acknowledges nothing before it has
- * that again. Derived data is worked out anew from the log. */
+/* Renames a damaged database and builds a new one. The readable part of the log is copied, and
+ * the rest comes from the other members, as for any lagging node. The safety file is unchanged,
+ * so the node votes according to its old log and acknowledges nothing until it has caught up.
+ * Derived data is recomputed from the log. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

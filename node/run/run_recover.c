@@ -1,6 +1,6 @@
-/* A new witness file for a node that lost its own: what was in it is not known any more, so a
- * person decides that. The log says how far it reaches; whether it reached further, and what
- * was signed beyond it, only the other members can tell, whom a starting node asks. */
+/* Recreates a lost safety file. Its contents are unknown, so an operator must decide to do
+ * this. The database shows how far the log reaches. Only the other members can tell whether it
+ * once reached further and what else was cosigned, and the node asks them when it starts. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,7 +8,7 @@
 #include "run/run_internal.h"
 #include "store/witness.h"
 
-/* Add what the database knows to what is left of the witness. */
+/* Add the database's state to the remains of the safety file. */
 static enum tally_err from_log(struct store *store, struct witness_data *witness,
                                struct tally_diag *diag)
 {

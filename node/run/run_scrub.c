@@ -1,5 +1,5 @@
-/* The scrub thread: reads everything that is stored, again and again, at a bounded rate, so
- * that damage is found while the other members can still repair it. */
+/* The scrub thread repeatedly reads all stored data at a limited rate, so that damage is found
+ * while the other members can still repair it. */
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -42,7 +42,8 @@ static bool goes_on(void *context)
     return run_rest(context, 0);
 }
 
-/* What a pass came to. BROKEN_OFF: not all was looked at, or it was not mended. */
+/* The result of a pass. BROKEN_OFF means that it was incomplete or could not repair some
+ * damage. */
 enum outcome { STOPPED, BROKEN_OFF, WHOLE };
 
 /* Have a damaged block put right, and those like it behind it: *ret_last is the last. */

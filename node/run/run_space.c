@@ -1,5 +1,5 @@
-/* Space on the disk: asking for it, the ballast file, and the thread that looks after both.
- * What follows from the figures is decided in space.c. */
+/* Measures free disk space and manages the reserve file `ballast`, on the space thread.
+ * core/space.c makes the decisions. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +16,7 @@
 
 enum {
     LOOK_MS = 200,
-    AGAIN_MS = 10 * 1000, /* after a ballast that could not be made */
+    AGAIN_MS = 10 * 1000, /* after a failure to reserve space */
     CHUNK_SIZE = 1 << 20,
     PLENTY_MS = 20, /* so long nobody looks again when there is PLENTY_SIZE: no disk fills it */
 };
@@ -242,9 +242,9 @@ void run_space_spare(struct run *run)
     store_spare_space(run->store, run->space.now.state != SPACE_GOOD);
 }
 
-/* One look; what is decided about the ballast. The figure and a release are under the lock:
- * whoever comes meanwhile wants to write, and waits for exactly that; and no figure of before a
- * release is taken for one of after it. */
+/* Measure free space once, and return the action for the reserve. The measurement and any
+ * release happen under the lock, so that a writer waits for the release and a measurement from
+ * before it is never used after it. */
 static enum space_act look(struct run *run)
 {
     enum space_act act = SPACE_KEEP;
@@ -278,7 +278,7 @@ bool run_space_gone(const struct run *run)
 {
     uint64_t available = 0;
 
-    /* Not whether the ballast is there: it may just have been given back. */
+    /* Do not test whether the reserve exists, because it may just have been released. */
     return !run->read_only && disk_available(run->config->data, &available, NULL) == TALLY_OK &&
            available < SPACE_OPEN_SIZE;
 }

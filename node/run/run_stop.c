@@ -1,4 +1,4 @@
-/* How a node ends. */
+/* Shuts a node down. */
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>

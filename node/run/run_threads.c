@@ -1,4 +1,4 @@
-/* What the threads do that the loop has work for, until their queues are closed. */
+/* The writer, apply and worker threads, which process their queues until those are closed. */
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -11,7 +11,7 @@ enum { ASKER_NICE = 5 }; /* of threads that serve clients or scrub, against the 
 
 /* ---- writer thread ---- */
 
-/* What the witness says now, durably; nothing when it says so already. */
+/* Durably update the safety file, unless it already has this state. */
 static void witness_says(struct run *run, struct witness_log next)
 {
     const struct witness_data data = witness_data(run->witness);
@@ -23,7 +23,7 @@ static void witness_says(struct run *run, struct witness_log next)
     if (err != TALLY_OK) run_fatal(run, "witness_failed", err, &diag);
 }
 
-/* Small blocks take one sync, that of the witness, which carries them; all else takes two. */
+/* Small blocks need one sync, of the journal that holds them. All other writes need two. */
 static void write_blocks(struct run *run, const struct node_action *action)
 {
     struct buffer *const *blocks = action->write.blocks;

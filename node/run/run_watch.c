@@ -1,5 +1,5 @@
-/* The pages for monitoring. The loop leaves a copy of what it sees; the rest any thread may ask
- * for. Nothing holds the lock while it reads or sends. */
+/* The monitoring endpoint. The event loop publishes a status snapshot, and the other values can
+ * be read from any thread. The lock is never held during I/O. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

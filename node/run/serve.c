@@ -1,4 +1,4 @@
-/* Requests of clients, on the workers: everything that reads. */
+/* Serves client requests on the worker threads. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

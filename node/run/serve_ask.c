@@ -1,5 +1,5 @@
-/* What would become of an event? It says no more than the records do, from which anybody can
- * decide by himself, and costs one decision: no block, no disk write, no signature. */
+/* Serves dry runs of events. A dry run reveals nothing that a client could not compute from the
+ * records, and costs one decision, without a block, disk write or signature. */
 #include "base/clock.h"
 #include "run/run_internal.h"
 

@@ -1,4 +1,5 @@
-/* Questions about the present, answered from the applied state and the node's clock. */
+/* Serves eligibility, serving and approval queries from the applied state and the node's
+ * clock. */
 #include "base/clock.h"
 #include "run/run_internal.h"
 

@@ -1,4 +1,4 @@
-/* Receipts for clients. */
+/* Serves receipts and status proofs. */
 #include "base/clock.h"
 #include "event/level.h"
 #include "run/run_internal.h"

@@ -1,4 +1,4 @@
-/* Requests about the node itself: how it is, and that another one should lead. */
+/* Serves requests about the node itself: its status, and leadership transfer. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,7 +72,8 @@ bool serve_reachable(const struct run *run, uint32_t member)
            (!run->read_only && peer_net_heard(run->peers, member));
 }
 
-/* The node's word that it knows the feature level after `level`; empty: it does not. */
+/* Sign a statement that this node supports the feature level after `level`. The result is empty
+ * if it does not. */
 static struct tally_bytes support_next(const struct run *run, uint32_t level,
                                        uint8_t room[SIGN_SIGNATURE_BYTES])
 {

@@ -1,5 +1,4 @@
-/* setup - how a node begins: its key and configuration, the line by which others know it, and
- * the data directory that the first start makes. */
+/* setup - Creates a new node's key, configuration file, member line and data directory. */
 #ifndef RUN_SETUP_H
 #define RUN_SETUP_H
 
@@ -8,18 +7,18 @@
 #include "config/node_config.h"
 #include "event/member_line.h"
 
-/* Write the configuration `path` (NAME.yaml) of a new node, and its key beside it (NAME.key).
- * A key that is there already is kept.
- *   address  host or IP address at which the other nodes and clients reach it
- *   data     the directory for all that it stores; NULL: NAME.data, beside the configuration
- * Errors: TALLY_E_INVALID, TALLY_E_CONFLICT (the configuration is there), TALLY_E_IO. */
+/* Write a new node's configuration file `path` (NAME.yaml), and its key beside it (NAME.key)
+ * unless that exists.
+ *   address  the host name or IP address at which other nodes and clients reach it
+ *   data     the data directory; NULL means NAME.data beside the configuration file
+ * Errors: TALLY_E_INVALID, TALLY_E_CONFLICT (the configuration file exists), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err setup_write(const char *path, const char *name,
                                            const char *address, const char *data,
                                            struct tally_diag *diag);
 
-/* The line of a node, from its configuration and key.
- *   site     NULL: the node's name
- *   address  NULL: those of the configuration
+/* Format the member line, which describes a node to `tally setup` and `tally cluster add`.
+ *   site     NULL means the node's name
+ *   address  NULL means the addresses in the configuration
  * Errors: TALLY_E_INVALID, and those of keyfile_node_load. */
 TALLY_NODISCARD enum tally_err setup_line(const struct node_config *config, const char *site,
                                           const char *address, char ret_line[MEMBER_LINE_SIZE],

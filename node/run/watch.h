@@ -1,8 +1,7 @@
-/* watch - what a node tells those who watch it: whether it works, whether it is ready, and its
- * figures in the text format of Prometheus.
+/* watch - Computes a node's liveness and readiness, and formats its Prometheus metrics.
  *
- * Names are those of etcd where it has the like. No subject and no person is in them. Pure: no
- * clock and no I/O; run_watch.c has these. */
+ * Metric names follow etcd's where there is an equivalent. The metrics contain no subjects or
+ * principals. The functions are pure; run_watch.c supplies the clock and I/O. */
 #ifndef RUN_WATCH_H
 #define RUN_WATCH_H
 
@@ -15,26 +14,27 @@
 #include "core/node.h"
 
 enum {
-    WATCH_DEAD_MS = 5000,   /* a loop that has not looked for so long does not work */
-    WATCH_BEHIND_MS = 5000, /* so long a node may lack what its leader has signed */
-    WATCH_SETTLE_MS = 2500, /* so soon a node that starts has heard what that is */
-    WATCH_SYNC_BOUNDS = 14, /* 1 ms, and twice as much each time */
+    WATCH_DEAD_MS = 5000,   /* the loop is dead if it stalls for this long */
+    WATCH_BEHIND_MS = 5000, /* how long a ready node may lag behind the leader */
+    WATCH_SETTLE_MS = 2500, /* time for a starting node to learn the leader's size */
+    WATCH_SYNC_BOUNDS = 14, /* histogram buckets, doubling from 1 ms */
 };
 
-/* What the loop last saw. */
+/* The event loop's latest status snapshot. */
 struct watch {
     struct node_status status;
     uint64_t looked_ms;      /* monotonic */
     uint64_t leader_changes; /* since the start */
     uint64_t led_term, led_since_ms;
     uint64_t goal;              /* records that the leader had signed; 0: not known */
-    uint64_t caught_ms;         /* when we last had as many; 0: not since the start */
+    uint64_t caught_ms;         /* when we last reached `goal`; 0: not since startup */
     uint64_t published_wall_ms; /* when the newest checkpoint came */
 };
 void watch_look(struct watch *watch, const struct node_status *status, uint64_t now_ms,
                 uint64_t wall_ms);
 
-/* Does the loop work; does the node know a leader, and is it not behind? Says why not. */
+/* Check liveness (the loop responds) and readiness (the node also has a leader and is not
+ * behind). Both write an explanation to `to`. */
 bool watch_lives(const struct watch *watch, uint64_t now_ms, struct text *to);
 bool watch_ready(const struct watch *watch, uint64_t now_ms, struct text *to);
 
@@ -50,7 +50,7 @@ enum watch_queue {
 };
 
 struct watch_figures {
-    bool reachable[LIMIT_MEMBERS]; /* by place in the status */
+    bool reachable[LIMIT_MEMBERS]; /* indexed like status.members */
     uint64_t syncs[WATCH_SYNC_BOUNDS + 1], syncs_us;
     uint64_t verdicts[WATCH_VERDICTS];
     uint64_t requests, queues[WATCH_QUEUES];
@@ -59,7 +59,7 @@ struct watch_figures {
     uint64_t certificate_end_s;      /* since 1970; 0: no certificate ends */
     uint64_t started_s;
 };
-/* The place in `syncs` of one that took so long. */
+/* Return the histogram bucket in `syncs` for a duration in microseconds. */
 size_t watch_sync_place(uint64_t us);
 void watch_metrics(const struct watch *watch, const struct watch_figures *figures,
                    struct text *to);

@@ -1,8 +1,9 @@
-/* journal - a file of a few places, each for an entry that one write makes durable.
+/* journal - A fixed-size file of slots, each holding an entry that one write makes durable.
  *
- * The file never changes its size, so a sync writes nothing but the entry. A place has two
- * copies of it: a torn write leaves no part of an entry, and a damaged copy leaves the other.
- * What entries say is witness.c's business; docs/disk.md has the bytes. Not thread-safe. */
+ * The file size never changes, so a sync writes only the entry. Each slot ("place") holds two
+ * copies with checksums: a torn write never yields a partial entry, and one damaged copy leaves
+ * the other. witness.c defines the entries, and docs/disk.md describes the format. Not
+ * thread-safe. */
 #ifndef STORE_JOURNAL_H
 #define STORE_JOURNAL_H
 
@@ -17,16 +18,16 @@ enum {
     JOURNAL_COPIES = 2 * JOURNAL_PLACES,
     JOURNAL_COPY_SIZE = 16 * 1024,
     JOURNAL_FILE_SIZE = JOURNAL_COPIES * JOURNAL_COPY_SIZE,
-    JOURNAL_ENTRY_MAX = JOURNAL_COPY_SIZE - 4 - 32, /* its size, its hash */
+    JOURNAL_ENTRY_MAX = JOURNAL_COPY_SIZE - 4 - 32, /* less the length and checksum */
 };
 
-/* The copies that are whole, in no order: most entries are there twice. */
+/* The intact copies, in no particular order. Most entries appear twice. */
 struct journal_entries {
     struct bytes items[JOURNAL_COPIES];
     size_t count;
 };
 
-/* Put a file with this entry at each place where `path` is, durably. Errors: TALLY_E_IO,
+/* Durably create or replace the file at `path`, with `entry` in every slot. Errors: TALLY_E_IO,
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err journal_create(const char *path, struct bytes entry,
                                               struct tally_diag *diag);
@@ -35,7 +36,7 @@ TALLY_NODISCARD enum tally_err journal_create(const char *path, struct bytes ent
 TALLY_NODISCARD enum tally_err journal_read(const char *path, struct arena *arena,
                                             struct journal_entries *ret_entries,
                                             struct tally_diag *diag);
-/* Replace the entry of a place in the open file, durably. TALLY_E_IO: outcome unknown. */
+/* Durably replace the entry in one slot. After TALLY_E_IO the outcome is unknown. */
 TALLY_NODISCARD enum tally_err journal_write(int fd, size_t place, struct bytes entry,
                                              struct tally_diag *diag);
 

@@ -1,7 +1,8 @@
-/* mem_table - an ordered map from byte strings to byte strings, for store_mem.
+/* mem_table - An ordered in-memory map from byte strings to byte strings, for store_mem.
  *
- * Sorted leaves under one directory: a change moves at most a leaf and the directory, so that a
- * million keys in any order cost about a microsecond each. Not thread-safe. */
+ * It is a two-level tree of sorted leaves under one directory. An update moves at most one leaf
+ * and the directory, so a million keys in any order cost about a microsecond each. Not
+ * thread-safe. */
 #ifndef STORE_MEM_TABLE_H
 #define STORE_MEM_TABLE_H
 
@@ -38,8 +39,8 @@ struct mem_item *mem_table_get(const struct mem_table *table, struct bytes key);
 struct mem_item *mem_table_seek(const struct mem_table *table, struct bytes key, bool after);
 /* The item with the largest key, or NULL. */
 struct mem_item *mem_table_last(const struct mem_table *table);
-/* Put `item`, whose key is `key`, in the place of the item with that key; NULL removes it. The
- * table takes `item`, and gives the old one, or NULL, to the caller to free(). */
+/* Insert or replace the item with `key`, or remove it if `item` is NULL. The table takes
+ * ownership of `item`. Returns the old item, which the caller must free(), or NULL. */
 struct mem_item *mem_table_set(struct mem_table *table, struct bytes key,
                                struct mem_item *item);
 /* Free all items, and be empty again. */

@@ -154,8 +154,8 @@ static bool take_heap(void *context, struct bytes key, struct bytes heap)
     return true;
 }
 
-/* Nobody knows whose turn it was, and half of the keys are written once more. All count as new,
- * so that heaps do not pile up where a node starts often. */
+/* The position in the rotation of bins is not stored, so half of the keys are written again.
+ * All keys count as new, so that heaps do not accumulate on a node that restarts often. */
 void scattered_load(struct scattered *scattered, struct store *store)
 {
     const enum tally_err err = store_scan_back(

@@ -1,20 +1,21 @@
-/* store - one node's durable state: the block log, and families of derived keys.
+/* store - The interface to a node's durable state: the block log, and column families of
+ * derived data.
  *
- * A contract with two implementations, store_rocksdb.c (disk) and store_mem.c (simulator and
- * tests); tests/store runs the same cases on both. Read first: docs/disk.md.
+ * store_rocksdb.c implements it on disk, and store_mem.c in memory for the simulator and tests.
+ * The same tests run against both. See docs/disk.md.
  *
- * Callers: the writer calls store_append, apply calls store_put, anyone reads. One writer of
- * the log and one of the families at a time; reads are thread-safe beside them.
+ * The writer thread calls store_append() and the apply thread calls store_put(). There may be
+ * one writer of the log and one of the families at a time. Any thread may read concurrently.
  *
- * Blocks are numbered from 1 without holes. store_append is durable when it returns OK
- * (fdatasync), unless it is asked not to be. store_put is atomic and ordered after every
- * earlier store_put, but not synced: after a crash a suffix of the puts may be gone, never a
- * part of one and never one before another, or store_whole says so. Derived families are
- * rebuilt by applying the log again from the applied index that the same put wrote.
+ * Blocks are numbered consecutively from 1. store_append() is durable (fdatasync) when it
+ * returns OK, unless `unsynced` is set. store_put() is atomic and ordered but not synced. A
+ * crash can lose the latest puts, but never part of one; if it loses an earlier put and keeps a
+ * later one, store_whole() reports that. Derived data is restored by applying the log again
+ * from the applied index, which is written in the same put.
  *
- * Errors: any error of a write means that its outcome is *unknown*: stop the process, never
- * retry in place, and believe nothing that the store says until it was opened again. A missing
- * or damaged block is TALLY_E_CORRUPT, never "not found". */
+ * After any write error the outcome is unknown. The caller must stop the process without
+ * retrying, and must not trust the store until it is reopened. A missing or damaged block is
+ * reported as TALLY_E_CORRUPT, never as "not found". */
 #ifndef STORE_STORE_H
 #define STORE_STORE_H
 
@@ -46,22 +47,22 @@ struct store_append {
     uint64_t truncate_from;                    /* drop blocks >= this; 0: none */
     const struct store_block *blocks; /* consecutive, first = last + 1 after truncation */
     size_t blocks_count;
-    /* As a put, it is durable with the next step that is synced: the caller has the blocks on
-     * the disk elsewhere. Never with a truncation. */
+    /* Skip the sync, because the caller makes the blocks durable elsewhere. Like a put, the
+     * write becomes durable with the next synced one. Not allowed with a truncation. */
     bool unsynced;
 };
 
 enum store_family {
     STORE_RECORDS, /* record index -> where its bytes are, and its decision */
     STORE_NODES,   /* tree nodes: level, index -> hash */
-    STORE_STATE,   /* what apply knows: principals, keys, subjects, event ids */
+    STORE_STATE,   /* governance state: principals, keys, subjects, event ids */
     STORE_INDEX,   /* lists for queries: by subject, by type */
     STORE_META,    /* applied index, newest checkpoint, identity */
     STORE_FAMILIES,
 };
 
-/* Keys of STORE_STATE that are this letter and a hash, with values of this size, are put once
- * and never erased. Scans may not see the newest of them (scattered.h). */
+/* STORE_STATE keys that consist of this prefix byte and a hash, with values of this size, are
+ * written once and never erased. Scans may miss the newest of them (scattered.h). */
 enum {
     STORE_SCATTERED_LETTER = 'e',
     STORE_SCATTERED_KEY_SIZE = 33,
@@ -92,20 +93,20 @@ TALLY_NODISCARD enum tally_err store_rocksdb_create(const char *path, struct tal
  * a file of it is missing), TALLY_E_IO (also when another process has it open). */
 TALLY_NODISCARD enum tally_err store_rocksdb_open(const char *path, struct store **ret_store,
                                                   struct tally_diag *diag);
-/* The same, but nothing can be written: for a full disk, on which the other way to open ends
- * the process. Reads what the write-ahead log holds, too. Another process may have it open:
- * then this is the state as of now, for as long as its files stay. Writes are TALLY_E_IO. */
+/* Open read-only. Use this on a full disk, where a normal open aborts the process. The
+ * write-ahead log is read too. If another process has the store open, this sees the current
+ * state for as long as its files exist. Writes fail with TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err store_rocksdb_open_read_only(const char *path,
                                                             struct store **ret_store,
                                                             struct tally_diag *diag);
-/* The same of a damaged store: its write-ahead log counts up to the first damage, and nothing
- * tells that more was there. */
+/* Open a damaged store read-only. Its write-ahead log is read up to the first damage, and the
+ * rest is silently ignored. */
 TALLY_NODISCARD enum tally_err store_rocksdb_open_remains(const char *path,
                                                           struct store **ret_store,
                                                           struct tally_diag *diag);
-/* Would the store at `path`, which this process has open and writes, open again? Reads what a
- * start reads. Errors: TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_BUSY (files come and go too fast to
- * tell). */
+/* Check that the store at `path`, which this process has open for writing, could be reopened,
+ * by reading what a startup reads. Errors: TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_BUSY (its files
+ * kept changing). */
 TALLY_NODISCARD enum tally_err store_rocksdb_opens_again(const char *path,
                                                          struct tally_diag *diag);
 /* An empty store in memory. Errors: TALLY_E_NO_MEMORY. See store_mem.h for its faults. */
@@ -118,9 +119,9 @@ void store_close(struct store *store);
 TALLY_NODISCARD enum tally_err store_append(struct store *store,
                                             const struct store_append *append,
                                             struct tally_diag *diag);
-/* Write a block again whose copy on the disk was damaged; durable afterwards. It is one of
- * 1..store_last, and `block` has the same bytes as once: the caller knows by its hash. Beside
- * any other call but one that truncates it. Errors: as store_append. */
+/* Durably rewrite a damaged block in 1..store_last. The caller must have verified by its hash
+ * that `block` is the original. This may run concurrently with any call except a truncation of
+ * that block. Errors: as store_append. */
 TALLY_NODISCARD enum tally_err store_mend(struct store *store, const struct store_block *block,
                                           struct tally_diag *diag);
 /* The index of the last block; 0 when there is none. */
@@ -137,49 +138,50 @@ TALLY_NODISCARD enum tally_err store_read(struct store *store, uint64_t from, si
                                           size_t size_max, struct store_block **ret_blocks,
                                           size_t *ret_count, struct tally_diag *diag);
 
-/* One block. The last few that were kept or read are in memory. *ret_block is held for the
- * caller: buffer_release() it. Errors: as store_read. */
+/* Read one block, through a small cache of recent ones. The caller must buffer_release()
+ * *ret_block. Errors: as store_read. */
 TALLY_NODISCARD enum tally_err store_hold(struct store *store, uint64_t index,
                                           struct buffer **ret_block, struct tally_diag *diag);
-/* Writer only: keep a block that was appended just now for those who read it next. */
+/* Add a block that was just appended to that cache. Writer only. */
 void store_keep(struct store *store, uint64_t index, struct buffer *block);
-/* From now on blocks get a check that is made faster, and scattered keys wait. Programs that
- * know only feature levels below 3 can read neither. Thread-safe. */
+/* Enable the faster block checksum and the index write buffer (scattered.h). Programs that
+ * support only feature levels below 3 can read neither. Thread-safe. */
 void store_new_forms(struct store *store);
-/* The folder of a store on disk; NULL: it is in memory, or nothing can be written. */
+/* Return the store's directory, or NULL if it is in memory or read-only. */
 const char *store_path(const struct store *store);
-/* Forget what is kept in memory of what is on the disk: later reads come from there, so that
- * they notice damage. Thread-safe. */
+/* Drop all caches, so that later reads come from disk and detect damage. Thread-safe. */
 void store_forget(struct store *store);
-/* While `spare`, begin no merges of table files: they need space for a second copy of what they
- * merge. One that runs goes on. For all stores on disk of this process; writes nothing.
- * Thread-safe. */
+/* While `spare` is true, start no compactions, because they need space for a second copy of
+ * their input. A running one continues. This affects all on-disk stores in the process and
+ * writes nothing. Thread-safe. */
 void store_spare_space(struct store *store, bool spare);
 
-/* Are all puts there that came before the newest one? TALLY_E_CORRUPT: a power cut or damage
- * took some. Then nothing that was put counts; the blocks do. */
+/* Check that no put before the newest one is missing. TALLY_E_CORRUPT means that a power
+ * failure or damage lost some; all derived data is then invalid, but the blocks are still
+ * valid. */
 TALLY_NODISCARD enum tally_err store_whole(const struct store *store, struct tally_diag *diag);
 /* Apply all puts or none, in order. Errors: as store_append. */
 TALLY_NODISCARD enum tally_err store_put(struct store *store, const struct store_put *puts,
                                          size_t puts_count, struct tally_diag *diag);
-/* Forget all keys of all families at once, and durably. Errors: as store_append. */
+/* Delete all keys of all families, atomically and durably. Errors: as store_append. */
 TALLY_NODISCARD enum tally_err store_clear(struct store *store, struct tally_diag *diag);
-/* TALLY_E_NOT_FOUND (an answer: the diag stays as it is), TALLY_E_CORRUPT, TALLY_E_IO. */
+/* Errors: TALLY_E_NOT_FOUND (which leaves `diag` unchanged), TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err store_get(struct store *store, enum store_family family,
                                          struct bytes key, struct store_value *ret_value,
                                          struct tally_diag *diag);
 void store_value_free(struct store_value *value);
-/* Visit the keys that start with `prefix`, ascending, from `from` (inclusive; empty: from the
- * prefix's start). What is put meanwhile may be seen or not. "Not seen" is never "absent": a
- * caller that needs proof of completeness counts. Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
+/* Visit the keys that start with `prefix` in ascending order, starting at `from` (inclusive;
+ * empty means the first). Concurrent puts may or may not be seen. A scan can silently skip
+ * damaged data, so a caller that needs completeness must count the keys. Errors:
+ * TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err store_scan(struct store *store, enum store_family family,
                                           struct bytes prefix, struct bytes from,
                                           store_visit *visit, void *context,
                                           struct tally_diag *diag);
 
-/* Visit the keys that start with `prefix` (empty: all; its last byte is not 0xff), descending,
- * read from the disk itself. Unlike a forward scan this one meets every damaged part of a table
- * file. Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
+/* Visit the keys that start with `prefix` (empty for all; its last byte must not be 0xff) in
+ * descending order, reading from disk. Unlike a forward scan, this detects every damaged part
+ * of a table file. Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err store_scan_back(struct store *store, enum store_family family,
                                                struct bytes prefix, store_visit *visit,
                                                void *context, struct tally_diag *diag);

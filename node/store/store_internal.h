@@ -1,4 +1,4 @@
-/* store_internal - what the two stores implement. */
+/* store_internal - The backend interface that the RocksDB and in-memory stores implement. */
 #ifndef STORE_STORE_INTERNAL_H
 #define STORE_STORE_INTERNAL_H
 
@@ -36,33 +36,33 @@ struct store_ops {
 
 enum { STORE_HELD = 32 }; /* blocks of store_keep() and store_hold() */
 
-/* First member of each implementation. `last` and `hard_state` are the writer's; readers of the
- * log may be behind it, never ahead: before a truncation `last` falls, after an append it
- * rises. `truncations` counts, so that a reader can tell a block that was truncated under its
- * hands from one that is missing. */
+/* The first member of each implementation. Only the writer changes `last` and `hard_state`.
+ * `last` decreases before a truncation and increases after an append, so readers are never
+ * ahead of the log. The `truncations` counter lets a reader distinguish a concurrently
+ * truncated block from a missing one. */
 struct store {
     const struct store_ops *ops;
     _Atomic uint64_t last, truncations;
     struct store_hard_state hard_state;
     atomic_bool new_forms; /* store_new_forms() was called */
     const char *lacks;     /* why store_whole() fails, as found when it was opened; or NULL */
-    struct scattered *scattered; /* NULL: no key waits, as in memory */
+    struct scattered *scattered; /* NULL if there is no index write buffer */
     char *path;                  /* store_path() */
-    /* What was written or read last. One of before a truncation counts no more. */
+    /* A cache of recent blocks. A truncation invalidates its entries. */
     pthread_mutex_t held_lock;
     struct {
         uint64_t index, truncations;
         struct buffer *block;
     } held[STORE_HELD];
-    uint32_t held_next; /* the place that is given up next */
+    uint32_t held_next; /* the next slot to evict */
 };
 
 /* For an implementation that was allocated with zeros. */
 void store_begin(struct store *store, const struct store_ops *ops);
 
-/* A stored block is framed: version u8, index u64, a check of 8 bytes over index and data, then
- * the data. A block that was damaged, or stands where another belongs, is noticed. The check is
- * the beginning of SHA-256 (version 1), or SipHash (2). */
+/* A stored block is framed as version u8, index u64, an 8-byte checksum of the index and data,
+ * and then the data. This detects damaged and misplaced blocks. The checksum is truncated
+ * SHA-256 in version 1 and SipHash in version 2. */
 enum { STORE_FRAME_SIZE = 1 + 8 + 8 };
 void store_frame(const struct store *store, uint64_t index, struct bytes data,
                  uint8_t ret_frame[STORE_FRAME_SIZE]);

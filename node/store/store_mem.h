@@ -1,25 +1,24 @@
-/* store_mem - a store in memory, with the faults that a disk can have.
+/* store_mem - An in-memory store with fault injection, for the simulator and tests.
  *
- * For the simulator and for tests. Deterministic: one sequence of calls has one outcome. Reads
- * are thread-safe beside a writer, as the contract says; the functions here are the writer's.
- * What is "on the disk" outlives a crash; there is no file, and closing it is the end. */
+ * It is deterministic. Reads are thread-safe alongside a writer, as store.h requires, and only
+ * the writer may call the functions here. Data on the simulated disk survives
+ * store_mem_crash(), but is lost when the store is closed. */
 #ifndef STORE_STORE_MEM_H
 #define STORE_STORE_MEM_H
 
 #include "store/store.h"
 
 enum store_mem_fault {
-    STORE_MEM_FAILED,               /* nothing was written, and the caller is told so */
-    STORE_MEM_FAILED_BUT_PERSISTED, /* everything was written, and the caller is told it failed
-                                     */
+    STORE_MEM_FAILED,               /* the write fails and has no effect */
+    STORE_MEM_FAILED_BUT_PERSISTED, /* the write takes effect but reports failure */
 };
-/* The next store_append or store_put fails so, with TALLY_E_IO. Afterwards the store says what
- * one would find that opens it again. */
+/* Make the next store_append() or store_put() fail with TALLY_E_IO. Afterwards the store
+ * behaves as if it had been reopened. */
 void store_mem_fail_next(struct store *store, enum store_mem_fault fault);
-/* Puts and steps since the last step that was synced. */
+/* Return the number of writes since the last sync. */
 size_t store_mem_unsynced(struct store *store);
-/* The machine loses power and starts again: all but the first `writes_kept` of those are
- * gone, what a synced step wrote is there, whatever it returned. */
+/* Simulate a power failure and restart. Only the first `writes_kept` unsynced writes survive.
+ * Synced writes survive even if they reported an error. */
 void store_mem_crash(struct store *store, size_t writes_kept);
 /* Flip one bit of a stored block, or store it under the next index as well (a misdirected
  * write). False: there is no such block. */

@@ -1,18 +1,17 @@
-/* The store on disk: reads and writes. Design notes:
+/* Reads and writes of the RocksDB store. Design notes:
  *
- * - Debian's RocksDB has assertions on: a failed write of the log aborts inside rocksdb_write.
- *   The error path here is for what it does report.
- * - Blocks and derived keys are sequential or small; a truncated suffix is removed by point
+ * - Debian's RocksDB has assertions enabled, so a failed log write aborts inside rocksdb_write.
+ *   The error path here handles the errors that it does report.
+ * - Blocks and derived keys are sequential or small. A truncated suffix is removed by point
  *   deletes.
- * - Blocks are read by point reads, many at a time. A scan of RocksDB 7.8 passes over a whole
- *   table file without an error when the file's first data block is damaged: it would lose
- *   blocks, or find older ones that were truncated. For the same reason the index of the last
- *   block has a key of its own, and is not looked for by a scan.
- * - Blocks never enter the block cache: what the scrub reads comes from the disk.
- * - A power cut can take the end of a write-ahead log that was closed and not yet synced, and
- *   leave the next one: RocksDB opens all the same, and puts are missing in the middle. So each
- *   put has a number. The default family keeps the last PUT_PLACES of them, each in the place
- *   number % PUT_PLACES; what is older was synced. A start finds the one that is missing. */
+ * - Blocks are read by batched point reads. A scan in RocksDB 7.8 silently skips a whole table
+ *   file whose first data block is damaged, so it could miss blocks or return truncated ones.
+ *   For the same reason, the index of the last block has its own key.
+ * - Blocks never enter the block cache, so the scrub reads them from disk.
+ * - A power failure can lose the end of a write-ahead log that was closed but not synced, and
+ *   keep the next log. RocksDB still opens, with puts missing in the middle. Each put therefore
+ *   has a sequence number. The default family keeps the last PUT_PLACES numbers, each in slot
+ *   number % PUT_PLACES; older puts were synced. Startup detects a missing number. */
 #include <stdlib.h>
 #include <string.h>
 

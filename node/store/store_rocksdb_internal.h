@@ -1,7 +1,6 @@
-/* store_rocksdb_internal - what the files of the store on disk share.
- *
- *   store_rocksdb.c       reads and writes of an open store
- *   store_rocksdb_open.c  options, opening, making */
+/* store_rocksdb_internal - State shared by the files that implement the RocksDB store.
+ *   store_rocksdb.c       reads and writes
+ *   store_rocksdb_open.c  options, opening and creation */
 #ifndef STORE_STORE_ROCKSDB_INTERNAL_H
 #define STORE_STORE_ROCKSDB_INTERNAL_H
 
@@ -29,7 +28,7 @@ struct store_rocksdb {
     rocksdb_column_family_handle_t *families[STORE_ROCKSDB_FAMILIES];
     rocksdb_writeoptions_t *synced, *unsynced;
     rocksdb_readoptions_t *read, *verify;
-    uint64_t puts; /* so far: the number of the last one */
+    uint64_t puts; /* sequence number of the last put */
 };
 
 /* Take RocksDB's message into the diag; `message` may be NULL when there was no error. Errors:
@@ -39,8 +38,8 @@ void store_rocksdb_block_key(uint64_t index, uint8_t ret_key[STORE_BLOCK_KEY_SIZ
 /* The value of a key of any family. Errors: as store_get. */
 enum tally_err store_rocksdb_get(struct store_rocksdb *self, int family, struct bytes key,
                                  struct store_value *ret_value, struct tally_diag *diag);
-/* What the default family says: the last block, the hard state, the newest puts. Errors:
- * TALLY_E_CORRUPT, TALLY_E_IO. */
+/* Load the last block index, the hard state and the newest put numbers from the default family.
+ * Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
 enum tally_err store_rocksdb_load(struct store_rocksdb *self, struct tally_diag *diag);
 
 void store_rocksdb_close(struct store *store); /* of store_ops */

@@ -1,11 +1,11 @@
-/* The store on disk: how it is opened. Design notes:
+/* Opens and creates the RocksDB store. Design notes:
  *
- * - One database, one write-ahead log, so that one fdatasync covers all that came before it.
- * - WAL recovery mode 0 (tolerate a torn tail, refuse anything else): the default mode opens a
- *   shortened log without a word after one flipped bit. Even so a log cut off between two
- *   records, or a lost one, opens: that is what the witness file is for.
- * - Memory: 256 MiB of write buffers over all families, one block cache that holds indexes and
- *   filters too, and the indexes' top level of the open files. */
+ * - There is one database with one write-ahead log, so one fdatasync covers all earlier writes.
+ * - WAL recovery mode 0 tolerates a torn tail and rejects other damage. The default mode
+ *   silently truncates the log at one flipped bit. Even in mode 0 the database opens if the log
+ *   is lost or cut between two records; the safety file detects that.
+ * - Memory consists of 256 MiB of write buffers over all families, one block cache that also
+ *   holds indexes and filters, and the top-level index of each open file. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>

@@ -1,20 +1,23 @@
-/* witness - what this node has promised, in a small file beside the database.
+/* witness - The safety file: a node's durable vote, log end and last cosigned tree, kept in a
+ * small file named `witness` beside the database. It is unrelated to C2SP witnesses.
  *
- * The database may come back shorter than it was: a lost or cut write-ahead log opens without a
- * word. This file says what must be there (`log`), and what was cosigned, so that no node ever
- * signs two trees of one size, whatever becomes of the database. Every change is on the disk
- * (fdatasync) when it returns, before the promise leaves the node.
+ * The database can be rolled back silently, because RocksDB opens with a lost or truncated
+ * write-ahead log. The safety file records how far the log must reach (`log`) and what was
+ * cosigned, so that a node never cosigns two trees of the same size, whatever happens to its
+ * database. Each update is synced (fdatasync) before it returns, and so before the node sends
+ * the vote, acknowledgement or cosignature.
  *
- * Two places are written in turn, and each holds two identical copies, each a whole block of
- * the file system, written at once. A torn write leaves the other place, and its promise was
- * not given yet. A damaged copy leaves the one beside it: without that, one flipped bit in the
- * newer place would look like a torn write, and an older promise would be believed.
+ * Updates alternate between two areas ("places"). Each holds two identical copies of one file
+ * system block each, which are written together. After a torn write the other area is still
+ * valid, and the node had not yet acted on the update. The second copy distinguishes damage
+ * from a torn write: without it, one flipped bit in the newer area would make the node trust
+ * the older state.
  *
- * A witness may have a journal (journal.h), in the same folder. A promise of small blocks goes
- * there, with the blocks: then the database need not be synced first. The newest promise of
- * both files counts.
+ * A journal (journal.h) may exist in the same directory. An update for small blocks is written
+ * there together with the blocks, so that the database need not be synced first. The newest
+ * state in either file is the valid one.
  *
- * The writer thread owns a struct witness; the functions on struct witness_data are pure. */
+ * The writer thread owns the struct witness. The functions on struct witness_data are pure. */
 #ifndef STORE_WITNESS_H
 #define STORE_WITNESS_H
 
@@ -32,7 +35,7 @@ enum {
     WITNESS_FILE_SIZE = 2 * WITNESS_PLACE_SIZE,
 };
 
-/* How far the log reached when it was last said to be durable. Zeros: nothing was said. */
+/* The vote and the last durable end of the log. Zeros if nothing was recorded yet. */
 struct witness_log {
     uint64_t term; /* Raft's hard state: see struct store_hard_state */
     uint32_t vote;
@@ -49,14 +52,14 @@ struct witness_data {
     struct tally_hash signed_root;
 };
 
-/* One copy, all of it. */
+/* Encode one complete copy. */
 void witness_encode(const struct witness_data *data, uint64_t sequence,
                     uint8_t ret_slot[WITNESS_SLOT_SIZE]);
-/* False: it is not whole, and nothing was given. */
+/* Decode one copy. Returns false, without writing the results, if it is damaged. */
 bool witness_decode(const uint8_t slot[WITNESS_SLOT_SIZE], struct witness_data *ret_data,
                     uint64_t *ret_sequence);
-/* May a tree of this size and root be cosigned? TALLY_E_SPLIT_VIEW: a larger one was signed, or
- * another root for this size. */
+/* Check that a tree of this size and root may be cosigned. Returns TALLY_E_SPLIT_VIEW if a
+ * larger tree, or a different root for this size, was already cosigned. */
 TALLY_NODISCARD enum tally_err witness_check(const struct witness_data *data, uint64_t size,
                                              const struct tally_hash *root,
                                              struct tally_diag *diag);
@@ -66,17 +69,17 @@ struct witness;
 /* Make a new file. Errors: TALLY_E_CONFLICT (it exists), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err witness_create(const char *path, const struct witness_data *data,
                                               struct tally_diag *diag);
-/* Read what the file says, and change nothing. *ret_damaged counts the copies that are not what
- * was written, while the one beside them is. Errors: TALLY_E_NOT_FOUND, TALLY_E_CORRUPT (no
- * copy is whole, or the file has another size; the same of its journal, or that is missing),
- * TALLY_E_IO, TALLY_E_NO_MEMORY. Thread-safe. */
+/* Read the file without changing it. *ret_damaged counts the damaged copies whose duplicate is
+ * intact. Errors: TALLY_E_NOT_FOUND, TALLY_E_CORRUPT (the file or its journal has no intact
+ * copy or the wrong size, or the journal is missing), TALLY_E_IO, TALLY_E_NO_MEMORY.
+ * Thread-safe. */
 TALLY_NODISCARD enum tally_err witness_read(const char *path, struct witness_data *ret_data,
                                             unsigned *ret_damaged, struct tally_diag *diag);
-/* Open the file and read the newest whole copy. A copy that differs from the one beside it is
- * written again, durably. Errors: as witness_read. */
+/* Open the file and read the newest intact copy. A copy that differs from its duplicate is
+ * durably repaired. Errors: as witness_read. */
 TALLY_NODISCARD enum tally_err witness_open(const char *path, struct witness **ret_witness,
                                             struct tally_diag *diag);
-/* How many copies witness_open wrote again: after a torn write, or because one was damaged. */
+/* Return how many copies witness_open() repaired after a torn write or damage. */
 unsigned witness_repaired(const struct witness *witness);
 void witness_close(struct witness *witness); /* NULL is accepted */
 struct witness_data witness_data(const struct witness *witness);
@@ -86,40 +89,45 @@ struct witness_data witness_data(const struct witness *witness);
 TALLY_NODISCARD enum tally_err witness_sign(struct witness *witness, uint64_t size,
                                             const struct tally_hash *root,
                                             struct tally_diag *diag);
-/* Record the vote and how far the log reaches, durably: after the log's own fdatasync; but
- * before a truncation with what will be left. The term never falls, and within one term a vote
- * is never changed. Errors: TALLY_E_IO: outcome unknown, stop. */
+/* Durably record the vote and the end of the log. Call this after the log's own fdatasync, and
+ * also before a truncation, with the end that will remain. The term must not decrease, and the
+ * vote must not change within a term. After TALLY_E_IO the outcome is unknown and the node must
+ * stop. */
 TALLY_NODISCARD enum tally_err witness_log(struct witness *witness,
                                            const struct witness_log *log,
                                            struct tally_diag *diag);
 
 /* ---- the journal ---- */
 
-/* Write one from now on; it is made if there is none. Once after witness_open, when the log is
- * synced. Programs that know only feature levels below 3 do not read it. Errors: TALLY_E_IO,
- * TALLY_E_NO_MEMORY. */
+/* Start using the journal, and create it if necessary. Call this once after witness_open(),
+ * when the log is synced. Programs that support only feature levels below 3 do not read the
+ * journal. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err witness_use_journal(struct witness *witness,
                                                    const char *witness_path,
                                                    struct tally_diag *diag);
-/* Has it room for these blocks? Each witness_log makes room, since the log is synced before the
- * next blocks come. There is none before the first one. */
+/* Return true if the journal has capacity for these blocks. Each witness_log() frees all slots,
+ * because the log is synced before more blocks arrive. There is no capacity before the first
+ * such call. */
 bool witness_can_carry(const struct witness *witness, struct buffer *const *blocks,
                        size_t count);
-/* As witness_log, for a log that grew by these blocks and is not synced. There is room. */
+/* Like witness_log(), for a log that was extended by these blocks and not synced. Requires
+ * witness_can_carry(). */
 TALLY_NODISCARD enum tally_err witness_carry(struct witness *witness,
                                              const struct witness_log *log,
                                              struct buffer *const *blocks, size_t count,
                                              struct tally_diag *diag);
 
-/* Blocks of a journal, as they were written; some twice, and some that were given up since. */
+/* The blocks in a journal, in write order. They may include duplicates and blocks that were
+ * later truncated. */
 struct witness_blocks {
     struct bytes *items;
     size_t count;
 };
-/* Those that were there when it was opened. Borrowed until it is closed. */
+/* Return the blocks that the journal held when it was opened. Borrowed until it is closed. */
 struct witness_blocks witness_carried(const struct witness *witness);
-/* Of a witness that does not open: the newest promise of this incarnation in either file, zeros
- * without one; and the blocks, which live in `arena`. Newer promises may have been given. */
+/* Salvage a safety file that cannot be opened. Returns the newest state of this incarnation in
+ * the file or its journal, or zeros if there is none, and the journal's blocks, which live in
+ * `arena`. The node may have recorded newer state that is lost. */
 struct witness_data witness_remains(const char *path, uint64_t incarnation, struct arena *arena,
                                     struct witness_blocks *ret_carried);
 

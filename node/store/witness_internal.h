@@ -1,4 +1,5 @@
-/* witness_internal - what witness.c, which writes the files, needs of witness_read.c. */
+/* witness_internal - The safety file's layout and read functions, shared by witness.c and
+ * witness_read.c. */
 #ifndef STORE_WITNESS_INTERNAL_H
 #define STORE_WITNESS_INTERNAL_H
 
@@ -11,14 +12,14 @@ enum {
     WITNESS_VERSION = 1,
     LOG_SIZE = 8 + 4 + 8 + 8 + 32,
     DATA_SIZE = 1 + 8 + 32 + 4 + 8 + LOG_SIZE + 8 + 32, /* version, sequence, fields */
-    PROMISE_SIZE = DATA_SIZE + 32, /* a copy without its zeros: an entry begins with it */
+    PROMISE_SIZE = DATA_SIZE + 32, /* a copy without padding; starts each journal entry */
 };
 
-/* Set in the sequence of a witness that has a journal: so that is missed when it is lost. */
+/* Set in the sequence number once a journal exists, so that losing the journal is detected. */
 #define HAS_JOURNAL (UINT64_C(1) << 63)
 
-/* What the file says: per place its newest whole copy, and which of its copies must be written
- * again because they differ from that one. */
+/* The parsed file: its newest intact state, and the copies that need repair because they differ
+ * from the newest intact copy in their area. */
 struct witness_content {
     uint8_t file[WITNESS_FILE_SIZE];
     struct witness_data data;
@@ -31,12 +32,12 @@ struct witness_content {
 /* Errors: TALLY_E_NOT_FOUND, TALLY_E_IO. */
 enum tally_err witness_open_file(const char *path, int flags, int *ret_fd,
                                  struct tally_diag *diag);
-/* Of the open file and its journal; blocks live in `arena`. Errors: as witness_read. */
+/* Read the open file and its journal. The blocks live in `arena`. Errors: as witness_read. */
 enum tally_err witness_read_content(int fd, const char *path, struct arena *arena,
                                     struct witness_content *ret_content,
                                     struct tally_diag *diag);
 void witness_journal_path(const char *path, char ret_path[PATH_MAX]);
-/* TALLY_E_IO, with what errno says. */
+/* Describe errno in `diag` and return TALLY_E_IO. */
 enum tally_err witness_refuse(const char *doing, struct tally_diag *diag);
 
 #endif

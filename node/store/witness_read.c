@@ -1,4 +1,4 @@
-/* What the witness file and its journal say. */
+/* Reads the safety file and its journal. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,5 +1,6 @@
-/* OpenSSL takes longer to make a context than for a whole handshake. So all configurations of a
- * side share one, and what they say is set for each connection. */
+/* Creating an OpenSSL context takes longer than a handshake. All client configurations
+ * therefore share one context and all server configurations another, and their settings are
+ * applied to each connection. */
 #include "wire/tls/config.h"
 
 #include <openssl/err.h>
@@ -19,15 +20,15 @@
 struct tls_config {
     atomic_uint holders;
     bool server;
-    X509_STORE *trusted;               /* NULL: anyone is believed */
-    uint8_t (*keys)[TLS_PUBLIC_BYTES]; /* Ed25519: who has one is believed */
+    X509_STORE *trusted;               /* NULL trusts anyone */
+    uint8_t (*keys)[TLS_PUBLIC_BYTES]; /* trusted Ed25519 public keys */
     size_t keys_count;
     X509 *cert; /* ours; NULL: none is shown */
     EVP_PKEY *key;
     STACK_OF(X509) * chain;
 };
 
-/* ---- keys that are believed ------------------------------------------------------------ */
+/* ---- trusted keys ---------------------------------------------------------------------- */
 
 bool tls_public_bytes(const EVP_PKEY *key, uint8_t ret_bytes[TLS_PUBLIC_BYTES])
 {

@@ -37,7 +37,7 @@ static void put_names(X509 *cert, char text[NAME_SIZE])
     if (text[0] == '\0') (void)X509_NAME_oneline(X509_get_subject_name(cert), text, NAME_SIZE);
 }
 
-/* Who shows an Ed25519 key is believed for the key, or not. */
+/* Format the certificate's key if it is Ed25519. Such certificates are trusted by key. */
 static bool put_key(const X509 *cert, char text[NAME_SIZE])
 {
     uint8_t bytes[TLS_PUBLIC_BYTES];

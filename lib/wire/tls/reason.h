@@ -1,4 +1,4 @@
-/* reason - why a certificate is refused, in words for who has to mend it. Thread-safe. */
+/* reason - Formats TLS certificate errors and alerts for operators. Thread-safe. */
 #ifndef TLS_REASON_H
 #define TLS_REASON_H
 
@@ -8,11 +8,13 @@
 
 enum { TLS_REASON_SIZE = 320 };
 
-/* What a verification found at fault. `name`: that the certificate should have; may be NULL. */
+/* Describe a certificate verification error. `name` is the expected host name, or NULL. */
 void tls_reason_fault(int error, X509 *cert, const char *name, char ret_text[TLS_REASON_SIZE]);
-/* What the other side's alert means; NULL: it says nothing that can be mended. Static. */
+/* Return a static description of an alert from the other side, or NULL if the alert suggests no
+ * remedy. */
 const char *tls_reason_alert(int alert);
-/* What is wrong with the dates of our own certificate. False: nothing, or there is none. */
+/* Describe why our own certificate is outside its validity period. Returns false if it is valid
+ * or NULL. */
 bool tls_reason_own_dates(const X509 *cert, char *ret_text, size_t size);
 
 #endif

@@ -1,4 +1,4 @@
-/* Versions on their way to approval: open requests, and what they wait for. */
+/* Lists open approval requests and what they still need. */
 #include <stdio.h>
 #include <tally/client.h>
 
@@ -174,7 +174,7 @@ static enum tally_err add_request(struct asking *asking, const char *version,
     if (err == TALLY_OK)
         err = add_row(asking, version, (const char *)environment.data, name, &subject);
     if (err != TALLY_OK || row->stuck[0] == '\0') return err;
-    /* Nobody needs to hear of it when it was asked for anew, or cannot even be withdrawn. */
+    /* Omit a request that was replaced by a newer one, or that can no longer be withdrawn. */
     if (!hash_equal(&subject.stage.request, name) ||
         (!row->again && row->expires_ms != 0 && asking->gate.govern.time_ms >= row->expires_ms))
         asking->count--;

@@ -1,4 +1,4 @@
-/* What would become of this event? The question of a client, answered by the rules. */
+/* Evaluates a client's event against the rules as a dry run. */
 #include "crypto/hash.h"
 #include "governance/rules/slip.h"
 #include "ledger/ledger_internal.h"

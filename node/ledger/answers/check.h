@@ -1,5 +1,5 @@
-/* check - what the node's answers about eligibility have in common. The answers themselves are
- * declared in ledger/ledger.h. Thread-safe if each thread has its own arena. */
+/* check - Helpers shared by the node's eligibility queries, which are declared in
+ * ledger/ledger.h. Thread-safe if each thread has its own arena. */
 #ifndef LEDGER_ANSWERS_CHECK_H
 #define LEDGER_ANSWERS_CHECK_H
 

@@ -1,4 +1,4 @@
-/* consistent - reads several entries as of one moment while blocks are being applied.
+/* consistent - Reads several state entries consistently while blocks are being applied.
  *
  * The store has no snapshots, so a reader can see some entries from before a flush and others
  * from after it. If a flush happened while the reader ran, every entry that it read is read

@@ -1,4 +1,5 @@
-/* What somebody has to answer for: emergencies that nobody reviewed, erasures that are due. */
+/* Lists outstanding duties: emergencies that have not been reviewed, and erasures that are
+ * due. */
 #include <tally/client.h>
 
 #include "crypto/hash.h"

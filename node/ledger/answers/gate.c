@@ -196,7 +196,7 @@ static enum tally_err put_demands(struct gate *gate, struct tally_approval *appr
 
 /* ---- votes ---- */
 
-/* Is vote number `i` signed with a key that is still good, and none of a thief's? */
+/* Check that vote number `i` was signed with a key that is still valid and not compromised. */
 static enum tally_err is_sound(const struct gate *gate, uint32_t i, bool *ret_sound)
 {
     const struct approval *vote = &gate->facts->approvals[i];

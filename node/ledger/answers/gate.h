@@ -1,7 +1,7 @@
-/* gate - what stands between a version and its approval in an environment.
+/* gate - Computes what a version still needs before it can be approved for an environment.
  *
- * The step is tried as if somebody took it now, with the votes that there are: by the rules of
- * every record, from entries that are only read. One thread. */
+ * It evaluates the approval step with the current votes as a dry run, using the same rules as
+ * apply, and changes no state. Only one thread may use a gate. */
 #ifndef LEDGER_GATE_H
 #define LEDGER_GATE_H
 
@@ -15,20 +15,20 @@ struct gate {
     struct tally_hash digest; /* of that policy; zeros: none is in force */
     struct facts *facts;
     struct policy_misses *misses;
-    const char *person;         /* principal/<id>, who asks; NULL: nobody */
-    struct principal principal; /* of the person; zeros: it is not registered */
+    const char *person;         /* principal/<id> of the requester, or NULL */
+    struct principal principal; /* the requester; zeros if not registered */
 };
 
-/* `entries` as of record `index`, the next one, at `now_ms`; `person` may be NULL or "". Close
- * it, also after an error. */
+/* Open a gate on `entries`, where `index` is the next record and `now_ms` its time. `person`
+ * may be NULL or "". Call gate_close() even after an error. */
 TALLY_NODISCARD enum tally_err gate_open(const struct entries *entries, uint64_t index,
                                          uint64_t now_ms, const char *person,
                                          struct gate *ret_gate);
 void gate_close(struct gate *gate);
 
-/* Fill the demands of an approval, how many votes are missing, whether it waits for the person,
- * which of its `votes` do not count any more, and whether that is the end of it. The rest is
- * there. */
+/* Complete `approval` with its requirements, the number of missing votes, whether it is waiting
+ * for the person, which `votes` no longer count, and whether it can never succeed. The caller
+ * has filled the other fields. */
 TALLY_NODISCARD enum tally_err gate_try(struct gate *gate, struct tally_approval *approval,
                                         struct tally_vote *votes);
 

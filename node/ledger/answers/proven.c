@@ -1,4 +1,4 @@
-/* Answers that stand beside what proves them. */
+/* Builds the state tree proofs that accompany answers. */
 #include "governance/proof/status.h"
 #include "governance/state/governance.h"
 #include "ledger/ledger_internal.h"

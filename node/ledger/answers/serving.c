@@ -168,7 +168,7 @@ static bool wants_environment(const struct listing *listing, const char *environ
 
 /* ---- keys ---- */
 
-/* Keys without their first letter, and with a space for each zero byte. */
+/* Keys without their prefix byte, and with a space for each zero byte. */
 struct keys {
     struct listing *listing;
     const char *texts[KEYS_MAX + 1];
@@ -191,8 +191,8 @@ static bool add_key(void *context, struct bytes key, struct bytes value)
 
 typedef enum tally_err key_visit(struct listing *listing, const char *text);
 
-/* Visit the keys with this letter and prefix that follow `after` (NULL: all), until the page is
- * full. */
+/* Visit the keys that start with `letter` and `prefix` and follow `after` (NULL: all), until
+ * the page is full. */
 static enum tally_err visit_keys(struct listing *listing, char letter, const char *prefix,
                                  const char *after, key_visit *visit)
 {
