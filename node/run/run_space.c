@@ -23,7 +23,7 @@ enum {
 #define PLENTY_SIZE (4096 * SPACE_MIB)
 
 _Static_assert(KEEPER_SPACE_LEFT >= SPACE_WHOLE_SIZE,
-               "the map takes nothing that a node needs");
+               "saving the state tree must leave the space that a node needs");
 
 static const char ballast_name[] = "ballast";
 
