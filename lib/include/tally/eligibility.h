@@ -1,14 +1,15 @@
-/* tally/eligibility.h - the question whether an artifact may run, and its complete answer.
+/* tally/eligibility.h - Asks a ledger whether an artifact may run, and what is serving.
  *
  * These structures extend struct tally_check_query and struct tally_check_result, whose sizes
- * are fixed by released programs. docs/eligibility.md defines the answer, its reasons and its
- * warnings. Texts in an answer are never NULL. Times are milliseconds since 1970.
+ * are fixed for binary compatibility. docs/eligibility.md defines the answer, its reasons and
+ * its warnings. Strings in an answer are never NULL. Times are milliseconds since 1970.
  *
- * Ownership, threads and the errors of every call are those of tally/client.h. An answer from a
- * node is unverified; tally/status.h verifies one offline.
+ * The rules for ownership and threads, and the common errors, are those of tally/client.h. An
+ * answer from a node is unverified; tally/status.h verifies one offline.
  *
- * A node of a release without feature level 4 gives only `check`. Its answer has `as_of_ms` 0
- * and no inputs, and "unspecified" is the reason of a no and the type of a warning. */
+ * A node whose release does not support feature level 4 fills in only the `check` part of an
+ * answer. Its answer has no inputs, `as_of_ms` is 0, and both the reason of a no and the type
+ * of a warning are "unspecified". */
 #ifndef TALLY_ELIGIBILITY_H
 #define TALLY_ELIGIBILITY_H
 
@@ -23,129 +24,178 @@
 extern "C" {
 #endif
 
+/* The maximum number of weight digests in a struct tally_question. */
 enum { TALLY_QUESTION_WEIGHTS_MAX = 256 };
 
-/* May this artifact run in this environment now? */
+/* Asks whether an artifact may run in an environment now. */
 struct tally_question {
+    /* The artifact and the environment. */
     struct tally_check_query check;
-    const uint8_t
-        *base_root; /* 32 bytes: only on the base with this manifest root; NULL: any */
-    bool strict;    /* any warning makes the answer TALLY_E_WARNING */
+    /* The manifest root (32 bytes) of the base model that the artifact will be loaded on, or
+     * NULL to accept any base. */
+    const uint8_t *base_root;
+    /* If true, any warning makes the answer TALLY_E_WARNING. */
+    bool strict;
     /* Optional weight digests of the artifact, at most TALLY_QUESTION_WEIGHTS_MAX. They never
-     * change the verdict; they only let an answer without a proof name `same_weights`. */
+     * change the verdict; they only let an answer without a proof fill in `same_weights`. */
     const struct tally_hash *weights;
     size_t weights_count;
 };
 
-/* Something that speaks against a yes without ending it. */
+/* A concern about an artifact that does not prevent it from running. */
 struct tally_warning {
-    const char *type; /* stable word, such as "incident" */
-    const char *text; /* for people */
-    uint64_t index;   /* of the record that causes it; 0: no single record does */
+    const char *type; /* A stable identifier, such as "incident". */
+    const char *text; /* A human-readable description. */
+    uint64_t index;   /* The index of the record that causes it; 0 if no single record does. */
 };
 
-/* Something that a version is built from. */
+/* A base model, data set or source version that a version is built from. */
 struct tally_input {
-    const char *subject; /* base/<name>, dataset/<name> or model/<name>/version/<version> */
+    /* base/<name>, dataset/<name> or model/<name>/version/<version>. */
+    const char *subject;
+    /* The manifest root of the input. */
     uint8_t manifest_root[32];
 };
 
-/* Only the library creates this structure, so later releases may extend it. */
+/* The answer to a struct tally_question. Only the library creates this structure, so later
+ * releases may add fields. */
 struct tally_answer {
-    struct tally_check_result check;  /* its `warning` joins the texts of `warnings` */
-    const char *reason;               /* stable word, such as "revoked"; "" for a yes */
-    uint64_t as_of_ms;                /* the time of the question */
-    uint64_t valid_until_ms;          /* a yes ends at this time; 0: no end is known */
-    const char *model;                /* the question was limited to this model; or "" */
-    struct tally_input base;          /* of the version; its subject is "" if none is known */
-    const struct tally_input *inputs; /* all declared inputs, including the base */
+    /* The verdict and the approval. Its `warning` joins the texts of `warnings`. */
+    struct tally_check_result check;
+    /* A stable identifier of the reason for a no, such as "revoked"; "" for a yes. */
+    const char *reason;
+    /* The time at which the question was evaluated. */
+    uint64_t as_of_ms;
+    /* The time at which a yes expires, or 0 if no end is known. */
+    uint64_t valid_until_ms;
+    /* The model to which the question was limited, or "". */
+    const char *model;
+    /* The base model of the version. Its subject is "" if none is known. */
+    struct tally_input base;
+    /* All declared inputs, including the base. */
+    const struct tally_input *inputs;
     size_t inputs_count;
+    /* All warnings that apply. */
     const struct tally_warning *warnings;
     size_t warnings_count;
-    /* For an unknown artifact: a version that has the weights of the question; or "". */
+    /* For an unregistered artifact, a version that has the `weights` of the question; or "". */
     const char *same_weights;
 };
 
-/* Selects a page of what is serving. Zeros select the first page of everything. */
+/* Selects one page of the artifacts that are serving. A zeroed structure selects the first page
+ * of all of them. */
 struct tally_serving_query {
-    const char *environment; /* its name; NULL: all */
-    const char *endpoint;    /* endpoint/<name>: only what serves at this endpoint; or NULL */
-    const uint8_t *weights;  /* 32 bytes: only artifacts that contain these weights; or NULL */
-    const char *after;       /* `next` of the previous page; NULL: the first page */
-    bool strict;             /* any warning makes an answer TALLY_E_WARNING */
-    bool next_level;         /* also answer by the rules of the next feature level */
-    /* Only list the items. Everything at one `endpoint` then fits into one page. */
+    /* The name of an environment, or NULL for all. */
+    const char *environment;
+    /* endpoint/<name> to list only this endpoint, or NULL. */
+    const char *endpoint;
+    /* A weight digest (32 bytes) to list only artifacts that contain it, or NULL. */
+    const uint8_t *weights;
+    /* The `next` of the previous page, or NULL for the first page. */
+    const char *after;
+    /* If true, any warning makes an answer TALLY_E_WARNING. */
+    bool strict;
+    /* Also answer by the rules of the next feature level. */
+    bool next_level;
+    /* List the items without checking them. All items of one `endpoint` then fit into one
+     * page. */
     bool without_answers;
 };
 
+/* The way in which an artifact is serving. */
 enum tally_serving_how {
-    TALLY_SERVING_LIVE = 0,
-    TALLY_SERVING_ROLLOUT = 1,
-    TALLY_SERVING_OBSERVED = 2,
-    TALLY_SERVING_ALIAS = 3,
+    TALLY_SERVING_LIVE = 0,     /* It is deployed and live at an endpoint. */
+    TALLY_SERVING_ROLLOUT = 1,  /* It is being rolled out to an endpoint. */
+    TALLY_SERVING_OBSERVED = 2, /* It was observed at an endpoint. */
+    TALLY_SERVING_ALIAS = 3,    /* It is the target of an alias. */
 };
 
 /* One artifact at an endpoint or behind an alias. */
 struct tally_serving {
+    /* The way in which it is serving. */
     enum tally_serving_how how;
-    const char *subject;     /* endpoint/<name>; for an alias, model/<name> */
-    const char *name;        /* of the deployment or the alias; "" for an observation */
-    const char *environment; /* its name */
-    const char *version;     /* that was deployed or aliased; "" for an observation */
+    /* endpoint/<name>, or model/<name> for an alias. */
+    const char *subject;
+    /* The name of the deployment or the alias; "" for an observation. */
+    const char *name;
+    /* The name of the environment. */
+    const char *environment;
+    /* The version that was deployed or aliased; "" for an observation. */
+    const char *version;
+    /* The manifest root of the artifact. */
     uint8_t manifest_root[32];
-    uint64_t index, time_ms;                /* of the record that put it into this state */
-    const struct tally_answer *answer;      /* NULL with `without_answers` */
-    const struct tally_answer *next_answer; /* NULL without `next_level` */
+    /* The index and the time of the record that put it into this state. */
+    uint64_t index, time_ms;
+    /* Whether it may run; NULL if the query set `without_answers`. */
+    const struct tally_answer *answer;
+    /* The answer at the next feature level; NULL unless the query set `next_level`. */
+    const struct tally_answer *next_answer;
 };
 
-/* Endpoints come first, by name and each with its oldest item first; aliases follow. */
+/* The result of tally_client_serving(). Endpoints come first, ordered by name and each with its
+ * oldest item first. Aliases follow. */
 struct tally_serving_result {
-    const struct tally_serving *items; /* a page can be empty and still have a `next` */
+    /* The items. A page can be empty and still have a `next`. */
+    const struct tally_serving *items;
     size_t items_count;
-    const char *next; /* for `after`, at most 256 characters; "": this is the last page */
-    uint64_t size;    /* records that the node has applied */
-    /* The node is of a release without feature level 4. It lists only the live version of each
-     * endpoint, and the rollout of a named `endpoint` if no answers are wanted. `index` and
-     * `time_ms` are 0, and the rollout's `version` is "". */
+    /* The `after` of the next query, at most 256 characters; "" on the last page. */
+    const char *next;
+    /* The number of records that the node has applied. */
+    uint64_t size;
+    /* The node's release does not support feature level 4. Such a node lists only the live
+     * version of each endpoint, and also the rollout if the query sets `endpoint` and
+     * `without_answers`. `index` and `time_ms` are 0, and the rollout's `version` is "". */
     bool partial;
 };
 
-/* A registered version that has the weights of a folder. */
+/* A registered version that has the same weights as a directory. */
 struct tally_same_weights {
-    char version[257];      /* model/<name>/version/<version>; "": there is none */
-    char differences[1024]; /* the files that differ from it, for people; "": not known */
+    /* model/<name>/version/<version>; "" if there is none. */
+    char version[257];
+    /* A human-readable list of the files that differ from that version; "" if unknown. */
+    char differences[1024];
 };
 
-/* Ask a node. A no is a result, not an error. Open the client with options.fresh to see what
- * was recorded a moment ago. A question about an endpoint at which the artifact is deployed is
- * limited to the deployed model, unless it names a model or a version.
- *   TALLY_E_NOT_FOUND  the environment, endpoint or version is not registered
- *   TALLY_E_INVALID    `question`
- *   TALLY_E_LEVEL      `base_root` or `strict` is set, and the node is too old for them or a
- *                      proof is wanted below feature level 4 */
+/* Asks a node whether an artifact may run. A no is a result, not an error. Use a `fresh` client
+ * to be sure that the answer reflects the latest events. A question about an endpoint at which
+ * the artifact is deployed is limited to the deployed model, unless it names a model or a
+ * version.
+ *
+ * Errors:
+ *   TALLY_E_NOT_FOUND  The environment, endpoint or version is not registered.
+ *   TALLY_E_INVALID    `question` is invalid.
+ *   TALLY_E_LEVEL      `base_root` or `strict` is set, and either the node is too old to
+ *                      support them or a proof is requested below feature level 4. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_answer(struct tally_client *client, const struct tally_question *question,
                     const struct tally_answer **ret_answer, struct tally_diag *diag);
 
-/* Explain the answer TALLY_E_ABSENT about a folder. This reads the folder's weights again.
- *   environment  the name of a registered one, such as that of the answer
- *   manifest     as it was read from `directory`
- * Errors: those of tally_client_answer(), TALLY_E_IO, and TALLY_E_MISMATCH (a file has changed
- * since the manifest was read). */
+/* Explains the answer TALLY_E_ABSENT by looking for a registered version with the same weights
+ * as a directory. The function reads the directory's weights again.
+ *
+ * Parameters:
+ *   environment  The name of any registered environment, such as that of the answer.
+ *   manifest     The manifest that was read from `directory`.
+ *
+ * The errors are those of tally_client_answer(), TALLY_E_IO, and TALLY_E_MISMATCH if a file has
+ * changed since the manifest was read. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_same_weights(struct tally_client *client, const char *environment,
                           const char *directory, const struct tally_manifest *manifest,
                           struct tally_same_weights *ret_same, struct tally_diag *diag);
 
-/* List a page of what is serving, and whether it may run.
- *   TALLY_E_NOT_FOUND  the environment or the endpoint is not registered
- *   TALLY_E_INVALID    `query`
- *   TALLY_E_LEVEL      the node is too old for `strict` or `next_level` */
+/* Lists one page of the artifacts that are serving, and whether each may run.
+ *
+ * Errors:
+ *   TALLY_E_NOT_FOUND  The environment or the endpoint is not registered.
+ *   TALLY_E_INVALID    `query` is invalid.
+ *   TALLY_E_LEVEL      The node is too old to support `strict` or `next_level`. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_serving(struct tally_client *client, const struct tally_serving_query *query,
                      const struct tally_serving_result **ret_result, struct tally_diag *diag);
 
-/* "live", "rollout", "observed" or "alias"; "unknown" for any other value. Thread-safe. */
+/* Returns "live", "rollout", "observed" or "alias", or "unknown" for any other value. The
+ * function is thread-safe. */
 TALLY_API const char *tally_serving_how_name(enum tally_serving_how how);
 
 #ifdef __cplusplus

@@ -1,12 +1,13 @@
-/* tally/err.h - the one list of errors of library, node and command line.
+/* tally/err.h - The error codes that the library, the node and the command line share.
  *
- * A function that can fail returns enum tally_err; results leave through ret_*
- * parameters, which are written only on TALLY_OK unless the function says
- * otherwise. The values are part of the wire protocol (Response.code) and are the
- * exit status of `tally`: a value is never given a second meaning. A wrong program
- * is not in this list: it stops at an ASSERT.
+ * A function that can fail returns an enum tally_err. It passes results through parameters
+ * named `ret_*`, which it writes only on TALLY_OK unless its description states otherwise.
+ * Programming errors have no code: they abort the process with a failed assertion.
  *
- * All functions here are thread-safe. */
+ * The values are part of the client protocol (Response.code) and are the exit statuses of
+ * `tally`, so a value never changes its meaning.
+ *
+ * All functions in this header are thread-safe. */
 #ifndef TALLY_ERR_H
 #define TALLY_ERR_H
 
@@ -16,10 +17,14 @@
 extern "C" {
 #endif
 
-#define TALLY_API       __attribute__((visibility("default")))
+/* Marks a function that the shared library exports. */
+#define TALLY_API __attribute__((visibility("default")))
+
+/* Marks a function whose result the caller must check. */
 #define TALLY_NODISCARD __attribute__((warn_unused_result))
 
-/*   name          value retry  text                                              */
+/* Calls X(name, value, retry, text) for each error code. `retry` is true if the same request
+ * may succeed later. */
 #define TALLY_ERR_TABLE(X)                                                                     \
     X(OK, 0, false, "ok")                                                                      \
     X(E_INVALID, 1, false, "invalid argument")                                                 \
@@ -53,30 +58,33 @@ extern "C" {
     X(E_IN_DOUBT, 29, false, "the approval was signed with a compromised key")                 \
     X(E_WARNING, 30, false, "approved with a warning, which a strict check refuses")
 
+/* The error codes. Each row of TALLY_ERR_TABLE defines one, with the prefix `TALLY_`. */
 enum tally_err {
 #define X(name, value, retry, text) TALLY_##name = (value),
     TALLY_ERR_TABLE(X)
 #undef X
 };
 
-/* Human detail beside a code. The caller owns it (usually on the stack); NULL is
- * accepted everywhere and means "code only". Programs never parse it. */
+/* A human-readable message that accompanies an error code. The caller owns the structure and
+ * usually keeps it on the stack. Every function accepts NULL in its place and then returns only
+ * the code. Programs must not parse the message. */
 struct tally_diag {
-    char text[240];
+    char text[240]; /* A NUL-terminated string. */
 };
 
-/* Write a printf-formatted text, cut at the size of `diag`. NULL is accepted. */
+/* Writes a printf-style message to `diag`, truncated to fit. `diag` may be NULL. */
 TALLY_API void tally_diag_set(struct tally_diag *diag, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* A static text for `err`; "unknown error" for a value that is not in the table.
- * Never NULL. */
+/* Returns a static description of `err`, or "unknown error" for a value that is not in the
+ * table. The result is never NULL. */
 TALLY_API const char *tally_err_text(enum tally_err err);
 
-/* The name without its prefix ("E_PROOF"); "E_?" for an unknown value. Never NULL. */
+/* Returns the name of `err` without its prefix, such as "E_PROOF", or "E_?" for an unknown
+ * value. The result is never NULL. */
 TALLY_API const char *tally_err_name(enum tally_err err);
 
-/* May the same request succeed later? */
+/* Returns true if a request that failed with `err` may succeed when it is repeated later. */
 TALLY_API bool tally_err_retry(enum tally_err err);
 
 #ifdef __cplusplus

@@ -1,13 +1,15 @@
-/* tally/event.h - make events, and have them signed for tally_client_append.
+/* tally/event.h - Builds events from JSON and signs them for tally_client_append().
  *
- * What it is    An event is JSON, as `tally append` takes it; `tally schema TYPE` prints the
- *               fields of a type. What the envelope leaves out is filled in.
- * Once          An event id is recorded once. So after any doubt send the same bytes again, and
- *               who may neither lose nor double an event writes them to disk before the first
- *               send. Made anew, an event has another id, unless its text names event_id and
- *               claimed_time_ms: then the bytes are the same.
- * Ownership     What is given is borrowed for the call; signers and batches are the caller's.
- * Threads       Thread-safe: no shared state. A callback runs in the thread of the call. */
+ * An event is written in the JSON form that `tally append` accepts; `tally schema TYPE` prints
+ * the fields of an event type. The library fills in the common fields that the JSON omits.
+ *
+ * The ledger records each event id once, so it is safe to send a signed batch again when its
+ * outcome is unknown. To neither lose nor duplicate an event, write the batch to disk before
+ * you first send it. Building the event a second time gives it a different id, unless its JSON
+ * sets `event_id` and `claimed_time_ms`; with both set, the encoded event is identical.
+ *
+ * Arguments are borrowed for the duration of the call. The caller owns signers and batches. The
+ * functions are thread-safe, and callbacks run in the calling thread. */
 #ifndef TALLY_EVENT_H
 #define TALLY_EVENT_H
 
@@ -19,73 +21,102 @@
 extern "C" {
 #endif
 
-/* Sign `size` bytes, fewer than 256, with Ed25519 (RFC 8032; the bytes, not a hash of them). It
- * may take its time. An error ends the call that asked, and is its result; `diag` may be NULL,
- * which tally_diag_set() accepts. */
+/* A callback that signs `message` with Ed25519 (RFC 8032). It signs the message itself, not a
+ * hash of it; `size` is less than 256. The callback may block. If it returns an error, the
+ * calling function stops and returns that error. `diag` may be NULL, which tally_diag_set()
+ * accepts. */
 typedef enum tally_err tally_sign(void *context, const uint8_t *message, size_t size,
                                   uint8_t ret_signature[64], struct tally_diag *diag);
 
-/* Who signs: made by tally_signer_open(), or by the caller for a key that lives elsewhere, in a
- * key service or in hardware. */
+/* A signing key. tally_signer_open() creates one from a key file. For a key in a key service or
+ * in hardware, the caller fills in the structure. */
 struct tally_signer {
-    const char *name;          /* the key speaks for principal/<name> */
-    const uint8_t *public_key; /* 32 bytes */
-    const char *meaning;       /* "author", "review", "approve", "responsibility", "witness",
-                                  "execute"; NULL: the usual one, see tally_batch_sign() */
+    /* The key signs for principal/<name>. */
+    const char *name;
+    /* The Ed25519 public key (32 bytes). */
+    const uint8_t *public_key;
+    /* The meaning of the signature: "author", "review", "approve", "responsibility", "witness"
+     * or "execute". NULL selects the default that tally_batch_sign() describes. */
+    const char *meaning;
+    /* The function that signs. */
     tally_sign *sign;
-    void *context; /* for `sign` */
+    /* The first argument of `sign`. */
+    void *context;
 };
 
-/* The signer with the secret key in a file that `tally keygen` wrote.
- *   TALLY_E_NOT_FOUND  no such file
- *   TALLY_E_INVALID    no regular file, or others than its owner may read it
- *   TALLY_E_MALFORMED  no such key is in it
- *   TALLY_E_IO, TALLY_E_NO_MEMORY */
+/* Creates a signer from a secret key file that `tally keygen` wrote.
+ *
+ * Errors:
+ *   TALLY_E_NOT_FOUND  The file does not exist.
+ *   TALLY_E_INVALID    It is not a regular file, or users other than its owner can read it.
+ *   TALLY_E_MALFORMED  It does not contain such a key.
+ *   TALLY_E_IO         It cannot be read.
+ *   TALLY_E_NO_MEMORY  An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_signer_open(const char *key_file,
                                                            struct tally_signer *ret_signer,
                                                            struct tally_diag *diag);
-/* Wipe its key. Zeros are accepted, and a signer that the caller made: it stays as it is. */
+
+/* Wipes and frees the key of a signer from tally_signer_open(). A zeroed signer, or one that
+ * the caller filled in, is left unchanged. */
 TALLY_API void tally_signer_close(struct tally_signer *signer);
 
+/* One event of a signed batch. */
 struct tally_batch_event {
-    uint8_t hash[32];    /* names it in other events, receipts and tally_client_get_event() */
-    const uint8_t *data; /* encoded, for tally_client_ask() */
+    /* The event hash, which identifies the event in other events, in receipts and in
+     * tally_client_get_event(). */
+    uint8_t hash[32];
+    /* The encoded event, for tally_client_ask(). */
+    const uint8_t *data;
     size_t size;
 };
 
-/* Events that were signed together: all of them are recorded, or none. */
+/* Events that were signed together. The ledger records either all of them or none. */
 struct tally_batch {
-    const uint8_t *data; /* encoded, for tally_client_append() */
+    /* The encoded batch, for tally_client_append(). */
+    const uint8_t *data;
     size_t size;
-    const struct tally_batch_event *events; /* in the order of their texts */
+    /* The events, in the order in which they were given. */
+    const struct tally_batch_event *events;
     size_t events_count;
 };
 
-/* Make events and have all signers sign them, as one batch.
- *   trust    contents of the ledger's trust file: its id goes into the events. NULL: each event
- *            names its ledger_id
- *   events   1 to 4096 JSON texts
- *   signers  1 to 8. The first is the actor and signs in the meaning that its type asks for,
- *            the others approve. An event with "actor": "" is one of the root keys: they all
- *            sign in the meaning of its type
- * Filled in when absent: schema, ledger_id, event_id, claimed_time_ms, actor and
- * required_signers. Nobody is asked to sign what a node would refuse for its form. Free the
- * result with tally_batch_free().
- *   TALLY_E_INVALID       no event or signer, or too many signers; a signer without a valid
- *                         name, a key or `sign`, or with an unknown meaning; no ledger_id
- *   TALLY_E_MALFORMED     an event or the trust file; the diag says where
- *   TALLY_E_TOO_LARGE     an event over 48 KiB, or more events than fit a block of 1 MiB
- *   TALLY_E_WRONG_LEDGER  an event names another ledger than the trust file, or the first one
- *   TALLY_E_SIGNERS       an event requires others than these signers, or other meanings than
- *                         the first event
- *   TALLY_E_SIGNATURE     what a callback gave is no signature by its key
- *   TALLY_E_IO            the operating system gives no randomness
- *   TALLY_E_NO_MEMORY, or the error of a callback */
+/* Builds events from JSON and has every signer sign them as one batch. Free the result with
+ * tally_batch_free().
+ *
+ * The function fills in `schema`, `ledger_id`, `event_id`, `claimed_time_ms`, `actor` and
+ * `required_signers` if they are absent. It checks the form of the events, as a node would,
+ * before it calls any signer.
+ *
+ * Parameters:
+ *   trust    The contents of the ledger's trust file, which supplies the ledger id. If it is
+ *            NULL, each event must set `ledger_id`.
+ *   events   1 to 4096 JSON texts.
+ *   signers  1 to 8 signers. The first is the actor, and by default signs with the meaning that
+ *            the event type requires; the others sign with the meaning "approve". An event
+ *            whose `actor` is "" is an event of the root keys, which all sign with the meaning
+ *            of the event type.
+ *
+ * A signer's callback can return any error. The other errors are:
+ *   TALLY_E_INVALID       There is no event, no signer or no ledger id; there are too many
+ *                         signers; or a signer lacks a valid name, a key or `sign`, or has an
+ *                         unknown meaning.
+ *   TALLY_E_MALFORMED     An event or the trust file is malformed; `diag` gives the position.
+ *   TALLY_E_TOO_LARGE     An event exceeds 48 KiB, or the events do not fit into a block of 1
+ *                         MiB.
+ *   TALLY_E_WRONG_LEDGER  An event names a different ledger than the trust file or the first
+ *                         event.
+ *   TALLY_E_SIGNERS       An event requires different signers, or different meanings than the
+ *                         first event.
+ *   TALLY_E_SIGNATURE     A callback returned a signature that does not verify with its key.
+ *   TALLY_E_IO            The operating system did not provide random bytes.
+ *   TALLY_E_NO_MEMORY     An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_batch_sign(const void *trust, size_t trust_size, const char *const *events,
                  size_t events_count, const struct tally_signer *signers, size_t signers_count,
                  struct tally_batch **ret_batch, struct tally_diag *diag);
-TALLY_API void tally_batch_free(struct tally_batch *batch); /* NULL is accepted */
+
+/* Frees a batch. NULL is accepted. */
+TALLY_API void tally_batch_free(struct tally_batch *batch);
 
 #ifdef __cplusplus
 }

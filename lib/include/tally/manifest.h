@@ -1,17 +1,17 @@
-/* tally/manifest.h - the identity of a directory of files: its manifest root.
+/* tally/manifest.h - Computes the manifest root, the hash that identifies a directory of files.
  *
- * Every regular file below the directory counts, with its path, size and SHA-256; the root of
- * the RFC 6962 tree over them, in raw byte order of the paths, names exactly these files.
- * docs/formats.md, "Manifest root". A symbolic link to a regular file counts as that file; any
- * other link, device or socket is refused. `.git`, `.gitattributes` and `*.tlog-proof` at the
- * top never count.
+ * A manifest lists the path, size and SHA-256 of every regular file below a directory, sorted
+ * by the raw bytes of the paths. The manifest root is the root of the RFC 6962 Merkle tree over
+ * this list (docs/formats.md). A symbolic link to a regular file counts as that file; any other
+ * link, a device or a socket is refused. At the top level, `.git`, `.gitattributes` and
+ * `*.tlog-proof` are always ignored.
  *
- * `tally` records a model without what programs leave beside it, such as `.DS_Store` or
- * `.cache/huggingface` (docs/artifacts.md); its first release counted all that. So compare a
- * recorded root with that of tally_manifest_read_model(), then with that of
- * tally_manifest_read().
+ * When `tally` registers a model, it also ignores files that other programs leave behind, such
+ * as `.DS_Store` and `.cache/huggingface` (docs/artifacts.md). Roots that the first release
+ * recorded include these files. To check a directory against a recorded root, try
+ * tally_manifest_read_model() first and then tally_manifest_read().
  *
- * Thread-safe: no shared state. */
+ * The functions are thread-safe. */
 #ifndef TALLY_MANIFEST_H
 #define TALLY_MANIFEST_H
 
@@ -24,48 +24,64 @@
 extern "C" {
 #endif
 
+/* One file of a manifest. */
 struct tally_manifest_file {
-    const char *path; /* relative, with '/', valid UTF-8 */
-    uint64_t size;    /* bytes */
-    struct tally_hash digest;
+    const char *path;         /* The relative path, in valid UTF-8 with '/' as the separator. */
+    uint64_t size;            /* The size in bytes. */
+    struct tally_hash digest; /* The SHA-256 of the contents. */
 };
 
+/* The files of a directory, and their manifest root. */
 struct tally_manifest {
-    struct tally_hash root;
-    uint64_t size; /* bytes of all files */
-    size_t files_count, ignored_count;
-    const struct tally_manifest_file *files; /* in the order of the tree */
-    const char *const *ignored;              /* paths that were left out */
-    void *memory;                            /* of the library */
+    struct tally_hash root;                  /* The manifest root. */
+    uint64_t size;                           /* The total size of the files in bytes. */
+    size_t files_count, ignored_count;       /* The lengths of `files` and `ignored`. */
+    const struct tally_manifest_file *files; /* The files, in the order of the tree's leaves. */
+    const char *const *ignored;              /* The paths that were left out. */
+    void *memory;                            /* Private to the library. */
 };
 
-/* Called by the thread that waits for the manifest; `done` of `total` bytes are hashed. May be
- * NULL. */
+/* A callback that reports that `done` of `total` bytes have been hashed. It runs in the calling
+ * thread. Every function accepts NULL in its place. */
 typedef void tally_manifest_progress(void *context, uint64_t done, uint64_t total);
 
-/* Read the files below `directory`, several at a time, and compute the manifest. Free it with
- * tally_manifest_free(). TALLY_E_NOT_FOUND  no such directory, or no file in it TALLY_E_INVALID
- * a link to something else than a regular file, a special file, a path that is not UTF-8 or
- * differs from another one only in ASCII case, or more than ten million files TALLY_E_IO the
- * operating system refused; the diag names the file TALLY_E_MISMATCH   a file changed while it
- * was read TALLY_E_NO_MEMORY */
+/* Hashes the files below `directory`, several at a time, and computes their manifest. Free the
+ * result with tally_manifest_free().
+ *
+ * Errors:
+ *   TALLY_E_NOT_FOUND  The directory does not exist or contains no files.
+ *   TALLY_E_INVALID    It contains a link to something other than a regular file, a special
+ *                      file, a path that is not UTF-8, two paths that differ only in ASCII
+ *                      case, or more than ten million files.
+ *   TALLY_E_IO         A file cannot be read; `diag` names it.
+ *   TALLY_E_MISMATCH   A file changed while it was being read.
+ *   TALLY_E_NO_MEMORY  An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_manifest_read(const char *directory, tally_manifest_progress *progress, void *context,
                     struct tally_manifest *ret_manifest, struct tally_diag *diag);
-/* The same, without leftovers of other programs; what was left out is in `ignored`. */
+
+/* Works like tally_manifest_read(), but also ignores files that other programs leave behind. It
+ * lists them in `ignored`. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_read_model(
     const char *directory, tally_manifest_progress *progress, void *context,
     struct tally_manifest *ret_manifest, struct tally_diag *diag);
-/* Copy exactly these files out of the directory that they were read from, each hashed again on
- * its way: so nobody can change them between a check and their use.
- *   to  a directory that is made, or has no files; these very files may be in it already
- *   TALLY_E_MISMATCH  a file is not what it was, and `to` is empty again
- *   TALLY_E_CONFLICT  other files are in `to`
- *   TALLY_E_IO, TALLY_E_NO_MEMORY */
+
+/* Copies exactly the files of `manifest` from `directory` to the directory `to`, and hashes
+ * each file again while copying it. A private copy prevents the files from being changed
+ * between a check and their use. `to` is created if necessary. If it exists, it must contain
+ * either no files or exactly these files.
+ *
+ * Errors:
+ *   TALLY_E_MISMATCH   A file has changed since the manifest was read. `to` is left empty.
+ *   TALLY_E_CONFLICT   `to` contains other files.
+ *   TALLY_E_IO         A file cannot be read or written.
+ *   TALLY_E_NO_MEMORY  An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_copy(
     const struct tally_manifest *manifest, const char *directory, const char *to,
     tally_manifest_progress *progress, void *context, struct tally_diag *diag);
-TALLY_API void tally_manifest_free(struct tally_manifest *manifest); /* NULL is accepted */
+
+/* Frees the contents of a manifest. NULL is accepted. */
+TALLY_API void tally_manifest_free(struct tally_manifest *manifest);
 
 #ifdef __cplusplus
 }

@@ -1,13 +1,14 @@
-/* tally/receipt.h - check a receipt, offline.
+/* tally/receipt.h - Verifies receipts offline.
  *
- * A receipt is a proof file (.tlog-proof): one record of a ledger, its path in the tree, and
- * the checkpoint that its members cosigned. A trust file (.trust) says whose checkpoints to
- * believe.
+ * A receipt is a .tlog-proof file. It contains one record of a ledger, the record's Merkle
+ * inclusion proof, and a checkpoint that the ledger's members cosigned. A trust file (.trust)
+ * lists the keys that must have signed the checkpoint.
  *
- * Inclusion is not approval: a denied attempt is recorded, and has a receipt too. So the
- * verdict is an output that nobody can leave out.
+ * A valid receipt does not mean that the event was allowed: a denied event is also recorded and
+ * has a receipt. For this reason the verdict is a mandatory output.
  *
- * No network, no files, no clock; safe on hostile input. Thread-safe. */
+ * The functions do not use the network, files or the clock. They are thread-safe, and safe on
+ * untrusted input. */
 #ifndef TALLY_RECEIPT_H
 #define TALLY_RECEIPT_H
 
@@ -20,82 +21,118 @@
 extern "C" {
 #endif
 
-/* What the ledger decided about the record. */
+/* The ledger's decision about a record. */
 enum tally_verdict {
-    TALLY_VERDICT_NONE = 0,    /* nothing is proven, or it is a record of the ledger itself */
-    TALLY_VERDICT_ALLOWED = 1, /* an event, allowed by the rules */
-    TALLY_VERDICT_DENIED = 2,  /* an event, denied: it changed nothing */
-    TALLY_VERDICT_VOID = 3,    /* committed, and failed verification: it changed nothing */
+    /* Nothing was proven, or the record is one of the ledger's own and not an event. */
+    TALLY_VERDICT_NONE = 0,
+    /* The rules allowed the event. */
+    TALLY_VERDICT_ALLOWED = 1,
+    /* The rules denied the event, and it changed nothing. */
+    TALLY_VERDICT_DENIED = 2,
+    /* The entry was committed but failed verification, and it changed nothing. */
+    TALLY_VERDICT_VOID = 3,
 };
 
+/* A key that signed the event. */
 struct tally_receipt_signer {
-    uint8_t key_id[32];
-    uint8_t public_key[32];
-    const char *meaning; /* "author", "approve", ... */
+    uint8_t key_id[32];     /* The id of the key. */
+    uint8_t public_key[32]; /* The Ed25519 public key. */
+    const char *meaning;    /* The meaning of the signature, such as "author" or "approve". */
 };
 
+/* A cosigner of the checkpoint. */
 struct tally_receipt_cosigner {
-    const char *name; /* as the trust file calls it */
-    uint64_t time_s;  /* when it cosigned, by its own clock: seconds since 1970 */
+    const char *name; /* The cosigner's name in the trust file. */
+    uint64_t time_s;  /* When it cosigned, by its own clock, in seconds since 1970. */
 };
 
-/* What was proven. Texts are never NULL. */
+/* The facts that a receipt proves. Strings are never NULL. The fields from `type` on describe
+ * an event; for other records they are "" or zero. */
 struct tally_receipt {
+    /* The id of the ledger. */
     uint8_t ledger_id[32];
-    const char *origin; /* of the ledger's checkpoints */
-    uint64_t size;      /* records under the checkpoint */
-    uint8_t root[32];   /* of their tree */
+    /* The origin line of the ledger's checkpoints. */
+    const char *origin;
+    /* The number of records that the checkpoint covers. */
+    uint64_t size;
+    /* The root hash of the Merkle tree of those records. */
+    uint8_t root[32];
+    /* The cosigners of the checkpoint. */
     const struct tally_receipt_cosigner *cosigners;
     size_t cosigners_count;
-    uint32_t tolerated; /* so many stolen node keys cannot forge what the trust file believes */
-    uint64_t expires_s; /* of the trust file, seconds since 1970; 0: never */
-
-    const uint8_t *record; /* the leaf */
+    /* The number of compromised node keys that the trust file's quorum tolerates. An attacker
+     * with this many keys cannot forge a checkpoint that it accepts. */
+    uint32_t tolerated;
+    /* When the trust file expires, in seconds since 1970; 0 if it never does. */
+    uint64_t expires_s;
+    /* The encoded record, which is a leaf of the Merkle tree. */
+    const uint8_t *record;
     size_t record_size;
-    const char *kind; /* "event", "state", "config", "term", "tick" or "void" */
-    uint64_t index;   /* of the record */
-    uint64_t time_ms; /* of the record, ledger time: milliseconds since 1970 */
-
+    /* The kind of record: "event", "state", "config", "term", "tick" or "void". */
+    const char *kind;
+    /* The index of the record. */
+    uint64_t index;
+    /* The ledger time of the record, in milliseconds since 1970. */
+    uint64_t time_ms;
+    /* The ledger's decision. */
     enum tally_verdict verdict;
-    /* Of an event; "" and zeros otherwise. */
-    const char *type; /* "version.registered"; "" for a denied event that was cut */
+    /* The event type, such as "version.registered"; "" for a denied event that was recorded
+     * without its payload. */
+    const char *type;
+    /* The subject of the event, the principal that acted, and the principal for which it
+     * acted. */
     const char *subject, *actor, *on_behalf_of;
+    /* The hash of the event. */
     uint8_t event_hash[32];
-    uint64_t claimed_time_ms; /* by the signer's clock: proves nothing */
+    /* The time by the signer's clock, which the ledger does not vouch for. */
+    uint64_t claimed_time_ms;
+    /* The keys that signed the event. */
     const struct tally_receipt_signer *signers;
     size_t signers_count;
-    const uint16_t *failed_rules; /* why it was denied, ascending */
+    /* The numbers of the rules that denied the event, ascending; see tally_rule(). */
+    const uint16_t *failed_rules;
     size_t failed_rules_count;
-    uint64_t policy_version; /* that decided; 0: the built-in rule */
+    /* The version of the policy that decided, or 0 for the built-in rule. */
+    uint64_t policy_version;
+    /* The event has an artifact with the role "adapter". */
     bool has_manifest_root;
-    uint8_t manifest_root[32]; /* of the artifact with the role "adapter" */
+    /* The manifest root of that artifact. */
+    uint8_t manifest_root[32];
 };
 
-/* Check a proof file against a trust file, in this order: both are readable; the checkpoint is
- * signed and cosigned by enough; the record is in its tree at this index; it belongs to this
- * ledger; its signatures are good; it speaks of these bytes.
- *   trust, proof   contents of the two files
- *   manifest_root  32 bytes that the record's adapter must have; NULL: not compared
- *   ret_verdict    mandatory. Set in every case: TALLY_VERDICT_NONE unless the result is
- *                  TALLY_OK or TALLY_E_MISMATCH
- *   ret_receipt    the details, on TALLY_OK and TALLY_E_MISMATCH; free them with
- *                  tally_receipt_free(). NULL: not wanted
+/* Verifies a receipt against a trust file. TALLY_OK means that the record is proven; the caller
+ * must still check `*ret_verdict`.
  *
- *   TALLY_OK              proven; now look at *ret_verdict
- *   TALLY_E_MALFORMED     a file or the record in it does not decode, or is over a limit
- *   TALLY_E_SIGNATURE     of the checkpoint or of the event
- *   TALLY_E_QUORUM        too few cosignatures for the trust file
- *   TALLY_E_SPLIT_VIEW    not the tree of the checkpoint that the trust file remembers
- *   TALLY_E_PROOF         the record is not in the tree at this index
- *   TALLY_E_WRONG_LEDGER  made for another ledger
- *   TALLY_E_MISMATCH      proven, and about other bytes
- *   TALLY_E_NO_MEMORY */
+ * The function checks, in this order, that both files can be parsed, that the checkpoint has
+ * its signature and enough cosignatures, that the record is in the checkpoint's tree at its
+ * index, that the record belongs to this ledger, that the event's signatures are valid, and
+ * that the record is about the expected artifact.
+ *
+ * Parameters:
+ *   trust          The contents of the trust file.
+ *   proof          The contents of the receipt.
+ *   manifest_root  The manifest root (32 bytes) that the record's adapter must have, or NULL to
+ *                  skip this comparison.
+ *   ret_verdict    Receives the verdict, and must not be NULL. It is always written, and is
+ *                  TALLY_VERDICT_NONE unless the result is TALLY_OK or TALLY_E_MISMATCH.
+ *   ret_receipt    Receives the details on TALLY_OK and on TALLY_E_MISMATCH; free them with
+ *                  tally_receipt_free(). It may be NULL.
+ *
+ * Errors:
+ *   TALLY_E_MALFORMED     A file or the record cannot be decoded, or exceeds a limit.
+ *   TALLY_E_SIGNATURE     A signature of the checkpoint or of the event is invalid.
+ *   TALLY_E_QUORUM        The checkpoint has fewer cosignatures than the trust file requires.
+ *   TALLY_E_SPLIT_VIEW    The checkpoint contradicts the one that is stored in the trust file.
+ *   TALLY_E_PROOF         The record is not in the tree at its index.
+ *   TALLY_E_WRONG_LEDGER  The receipt belongs to a different ledger.
+ *   TALLY_E_MISMATCH      The record is proven, but it is about a different artifact.
+ *   TALLY_E_NO_MEMORY     An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_receipt_verify(const void *trust, size_t trust_size, const void *proof, size_t proof_size,
                      const uint8_t *manifest_root, enum tally_verdict *ret_verdict,
                      struct tally_receipt **ret_receipt, struct tally_diag *diag);
 
-/* NULL is accepted. */
+/* Frees a receipt. NULL is accepted. */
 TALLY_API void tally_receipt_free(struct tally_receipt *receipt);
 
 #ifdef __cplusplus

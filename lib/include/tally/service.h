@@ -1,16 +1,21 @@
-/* tally/service.h - record events from a program that runs for long: registries, trainers.
+/* tally/service.h - Records events from a long-running program, such as a registry or a
+ * trainer.
  *
- * What it is    One handle for all threads. Events of many threads go out together, signed
- *               once; while the ledger is busy or away they wait, and are sent again until it
- *               is known what became of them.
- * Trust         A receipt is verified against the trust file before anybody sees it. A ledger
- *               that lost records or shows two faces is refused, and nothing is taken any more.
- * Outbox        A file for those who must not lose an event: what was taken is on disk before
- *               the call returns, and is sent in this order, by the next process if this one
- *               ends. `tally outbox FILE` reads it.
- * Forks         The handle stays with the process that opened it: in a child every call fails
- *               with TALLY_E_INVALID, at once. Open it after the fork.
- * Threads       Thread-safe, but for open and close. */
+ * All threads share one service. It combines their events into batches and signs each batch
+ * once. While the ledger is busy or unreachable, the service queues the events and retries
+ * until their outcome is known.
+ *
+ * The service verifies every receipt against the trust file before it passes the receipt on. If
+ * the ledger has lost records or presents two conflicting histories, the service stops
+ * accepting events.
+ *
+ * An optional outbox file makes the queue durable. An accepted event is on disk before the call
+ * returns, and events are sent in the order of the file. If the process exits, the next process
+ * that opens the outbox sends the rest. `tally outbox FILE` lists the contents.
+ *
+ * A service belongs to the process that opened it. In a forked child, calls fail immediately
+ * with TALLY_E_INVALID, so open the service after the fork. All functions are thread-safe
+ * except tally_service_open() and tally_service_close(). */
 #ifndef TALLY_SERVICE_H
 #define TALLY_SERVICE_H
 
@@ -25,95 +30,144 @@
 extern "C" {
 #endif
 
+/* An opaque handle, created by tally_service_open(). */
 struct tally_service;
 
-/* What became of an event. It belongs to the service, and lives as long as the call of
- * tally_done, or until tally_recorded_free(). */
+/* The outcome of an event. In a tally_done callback, it is valid until the callback returns. As
+ * a result of tally_service_record(), it is valid until tally_recorded_free(). */
 struct tally_recorded {
-    enum tally_err err; /* TALLY_OK: recorded and allowed; TALLY_E_DENIED: recorded and denied;
-                           TALLY_E_TIMEOUT: unknown; others: it will not be recorded */
-    const char *why;    /* of an err, for people; "" */
+    /* TALLY_OK if the event was recorded and allowed, TALLY_E_DENIED if it was recorded and
+     * denied, and TALLY_E_TIMEOUT if the outcome is unknown. TALLY_E_SPLIT_VIEW means that the
+     * service has stopped trusting the ledger. After any other error, the event will not be
+     * recorded. */
+    enum tally_err err;
+    /* A human-readable description of `err`; "" for TALLY_OK. */
+    const char *why;
+    /* The hash of the event. */
     uint8_t event_hash[32];
-    uint64_t index;               /* of its record */
-    uint64_t time_ms;             /* of its record */
-    const uint16_t *failed_rules; /* of a denial, ascending */
+    /* The index of the event's record. */
+    uint64_t index;
+    /* The time of the event's record, in milliseconds since 1970. */
+    uint64_t time_ms;
+    /* The numbers of the rules that denied the event, ascending; see tally_rule(). */
+    const uint16_t *failed_rules;
     size_t failed_rules_count;
-    struct tally_bytes receipt; /* a tlog-proof file, verified: for tally_receipt_verify() */
+    /* The verified receipt (a .tlog-proof file), which tally_receipt_verify() accepts. */
+    struct tally_bytes receipt;
 };
 
-/* Called once for each event, in a thread of the service, which waits for it: be quick, and
- * call nothing of this service but tally_service_post(). */
+/* A callback that receives the outcome of an event, once for each event. It runs in one of the
+ * service's threads and blocks that thread, so it should return quickly. It must not call any
+ * function on this service except tally_service_post(). */
 typedef void tally_done(void *context, const struct tally_recorded *recorded);
 
+/* The options of tally_service_open(). */
 struct tally_service_options {
-    const char *urls;    /* of nodes, and ... */
-    const char *ca_file; /* ... their certificates: as in struct tally_client_options */
-    const void *trust;   /* contents of the trust file; `trust_size` bytes */
+    /* The URLs of the nodes, as in struct tally_client_options. */
+    const char *urls;
+    /* The certificates of the nodes, as in struct tally_client_options. */
+    const char *ca_file;
+    /* The contents of the trust file. */
+    const void *trust;
     size_t trust_size;
-    const struct tally_signer *signers; /* who sign every event, 1 to 8, in use until close;
-                                           none: only batches can be posted */
+    /* The 1 to 8 signers of every event. Their keys must stay valid until the service is
+     * closed. Without signers, only tally_service_post_batch() can submit events. */
+    const struct tally_signer *signers;
     size_t signers_count;
-    const char *outbox;  /* file, made when absent; NULL: none */
-    uint64_t outbox_max; /* its size at most; 0: 64 MiB */
-    uint32_t events_max; /* that wait without an outbox; 0: 16384 */
-    uint32_t timeout_ms; /* without an outbox an event is given up after so long, and
-                            tally_service_record() always waits so long; 0: 30000 */
-    /* What becomes of events that an earlier process left in the outbox; NULL: nobody asks. */
+    /* The path of the outbox file, which is created if necessary; or NULL for no outbox. */
+    const char *outbox;
+    /* The maximum size of the outbox in bytes. 0 selects the default, 64 MiB. */
+    uint64_t outbox_max;
+    /* The maximum number of queued events without an outbox. 0 selects the default, 16384. */
+    uint32_t events_max;
+    /* How long tally_service_record() waits. Without an outbox, the service also stops retrying
+     * an event after this time. 0 selects the default, 30000. */
+    uint32_t timeout_ms;
+    /* Receives the outcomes of events that an earlier process left in the outbox; may be
+     * NULL. */
     tally_done *left_over;
+    /* The first argument of `left_over`. */
     void *left_over_context;
 };
 
+/* The state of a service's queue. */
 struct tally_service_status {
-    uint64_t waiting;      /* events that were taken, and whose receipt is not there */
-    uint64_t oldest_ms;    /* for so long the oldest of them has waited */
-    uint64_t outbox_bytes; /* that they take in the outbox */
-    uint64_t recorded;     /* with a receipt, since the handle was opened */
-    char trouble[240];     /* why nothing moves; "": it does */
+    uint64_t waiting;      /* The number of accepted events that have no receipt yet. */
+    uint64_t oldest_ms;    /* How long the oldest of these events has been waiting. */
+    uint64_t outbox_bytes; /* The space that these events occupy in the outbox. */
+    uint64_t recorded;     /* The number of receipts since the service was opened. */
+    char trouble[240];     /* Why the queue is stalled; "" if it is not. */
 };
 
-/* Errors: TALLY_E_INVALID (an option), TALLY_E_MALFORMED (trust file; outbox), TALLY_E_BUSY
- * (another process has the outbox), TALLY_E_WRONG_LEDGER (the outbox is for another ledger),
- * TALLY_E_IO, TALLY_E_NO_MEMORY. No node needs to be up. */
+/* Opens a service. No node needs to be running.
+ *
+ * Errors:
+ *   TALLY_E_INVALID       An option is invalid.
+ *   TALLY_E_MALFORMED     The trust file or the outbox is malformed.
+ *   TALLY_E_CORRUPT       The outbox is damaged.
+ *   TALLY_E_BUSY          Another process is using the outbox.
+ *   TALLY_E_WRONG_LEDGER  The outbox belongs to a different ledger.
+ *   TALLY_E_IO            A file cannot be read or written.
+ *   TALLY_E_NO_MEMORY     An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_service_open(const struct tally_service_options *options,
                    struct tally_service **ret_service, struct tally_diag *diag);
-/* Events without an outbox are waited for, timeout_ms at most; the others stay in it. NULL is
- * accepted. */
+
+/* Closes a service. Without an outbox, it first waits up to `timeout_ms` for the queued events.
+ * With an outbox, they stay in the file. NULL is accepted. */
 TALLY_API void tally_service_close(struct tally_service *service);
 
-/* Take an event: JSON as for tally_batch_sign(). When this returns, it is in the outbox, if
- * there is one. `done` may be NULL.
- *   ret_event_hash  names it; may be NULL
- *   TALLY_E_MALFORMED, TALLY_E_TOO_LARGE, TALLY_E_WRONG_LEDGER, TALLY_E_SIGNERS  as there
- *   TALLY_E_BUSY  outbox or memory are full: try again
- *   TALLY_E_SPLIT_VIEW  the ledger was refused
- *   TALLY_E_INVALID (a forked process), TALLY_E_IO (the outbox), TALLY_E_NO_MEMORY
- * After an error `done` is not called. */
+/* Queues an event without waiting for the ledger. If the service has an outbox, the event is on
+ * disk when the function returns.
+ *
+ * Parameters:
+ *   event           The event as JSON, as for tally_batch_sign().
+ *   done            Receives the outcome, and may be NULL. It is not called if this function
+ *                   fails.
+ *   ret_event_hash  Receives the hash of the event, and may be NULL.
+ *
+ * The function returns TALLY_E_MALFORMED, TALLY_E_TOO_LARGE, TALLY_E_WRONG_LEDGER and
+ * TALLY_E_SIGNERS as tally_batch_sign() does. The other errors are:
+ *   TALLY_E_BUSY        The outbox or the queue is full; try again later.
+ *   TALLY_E_SPLIT_VIEW  The service has stopped trusting the ledger.
+ *   TALLY_E_INVALID     The process was forked after the service was opened.
+ *   TALLY_E_IO          The outbox cannot be written.
+ *   TALLY_E_NO_MEMORY   An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_service_post(struct tally_service *service,
                                                             const char *event, tally_done *done,
                                                             void *context,
                                                             uint8_t ret_event_hash[32],
                                                             struct tally_diag *diag);
-/* The same of a batch that others signed, too: tally_batch_sign(). `done` is called for each of
- * its events. */
+
+/* Works like tally_service_post() for a batch from tally_batch_sign(), which can have other
+ * signers than the service. `done` is called for each event of the batch. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_service_post_batch(struct tally_service *service, const struct tally_batch *batch,
                          tally_done *done, void *context, struct tally_diag *diag);
-/* Take an event and wait for its receipt. Where there is no room it waits for that, too. The
- * result has the error that the call returns; after TALLY_E_TIMEOUT an event in the outbox is
- * still sent. */
+
+/* Queues an event and waits for its receipt. If the queue is full, the function first waits for
+ * space.
+ *
+ * Whenever the event has an outcome, including a denial, the function writes `*ret_recorded`
+ * and returns its `err`. Otherwise it leaves the pointer unchanged or NULL, so initialise the
+ * pointer to NULL. After TALLY_E_TIMEOUT, an event in the outbox is still sent. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_service_record(struct tally_service *service, const char *event,
                      const struct tally_recorded **ret_recorded, struct tally_diag *diag);
-TALLY_API void
-tally_recorded_free(const struct tally_recorded *recorded); /* NULL is accepted */
-/* Take an event back that was not sent yet: true, and its `done` is not called. What is in an
- * outbox stays in it. */
+
+/* Frees a result of tally_service_record(). NULL is accepted. */
+TALLY_API void tally_recorded_free(const struct tally_recorded *recorded);
+
+/* Cancels an event that has not been sent yet. Returns true if it was cancelled; its callback
+ * is then not called. An event in an outbox cannot be cancelled. */
 TALLY_API bool tally_service_cancel(struct tally_service *service,
                                     const uint8_t event_hash[32]);
 
-/* Wait until nothing waits for a receipt, or for so long. TALLY_E_TIMEOUT: something does. */
+/* Waits up to `timeout_ms` until every accepted event has an outcome. Returns TALLY_E_TIMEOUT
+ * if some are still waiting. */
 TALLY_API enum tally_err tally_service_wait(struct tally_service *service, uint32_t timeout_ms);
+
+/* Reports the state of the service's queue. */
 TALLY_API void tally_service_status(struct tally_service *service,
                                     struct tally_service_status *ret_status);
 

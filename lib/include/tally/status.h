@@ -1,13 +1,15 @@
-/* tally/status.h - may these bytes run here, as of a moment ago? Answered offline.
+/* tally/status.h - Verifies status proofs, which show offline whether an artifact may run.
  *
- * A receipt shows that something was recorded, not that nothing came after it. A status proof
- * shows the present: what a ledger's state had to say of some bytes in an environment when its
- * members cosigned a checkpoint. tally_client_check() gives one when its query asks for it.
- * Here the question is answered anew, by the function that decides about deployments, from the
- * proven entries alone: no node's word counts.
+ * A receipt proves that an event was recorded, but not that no later event reversed it. A
+ * status proof contains the ledger's state for one artifact and one environment, as of a
+ * checkpoint that the members cosigned. tally_client_check() returns one if its query sets
+ * `proof`. The verifier computes the answer from the proven state entries alone, with the same
+ * function that decides deployments, so it does not rely on an unverified response.
  *
- * A proof grows old: compare `time_ms` with the clock. The functions use no network and no
- * files, and only tally_status_verify() reads the clock. Safe on hostile input. Thread-safe. */
+ * A status proof goes out of date: the caller must compare its `time_ms` with the current time.
+ *
+ * The functions do not use the network or files, and only tally_status_verify() reads the
+ * clock. They are thread-safe, and safe on untrusted input. */
 #ifndef TALLY_STATUS_H
 #define TALLY_STATUS_H
 
@@ -22,60 +24,78 @@
 extern "C" {
 #endif
 
-/* What was proven. Texts are never NULL. */
+/* The facts that a status proof proves. Strings are never NULL. */
 struct tally_status {
-    struct tally_check_result answer; /* its `proof` is empty */
-    uint64_t time_ms;                 /* the answer is as of then: ledger time, ms since 1970 */
-    uint64_t config_version;          /* who the members were then */
-    uint64_t policy_version;          /* of the policy in force then; 0: none was */
+    /* Whether the artifact may run. Its `proof` field is empty. */
+    struct tally_check_result answer;
+    /* The ledger time as of which the answer holds, in milliseconds since 1970. */
+    uint64_t time_ms;
+    /* The version of the cluster's membership configuration at that time. */
+    uint64_t config_version;
+    /* The version of the policy in force at that time, or 0 if there was none. */
+    uint64_t policy_version;
+    /* The digest of that policy. */
     uint8_t policy_digest[32];
-    const struct tally_receipt *receipt; /* the checkpoint: size, root, cosigners */
-    const struct tally_answer *details;  /* `answer` with its reason, inputs and warnings */
+    /* The checkpoint's size, root hash and cosigners. */
+    const struct tally_receipt *receipt;
+    /* `answer` together with its reason, inputs and warnings. */
+    const struct tally_answer *details;
 };
 
-/* Answer a question by a status proof.
- *   trust, proof  contents of the two files
- *   query         with manifest_root and environment; an endpoint has to be named by its
- *                 environment. A proof answers what it was made for: the same bytes,
- *                 environment, model and version
+/* Verifies a status proof and answers a query from it. TALLY_OK means that the proof is valid;
+ * the caller must still check `(*ret_status)->answer.answer`. Free the result with
+ * tally_status_free().
  *
- *   TALLY_OK              proven; now look at (*ret_status)->answer.answer
- *   TALLY_E_MISMATCH      good, and made for another question
- *   TALLY_E_PROOF         a receipt, which shows the past; or its entries are not those that
- *                         the ledger had
- *   TALLY_E_STALE         the members changed since the trust file was made: bring it to
- *                         today with 'tally trust update'; or it had expired by `time_ms`;
- *                         or the answer was a yes that has ended by this machine's clock
- *   TALLY_E_INVALID       `query`
- *   others                as tally_receipt_verify() */
+ * Parameters:
+ *   trust  The contents of the trust file.
+ *   proof  The contents of the status proof.
+ *   query  Must set `manifest_root` and `environment`; for an endpoint, give its environment.
+ *          The artifact, environment, model and version must be those for which the proof was
+ *          made.
+ *
+ * The errors are those of tally_receipt_verify(), and these:
+ *   TALLY_E_MISMATCH  The proof is valid, but it was made for a different query.
+ *   TALLY_E_PROOF     The file is a receipt and not a status proof, or its entries do not match
+ *                     the ledger's state.
+ *   TALLY_E_STALE     The membership has changed since the trust file was made (run `tally
+ *                     trust update`), the trust file had expired by `time_ms`, or the answer is
+ *                     a yes that has expired by this machine's clock.
+ *   TALLY_E_INVALID   `query` is invalid. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_status_verify(const void *trust, size_t trust_size, const void *proof, size_t proof_size,
                     const struct tally_check_query *query, struct tally_status **ret_status,
                     struct tally_diag *diag);
 
-/* The same for a complete question, at a given time. Every proof of feature level 4 answers any
- * choice of `base_root` and `strict`.
- *   now_ms         milliseconds since 1970. It only decides whether a yes has ended; the answer
- *                  is that of (*ret_status)->time_ms
- *   TALLY_E_LEVEL  `base_root` or `strict` is set, and the proof is of feature level 3 */
+/* Works like tally_status_verify(), but accepts a struct tally_question and the current time. A
+ * proof of feature level 4 can answer any choice of `base_root` and `strict`. If either is set
+ * and the proof is of feature level 3, the function returns TALLY_E_LEVEL.
+ *
+ * `now_ms` is in milliseconds since 1970. It only decides whether a yes has expired; the answer
+ * itself is as of `(*ret_status)->time_ms`. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_status_verify_at(
     const void *trust, size_t trust_size, const void *proof, size_t proof_size,
     const struct tally_question *question, uint64_t now_ms, struct tally_status **ret_status,
     struct tally_diag *diag);
 
-/* NULL is accepted. */
+/* Frees a status. NULL is accepted. */
 TALLY_API void tally_status_free(struct tally_status *status);
 
-/* All records about one subject. A log that somebody gives may lack some: add them up in their
- * order, from the first, and compare. */
+/* A count and a hash chain of all records about one subject, which show whether a list of these
+ * records is complete. Start with a zeroed structure, pass each record in order to
+ * tally_story_add(), and compare the result with that of tally_story_verify(). */
 struct tally_story {
-    uint64_t records;  /* events that name exactly this subject, denied ones too */
-    uint8_t chain[32]; /* zeros at first; then SHA-256(chain before || leaf hash) */
+    /* The number of events about exactly this subject, including denied ones. */
+    uint64_t records;
+    /* Initially zeros; after each record, SHA-256(previous chain || leaf hash). */
+    uint8_t chain[32];
 };
-/* One more record: its bytes, as tally_client_log() gives them. */
+
+/* Adds one encoded record, as tally_client_log() returns it, to the count and the chain. */
 TALLY_API void tally_story_add(struct tally_story *story, const uint8_t *record, size_t size);
-/* What a proof of tally_client_subject_proof() says of this subject, as of *ret_time_ms (ledger
- * time; NULL: not wanted). Errors: as tally_status_verify(). */
+
+/* Verifies a proof from tally_client_subject_proof() and returns the subject's count and chain.
+ * `ret_time_ms` receives the ledger time as of which they hold, and may be NULL. The errors are
+ * those of tally_status_verify(). */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_story_verify(const void *trust, size_t trust_size, const void *proof, size_t proof_size,
                    const char *subject, struct tally_story *ret_story, uint64_t *ret_time_ms,

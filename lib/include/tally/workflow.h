@@ -1,14 +1,15 @@
-/* tally/workflow.h - the events that the commands of `tally` record, made for a program.
+/* tally/workflow.h - Builds the events that the commands of `tally` record.
  *
- * What it is    `tally register`, `evaluate`, `request`, `approve`, `promote`, `deploy start`
- *               and the others know what belongs into an event, and ask the ledger for the
- *               rest. This is the same code with the same options: 'tally help COMMAND' lists
- *               them. Those that say who signs, and where it is sent and kept, are no options
- *               here.
- * Then          Give the result to tally_service_record() or tally_batch_sign(). It names its
- *               id and time: signed again, it is the same event, and is recorded once.
- * Threads       Thread-safe, as far as the client is. Callbacks run in the thread of the call.
- */
+ * Commands such as `tally register`, `tally approve` and `tally deploy start` build an event
+ * from their options, from files and from the ledger's state. This header gives programs the
+ * same code with the same options, which `tally help COMMAND` lists. Options that select the
+ * signers, the nodes or the output files are not accepted here.
+ *
+ * Pass the resulting event to tally_service_record() or tally_batch_sign(). It includes its id
+ * and its time, so signing it again produces the same event, which the ledger records once.
+ *
+ * The functions are thread-safe, but only one thread may use a client at a time. Callbacks run
+ * in the calling thread. */
 #ifndef TALLY_WORKFLOW_H
 #define TALLY_WORKFLOW_H
 
@@ -22,39 +23,54 @@
 extern "C" {
 #endif
 
+/* One command-line option. */
 struct tally_option {
-    const char *name;  /* without dashes: "base" */
-    const char *value; /* "" for a flag; NULL: it is not given */
+    const char *name;  /* The name without dashes, such as "base". */
+    const char *value; /* The value; "" for a flag, or NULL to omit the option. */
 };
 
-/* What a command would say beside its result: which file was ignored, what looks wrong. An
- * error that is too long for a diag comes here, too, as a whole. */
+/* A callback that receives the notes that the command would print, such as an ignored file or a
+ * suspicious value. It also receives the full text of an error that is too long for a struct
+ * tally_diag. */
 typedef void tally_note(void *context, const char *text);
 
+/* A command and its arguments. */
 struct tally_workflow {
-    const char *command;   /* "register", "evaluate", "deploy start" */
-    const char *directory; /* the argument of commands that take one; else NULL */
+    /* The command, such as "register", "evaluate" or "deploy start". */
+    const char *command;
+    /* The directory argument, for commands that have one; otherwise NULL. */
+    const char *directory;
+    /* The options. */
     const struct tally_option *options;
     size_t options_count;
-    const struct tally_signer *signers; /* who will sign; the first is the actor */
+    /* The signers that will sign the event. The first is the actor. */
+    const struct tally_signer *signers;
     size_t signers_count;
-    tally_note *note;                  /* or NULL */
-    tally_manifest_progress *progress; /* of hashing the directory; or NULL */
-    void *context;                     /* of both */
+    /* Receives notes; may be NULL. */
+    tally_note *note;
+    /* Receives the progress of hashing the directory; may be NULL. */
+    tally_manifest_progress *progress;
+    /* The first argument of both callbacks. */
+    void *context;
 };
 
-/* Make the event. Files are read and hashed, the ledger is asked; nothing is recorded.
- *   client     opened with options.fresh
- *   ret_event  JSON; free it with tally_event_free()
- *   TALLY_E_INVALID    no such command or option, a value that it does not take, a folder that
- *                      is no whole model, or nothing to record
- *   TALLY_E_NOT_FOUND  a file, or something that is not registered
- *   TALLY_E_MALFORMED  a file; errors of the client; TALLY_E_IO, TALLY_E_NO_MEMORY
- * The diag says what `tally` would say. */
+/* Builds the event of a command as JSON. The function reads and hashes files and queries the
+ * ledger, but records nothing. `client` must have been opened with the option `fresh`. Free the
+ * result with tally_event_free().
+ *
+ * On failure, `diag` has the message that `tally` would print. The errors are those of
+ * tally/client.h, and these:
+ *   TALLY_E_INVALID    The command, an option or a value is invalid, the directory is not a
+ *                      complete model, or there is nothing to record.
+ *   TALLY_E_NOT_FOUND  A file does not exist, or a subject is not registered.
+ *   TALLY_E_MALFORMED  A file is malformed.
+ *   TALLY_E_IO         A file cannot be read. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_workflow_make(struct tally_client *client, const struct tally_workflow *workflow,
                     char **ret_event, struct tally_diag *diag);
-TALLY_API void tally_event_free(char *event); /* NULL is accepted */
+
+/* Frees a result of tally_workflow_make(). NULL is accepted. */
+TALLY_API void tally_event_free(char *event);
 
 #ifdef __cplusplus
 }

@@ -1,0 +1,448 @@
+/* tally/client_types.h - The queries and results of the functions in tally/client.h.
+ *
+ * Include tally/client.h, which includes this header. Points in time are milliseconds since
+ * 1970. A field whose name ends in `_count` is the length of the array before it. */
+#ifndef TALLY_CLIENT_TYPES_H
+#define TALLY_CLIENT_TYPES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <tally/err.h>
+#include <tally/verify.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* A byte string that this structure does not own. */
+struct tally_bytes {
+    const uint8_t *data; /* May be NULL if `size` is 0. */
+    size_t size;
+};
+
+/* The ledger's decision about one event. */
+struct tally_outcome {
+    /* The index of the event's record. */
+    uint64_t index;
+    /* The time of the event's record. */
+    uint64_t time_ms;
+    /* False if the event was denied. An append records a denied event too. */
+    bool allowed;
+    /* The event was recorded earlier, and this is its original outcome. */
+    bool repeated;
+    /* The numbers of the rules that denied the event, ascending; see tally_rule(). */
+    const uint16_t *failed_rules;
+    size_t failed_rules_count;
+    /* The version of the policy that decided, or 0 if no policy was in force. */
+    uint64_t policy_version;
+};
+
+/* The result of tally_client_append(). */
+struct tally_append_result {
+    /* One outcome for each event, in the order of the batch. */
+    const struct tally_outcome *outcomes;
+    size_t outcomes_count;
+    /* With TALLY_ACK_PROOF, one receipt (a .tlog-proof file) for each event; otherwise none. */
+    const struct tally_bytes *proofs;
+    size_t proofs_count;
+};
+
+/* The result of tally_client_get() and tally_client_get_event(). */
+struct tally_get_result {
+    uint64_t index;            /* The index of the record. */
+    struct tally_bytes record; /* The encoded record, which is a leaf of the Merkle tree. */
+    uint64_t size;             /* The number of records that the node has applied. */
+};
+
+/* Selects records for tally_client_log(). */
+struct tally_log_query {
+    uint64_t from;       /* The first index to consider. */
+    uint64_t to;         /* The index to stop before, or 0 for no end. */
+    const char *subject; /* Only this subject and those below it; NULL or "" for all. */
+    uint32_t type;       /* Only events with this type number; 0 for all records. */
+    uint32_t limit;      /* The maximum number of records, from 1 to 1000. */
+    uint32_t wait_ms;    /* How long the node waits if it has no records to return. */
+};
+
+/* The result of tally_client_log(). */
+struct tally_log_result {
+    const struct tally_bytes *records; /* The encoded records, in index order. */
+    size_t records_count;
+    uint64_t next; /* The `from` of the query that continues this one. */
+    uint64_t size; /* The number of records that the node has applied. */
+};
+
+/* Selects consecutive records whose receipts share one checkpoint. */
+struct tally_prove_query {
+    /* The index of the first record. */
+    uint64_t index;
+    /* The number of records, from 1 to 256; 0 means 1. The node returns as many receipts as fit
+     * into its response. */
+    uint32_t count;
+    /* The minimum number of members that have cosigned the checkpoint. */
+    uint32_t cosignatures_min;
+    /* How long the node waits for such a checkpoint. */
+    uint32_t wait_ms;
+    /* The size of a tree that the caller already knows, or 0. The checkpoint is at least this
+     * large, and the result proves that it extends that tree. */
+    uint64_t since;
+};
+
+/* The result of tally_client_prove() and tally_client_prove_many(). */
+struct tally_prove_result {
+    /* The receipt (a .tlog-proof file) of the first record. */
+    struct tally_bytes proof;
+    /* The receipts of the records that follow it. */
+    const struct tally_bytes *more;
+    size_t more_count;
+    /* The consistency proof from the tree of size `since`, for tally_verify_consistency(). */
+    const struct tally_hash *growth;
+    size_t growth_count;
+};
+
+/* One member of the cluster, as the responding node sees it. */
+struct tally_member_status {
+    /* The member's id. */
+    uint32_t id;
+    /* The member's name. */
+    const char *name;
+    /* The member's site. */
+    const char *site;
+    /* The number of blocks on the member's disk, as far as the leader knows. */
+    uint64_t match;
+    /* The responding node has recently received a message from the member. */
+    bool reachable;
+    /* The time since the member's last message, in milliseconds. */
+    uint64_t heard_ms_ago;
+    /* True for a voter, false for a learner. */
+    bool voter;
+};
+
+/* The reason why a node cannot lead, or cannot acknowledge blocks. If several reasons apply,
+ * the node reports the first. From TALLY_TROUBLE_READ_ONLY to TALLY_TROUBLE_CLOCK_LATE, the
+ * node acknowledges nothing. With the later values it acknowledges blocks but must not lead. */
+enum tally_trouble {
+    /* The node is healthy, or it is an older version that reports only the text `trouble`. */
+    TALLY_TROUBLE_NONE,
+    /* The node's disk was full when it started. */
+    TALLY_TROUBLE_READ_ONLY,
+    /* The node's disk is full. */
+    TALLY_TROUBLE_DISK_FULL,
+    /* The node has lost part of its log and is fetching it from the other members. */
+    TALLY_TROUBLE_LOG_LOST,
+    /* The node's clock is behind the timestamps of the leader's blocks. */
+    TALLY_TROUBLE_CLOCK_LATE,
+    /* The node's disk is nearly full. */
+    TALLY_TROUBLE_DISK_LOW,
+    /* The node's clock disagrees with those of the other members. */
+    TALLY_TROUBLE_CLOCK_WRONG,
+    /* The timestamp of the node's newest block is in the future. */
+    TALLY_TROUBLE_BLOCK_EARLY,
+    /* The node has just started and is reading its ledger before it applies events. */
+    TALLY_TROUBLE_READS,
+    /* The node is waiting for the other members to report what it had acknowledged. */
+    TALLY_TROUBLE_ASKS
+};
+
+/* The state of one node, from tally_client_status(). */
+struct tally_status_result {
+    /* The name of the ledger. */
+    const char *ledger;
+    /* The id of the ledger. */
+    uint8_t ledger_id[32];
+    /* The origin line of the ledger's checkpoints. */
+    const char *origin;
+    /* The member id of the responding node. */
+    uint32_t node_id;
+    /* The name of the responding node. */
+    const char *node_name;
+    /* "follower", "candidate" or "leader". */
+    const char *role;
+    /* The node's Raft term. */
+    uint64_t term;
+    /* The member id of the leader, or 0 if it is unknown. */
+    uint32_t leader_id;
+    /* How far the node's Raft log reaches, in blocks. */
+    uint64_t blocks_last;
+    /* How far that log is committed. */
+    uint64_t blocks_committed;
+    /* How far that log is applied. */
+    uint64_t blocks_applied;
+    /* The number of records that the node has applied. */
+    uint64_t records;
+    /* The number of records that the newest checkpoint covers. */
+    uint64_t published;
+    /* The newest checkpoint, as a signed note; empty before the first one. */
+    struct tally_bytes checkpoint;
+    /* The members of the cluster. */
+    const struct tally_member_status *members;
+    size_t members_count;
+    /* The ledger time of the last record. */
+    uint64_t time_ms;
+    /* The number of bytes that the node's process has written. */
+    uint64_t disk_written;
+    /* How long the node has been running. */
+    uint64_t uptime_ms;
+    /* The version of the node's program. */
+    const char *version;
+    /* The encoded Config message (proto/event.proto) that is in force. */
+    struct tally_bytes config;
+    /* The id that the next new member will get. */
+    uint32_t next_member;
+    /* Why the node cannot lead or acknowledge blocks, as text; "" if it can. */
+    const char *trouble;
+    /* The wall-clock time at which the node had last read and verified all of its stored data,
+     * or 0 if it has not done so since it started. */
+    uint64_t scrubbed_ms;
+    /* The number of records that this verification covered. */
+    uint64_t scrubbed_records;
+    /* The version of the policy that applies to a new record, or 0 if there is none. */
+    uint64_t policy_version;
+    /* The feature level whose rules decide the next record. */
+    uint32_t feature_level;
+    /* The node's signed statement that it supports the next feature level; empty if it does not
+     * support that level. */
+    struct tally_bytes level_support;
+    /* `trouble` as an enum tally_trouble. A newer node can report values that are not
+     * listed. */
+    uint32_t trouble_kind;
+};
+
+/* The result of tally_client_key(). */
+struct tally_key_result {
+    uint8_t public_key[32]; /* The Ed25519 public key. */
+    const char *principal;  /* The subject of the principal that owns the key. */
+    bool revoked;           /* The key has been revoked. */
+};
+
+/* The state of a subject, from tally_client_subject() or tally_client_subject_proof(). */
+struct tally_subject_result {
+    /* The hash of the last event that changed the subject's state. */
+    uint8_t head[32];
+    /* The record index of that event. */
+    uint64_t index;
+    /* The hash of the event that registered the subject. */
+    uint8_t registered[32];
+    /* The subject has an artifact. */
+    bool has_manifest_root;
+    /* The manifest root of that artifact, or zeros. */
+    uint8_t manifest_root[32];
+    /* The number of events about the subject. */
+    uint64_t events;
+    /* A proof for tally_story_verify(); empty unless one was requested. */
+    struct tally_bytes proof;
+};
+
+/* Asks whether an artifact may run in an environment now. Set exactly one of `environment` and
+ * `endpoint`. struct tally_question in tally/eligibility.h extends this structure. */
+struct tally_check_query {
+    /* The artifact's manifest root (32 bytes), or NULL for the artifact of `version`. */
+    const uint8_t *manifest_root;
+    /* The name of the environment, or NULL for the environment of `endpoint`. */
+    const char *environment;
+    /* endpoint/<name>, or NULL. */
+    const char *endpoint;
+    /* model/<name> to count only approvals of this model's versions, or NULL. */
+    const char *model;
+    /* model/<name>/version/<version> to count only approvals of this version, or NULL. */
+    const char *version;
+    /* Also return a status proof; see tally/status.h. */
+    bool proof;
+};
+
+/* The answer to a struct tally_check_query. */
+struct tally_check_result {
+    /* TALLY_OK if the artifact may run. Otherwise the first reason against it: TALLY_E_ABSENT,
+     * TALLY_E_REVOKED, TALLY_E_BLOCKED, TALLY_E_WITHDRAWN, TALLY_E_FAILED, TALLY_E_NOT_APPROVED
+     * or TALLY_E_IN_DOUBT; for a strict question also TALLY_E_WARNING. */
+    enum tally_err answer;
+    /* The answer as human-readable text. */
+    const char *why;
+    /* The warnings that accompany a yes, as text; "" if there are none. */
+    const char *warning;
+    /* The name of the environment. */
+    const char *environment;
+    /* The manifest root of the artifact that was checked. */
+    uint8_t manifest_root[32];
+    /* The version that is approved or that the query named; "" if none is known. */
+    const char *version;
+    /* The index of the record that approved the version, or 0 if there is none. */
+    uint64_t index;
+    /* The time of that record. */
+    uint64_t time_ms;
+    /* The version of the policy that decided that record, or 0 if no policy was in force. */
+    uint64_t policy_version;
+    /* The approvers, each as principal/<id>. */
+    const char *const *approvers;
+    size_t approvers_count;
+    /* The number of records that the node has applied. With a proof, the number of records that
+     * the answer covers. */
+    uint64_t size;
+    /* A status proof for tally_status_verify(); empty unless one was requested. */
+    struct tally_bytes proof;
+};
+
+/* Selects one page of the versions that are live at endpoints, ordered by endpoint name.
+ *
+ * Each live version has one row. Anything else that is serving has a row only if it may not
+ * run; the row of an alias has model/<name> as its `endpoint`. If the query names an endpoint,
+ * the result has one row, for its newest live version. To list everything that is serving, use
+ * tally_client_serving() in tally/eligibility.h. */
+struct tally_live_query {
+    /* The name of an environment, or NULL for all. */
+    const char *environment;
+    /* The `next` of the previous page, or NULL for the first page. */
+    const char *after;
+    /* endpoint/<name> to list only this endpoint, even if nothing is live there; or NULL. */
+    const char *endpoint;
+    /* The 32-byte digest that an artifact records as its alias "weights", to list only
+     * endpoints where these weights are live, regardless of the other files; or NULL. */
+    const uint8_t *weights;
+};
+
+/* One row of a struct tally_live_result. */
+struct tally_live_endpoint {
+    /* endpoint/<name>. */
+    const char *endpoint;
+    /* The name of the endpoint's environment. */
+    const char *environment;
+    /* model/<name>/version/<version>. */
+    const char *version;
+    /* The manifest root of the live artifact. */
+    uint8_t manifest_root[32];
+    /* Whether the artifact may run there, as in struct tally_check_result. */
+    enum tally_err answer;
+    /* As in struct tally_check_result. */
+    const char *why, *warning;
+    /* The name of the live deployment; "" if nothing is live. */
+    const char *deployment;
+    /* The name of the deployment that is being rolled out; "" if there is none. */
+    const char *next_deployment;
+    /* The manifest root of the artifact that is being rolled out. */
+    uint8_t next_root[32];
+};
+
+/* The result of tally_client_live(). */
+struct tally_live_result {
+    /* The rows. A page can be empty and still have a `next`. */
+    const struct tally_live_endpoint *endpoints;
+    size_t endpoints_count;
+    /* The `after` of the next query; "" on the last page. */
+    const char *next;
+    /* The number of records that the node has applied. */
+    uint64_t size;
+};
+
+/* Selects one page of the open approval requests, or the approval state of one version. */
+struct tally_approvals_query {
+    /* model/<name>/version/<version>, or NULL for all open requests. */
+    const char *version;
+    /* The name of an environment, or NULL for all. */
+    const char *environment;
+    /* principal/<id> to report which items need this person's action, or NULL. */
+    const char *person;
+    /* The `next` of the previous page, or NULL for the first page. */
+    const char *after;
+};
+
+/* One person's vote to approve a request. */
+struct tally_vote {
+    uint8_t event[32]; /* The hash of the event that cast the vote. */
+    const char *by;    /* The voter, as principal/<id>. */
+    uint64_t time_ms;  /* The time of the vote. */
+    const char *lost;  /* Why the vote has stopped counting; "" if it counts. */
+};
+
+/* One requirement of the policy in force. */
+struct tally_demand {
+    /* The requirement, such as "2 approvals (approve) by people with role approver". */
+    const char *text;
+    /* The shortfall, such as "1 of 2 found"; "" if the requirement is met. */
+    const char *lacks;
+};
+
+/* The approval state of a version in an environment, with one request for approval if there is
+ * one. */
+struct tally_approval {
+    /* The subject of the version and the name of the environment. */
+    const char *version, *environment;
+    /* The manifest root of the version. */
+    uint8_t manifest_root[32];
+    /* The hash of the event that approved the version there, or zeros if there is none. */
+    uint8_t transition[32];
+    /* The requirements of the policy in force. */
+    const struct tally_demand *demands;
+    size_t demands_count;
+    /* The number of votes that the policy requires, and how many of them are missing. */
+    uint32_t votes_needed, votes_missing;
+    /* The number of votes that would be missing after a vote by the query's `person`. */
+    uint32_t votes_missing_then;
+    /* The request is waiting for a vote by the query's `person`. */
+    bool waits;
+    /* The hash of the request's event. If it is zeros, there is no request, and the remaining
+     * fields are empty. */
+    uint8_t request[32];
+    /* The requester, as principal/<id>. */
+    const char *by;
+    /* When the request was made, and when it expires (0 if it does not). */
+    uint64_t time_ms, expires_ms;
+    /* The digest of the policy under which the request was made, or zeros if none was in
+     * force. */
+    uint8_t policy_digest[32];
+    /* The votes that have not been withdrawn. */
+    const struct tally_vote *votes;
+    size_t votes_count;
+    /* Why the request can never be completed; "" if it can be. */
+    const char *stuck;
+    /* If the request is stuck, a new request could succeed. */
+    bool again;
+};
+
+/* A pending task other than a vote: an emergency to review, or an erasure to carry out. An
+ * emergency is left out if the query's `person` opened it. */
+struct tally_duty {
+    /* The type number of the event that created the task: breakglass.opened or
+     * erasure.requested. */
+    uint32_t type;
+    /* The event's subject, and its actor as principal/<id> ("" for the root keys). */
+    const char *subject, *by;
+    /* When the task is due. */
+    uint64_t due_ms;
+};
+
+/* The result of tally_client_approvals(). */
+struct tally_approvals_result {
+    /* One entry for each request, in no particular order. If the query names a version and an
+     * environment, one more entry describes them without a request. */
+    const struct tally_approval *approvals;
+    size_t approvals_count;
+    /* The `after` of the next query; "" on the last page. */
+    const char *next;
+    /* The digest of the policy in force, or zeros if there is none. */
+    uint8_t policy_digest[32];
+    /* If the query names a version, the hashes of the events with the newest results about its
+     * artifact. A request for approval should list them. */
+    const struct tally_bytes *results;
+    size_t results_count;
+    /* The number of records that the node has applied. */
+    uint64_t size;
+    /* At most 256 pending tasks, on the first page of a query for all open requests. */
+    const struct tally_duty *duties;
+    size_t duties_count;
+};
+
+/* The result of a dry run with tally_client_ask(). */
+struct tally_ask_result {
+    /* The decision that the event would get now. Its `index` is 0, because it has no record. */
+    struct tally_outcome outcome;
+    /* The event would be denied, but only for precondition failures. The caller can fix these,
+     * for example with a different order of events, another name or one more signature
+     * (docs/rules.md). */
+    bool slip;
+};
+
+#ifdef __cplusplus
+}
+#endif
+#endif
