@@ -1,8 +1,13 @@
-"""Record changes to AI models in a Tally ledger, and load only what it approved.
+"""Record changes to AI models in a Tally ledger, and load only approved artifacts.
 
-ledger = tally_ledger.connect(key="author")
-ledger.register("adapter", model="scorer", version="1", base="base/tiny-llama")
-model.load_adapter(ledger.approved("adapter", environment="production"))
+Start with `connect()`, which returns a `Ledger`. `verify()`, `check_proof()` and `manifest_root()`
+work offline.
+
+Example:
+    ledger = tally_ledger.connect(key="author")
+    ledger.register("adapter", model="scorer", version="1", base="base/tiny-llama")
+    # Later, after the version has been approved:
+    model.load_adapter(ledger.approved("adapter", environment="production"))
 """
 
 from . import errors

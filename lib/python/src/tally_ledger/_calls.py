@@ -1,4 +1,4 @@
-"""Calls of libtally: errors become exceptions, and nobody who waits holds the interpreter."""
+"""Helpers that call libtally, turn its errors into exceptions and keep waits interruptible."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def error(code: int, why: str = "") -> TallyError:
 
 
 def call(function: Any, *arguments: Any) -> None:
-    """Call a function that returns an error and takes a diag last."""
+    """Call a C function whose last parameter is a tally_diag, and raise its error, if any."""
     diag = ffi.new("struct tally_diag *")
     code = function(*arguments, diag)
     if code != lib.TALLY_OK:
@@ -35,7 +35,7 @@ def text(chars: Any) -> str:
 
 
 def chars(value: str | os.PathLike[str] | None, keep: list[Any]) -> Any:
-    """A C string that lives as long as `keep`; NULL for None."""
+    """Return a C string that lives as long as `keep`, or NULL for None."""
     if value is None:
         return ffi.NULL
     keep.append(ffi.new("char[]", os.fsencode(value)))
@@ -43,7 +43,7 @@ def chars(value: str | os.PathLike[str] | None, keep: list[Any]) -> Any:
 
 
 def setting(name: str) -> str | None:
-    """A variable of the environment, as `tally` reads it: secrets bring line ends, files quotes."""
+    """Read an environment variable as `tally` does, without line ends or surrounding quotes."""
     value = os.environ.get(name, "").rstrip("\r\n")
     if len(value) > 1 and value[0] == value[-1] and value[0] in "\"'":
         value = value[1:-1]
@@ -51,12 +51,12 @@ def setting(name: str) -> str | None:
 
 
 def digest(data: Any) -> str:
-    """32 bytes in hexadecimal digits."""
+    """Format 32 bytes as hexadecimal digits."""
     return bytes(ffi.buffer(data, 32)).hex()
 
 
 def background(function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Future[T]:
-    """Call it in a thread of its own, for which the end of the program does not wait."""
+    """Run the function in a new daemon thread."""
     future: Future[T] = Future()
 
     def work() -> None:
@@ -72,7 +72,7 @@ def background(function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> F
 
 
 def waits(function: Callable[P, T]) -> Callable[P, T]:
-    """For what may take long: in the main thread Ctrl-C ends it, not only when C returns."""
+    """Decorate a blocking function so that Ctrl-C interrupts the wait while C code runs."""
 
     @functools.wraps(function)
     def wrapped(*args: P.args, **kwargs: P.kwargs) -> T:
@@ -84,7 +84,7 @@ def waits(function: Callable[P, T]) -> Callable[P, T]:
 
 
 class _Network:
-    """The process whose threads serve connections: a fork leaves them behind."""
+    """The process that owns the connection threads, which do not survive a fork."""
 
     process = 0
     lock = threading.Lock()
@@ -95,11 +95,13 @@ def enter_network() -> None:
         if _Network.process == 0:
             _Network.process = os.getpid()
     if _Network.process != os.getpid():
-        raise ForkedError("this process was forked after its parent had used a ledger")
+        raise ForkedError(
+            "cannot use a ledger in a process that was forked after its parent used one"
+        )
 
 
 def closing(close: Any) -> Callable[[Any], None]:
-    """The function that closes a handle, but for children, where that would wait for ever."""
+    """Wrap a close function so that a forked child, in which it would hang, skips it."""
 
     def closed(handle: Any) -> None:
         if _Network.process == os.getpid():

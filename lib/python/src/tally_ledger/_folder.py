@@ -1,4 +1,4 @@
-"""What is in a folder: its manifest root."""
+"""Computes the manifest root of a folder."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ QUIET_S, EVERY_S = 0.3, 0.1
 
 
 class Progress:
-    """A line for who watches a large folder being read."""
+    """A progress line that appears on a terminal while a large folder is hashed."""
 
     def __init__(self) -> None:
         self.to: TextIO | None = sys.stderr if sys.stderr and sys.stderr.isatty() else None
@@ -59,7 +59,7 @@ def on_progress(context: Any, done: int, total: int) -> None:
 
 
 class Manifest:
-    """The files of a folder as they were read, and the root that names exactly them."""
+    """The files of a folder at the time that they were hashed, and their manifest root."""
 
     def __init__(self, folder: str | os.PathLike[str], read: Any) -> None:
         manifest = ffi.new("struct tally_manifest *")
@@ -71,7 +71,7 @@ class Manifest:
         self.root = digest(manifest.root.bytes)
 
     def same_weights(self, client: Any, environment: str) -> tuple[str, str]:
-        """A version that has these weights and the files that differ from it; "" if unknown."""
+        """Return a version with these weights and the files that differ from it, or "" for each."""
         keep: list[Any] = []
         same = ffi.new("struct tally_same_weights *")
         place, folder = chars(environment, keep), chars(self._folder, keep)
@@ -79,7 +79,7 @@ class Manifest:
         return text(same.version), text(same.differences)
 
     def copy(self, to: str | os.PathLike[str]) -> None:
-        """Copy these very bytes, whatever is in the folder now."""
+        """Copy exactly the files that were hashed, and fail if one of them has changed."""
         keep: list[Any] = []
         with Progress() as context:
             call(
@@ -93,9 +93,9 @@ class Manifest:
 
 
 def manifests(folder: str | os.PathLike[str]) -> Iterator[Manifest]:
-    """That of a folder, and then that with what other programs left there.
+    """Yield the folder's manifest, then one that includes files left by other programs, if any.
 
-    The first release of Tally counted such files: whoever looks for recorded bytes tries both.
+    Roots that the first release of Tally recorded include such files, so a lookup tries both.
     """
     manifest = Manifest(folder, lib.tally_manifest_read_model)
     yield manifest
@@ -105,5 +105,9 @@ def manifests(folder: str | os.PathLike[str]) -> Iterator[Manifest]:
 
 @waits
 def manifest_root(folder: str | os.PathLike[str]) -> str:
-    """The 64 hexadecimal digits that name exactly the files of a folder."""
+    """Return the manifest root of a folder: 64 hexadecimal digits that identify its files.
+
+    As in `tally register`, files that other programs leave behind, such as `.DS_Store`, are
+    ignored.
+    """
     return next(manifests(folder)).root

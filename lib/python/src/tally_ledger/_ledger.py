@@ -1,4 +1,4 @@
-"""A ledger, for programs that record, and for those that load what was approved."""
+"""The Ledger class, which records events, checks artifacts and reads the log."""
 
 from __future__ import annotations
 
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
     from typing_extensions import Self
 
+#: The value of a command's option. True passes a flag, and None or False omits the option.
 Option = str | float | os.PathLike[str] | Sequence[str] | Mapping[str, float] | None
 T = TypeVar("T")
 PAGE, WAIT_MS = 500, 20_000
@@ -37,6 +38,15 @@ log = logging.getLogger("tally_ledger")
 
 @dataclass(frozen=True)
 class Member:
+    """A node of the cluster.
+
+    Attributes:
+        name: The member's name.
+        site: The member's site.
+        reachable: The responding node has recently received a message from the member.
+        voter: True for a voter, False for a learner.
+    """
+
     name: str
     site: str
     reachable: bool
@@ -45,20 +55,39 @@ class Member:
 
 @dataclass(frozen=True)
 class Status:
-    """The state of the ledger, as one node tells it."""
+    """The state of the ledger, as one node reports it. The response is unverified.
+
+    Attributes:
+        name: The name of the ledger.
+        records: The number of records that the node has applied.
+        published: The number of records that the newest checkpoint covers.
+        time: The time of the last record.
+        leader: The name of the leader, or "" if it is unknown.
+        members: The nodes of the cluster.
+        policy_version: The version of the policy in force, or 0 if there is none.
+        trouble: Why the node cannot lead or acknowledge writes, or "" if it can.
+    """
 
     name: str
     records: int
-    published: int  # of them, those below the newest checkpoint
-    time: datetime  # of the last record
-    leader: str  # its name; "": none is known
+    published: int
+    time: datetime
+    leader: str
     members: tuple[Member, ...]
-    policy_version: int  # in force; 0: none is
-    trouble: str  # why nothing can be recorded; "": it can
+    policy_version: int
+    trouble: str
 
 
 class Ledger:
-    """Made by connect(). All threads may use it. After a fork, use it first in the child."""
+    """A connection to a ledger. Create it with `connect()`.
+
+    All threads may share one Ledger. As a context manager, it closes itself on exit. A program that
+    forks must first use the ledger after the fork, in the child.
+
+    The methods that record an event return its receipt, verified against the trust file. They raise
+    `DeniedError` if the ledger's rules deny the event, and `DeadlineError` if the outcome is
+    unknown. Their `**more` arguments are further options, as in `command()`.
+    """
 
     def __init__(
         self,
@@ -78,11 +107,11 @@ class Ledger:
         self._lock = threading.Lock()
         self._opened: Service | None = None
         if outbox:
-            self._service()  # sends what an earlier process left
+            self._service()  # sends the events that an earlier process left
 
     @property
     def signers(self) -> tuple[str, ...]:
-        """Whose keys sign, the actor first: "author" is principal/author."""
+        """The names of the signers, with the actor first. "author" stands for principal/author."""
         return self._signers.names
 
     def __enter__(self) -> Self:
@@ -93,13 +122,13 @@ class Ledger:
 
     @waits
     def close(self) -> None:
-        """Wait for the events that were posted, unless an outbox keeps them."""
+        """Close the connections. Without an outbox, first wait for the posted events."""
         if self._opened:
             self._opened.close()
         for clients in self._idle.values():
             clients.clear()
 
-    # ---- may it run? ----
+    # ---- eligibility ----
 
     @waits
     def approved(
@@ -115,17 +144,29 @@ class Ledger:
         copy: Folder | None = None,
         copy_base: str | os.PathLike[str] | None = None,
     ) -> Folder:
-        """The folder, if its artifact may run there now; else a RefusedError says why not.
+        """Return the folder if its artifact may run in the environment now, or raise an error.
 
-        base       the folder or manifest root of the base that it will be loaded on; any other
-                   base than the approved one is refused
-        strict     refuse if there is a warning; otherwise warnings are logged
-        copy       a new or empty folder, which gets exactly the files that were checked and is
-                   returned: for where others can write into the first one
-        copy_base  the same for the folder of `base`
+        The method hashes the folder and asks the leader. Give exactly one of `environment` and
+        `endpoint`. If `copy` is given, the method returns `copy` instead of `folder`.
+
+        Args:
+            folder: The folder that contains the artifact.
+            environment: The name of the environment, such as "production".
+            endpoint: The name of an endpoint, whose environment is then used.
+            model: Count only approvals of this model's versions.
+            version: Count only approvals of this version, given as "MODEL/VERSION".
+            base: The folder or manifest root of the base model that the artifact will be loaded on.
+                Any base other than the approved one is refused.
+            strict: Refuse the artifact if there is a warning. By default, warnings are logged.
+            copy: A new or empty folder that receives exactly the files that were checked. Use it if
+                others can write to `folder`.
+            copy_base: The same for the folder of `base`.
+
+        Raises:
+            RefusedError: The artifact may not run. The subclass gives the reason.
         """
         if copy_base is not None and (base is None or is_root(base)):
-            raise InvalidError("copy_base needs the folder of the base", "give base=FOLDER")
+            raise InvalidError("copy_base requires the base model's folder", "pass base=FOLDER")
         question = Question(
             environment=environment, endpoint=endpoint, model=model, version=version, strict=strict
         )
@@ -154,9 +195,10 @@ class Ledger:
         strict: bool = False,
         proof: bool = False,
     ) -> Answer:
-        """The same as an answer. With `model` or `version` only an approval as that counts.
+        """Ask whether a folder's artifact may run, and return the answer even if it is no.
 
-        proof  with a file that proves it to anybody, for check_proof()
+        The arguments are those of `approved()`. With `proof=True`, the answer includes a status
+        proof, which anyone with the trust file can verify with `check_proof()`.
         """
         names = {"environment": environment, "endpoint": endpoint, "model": model}
         question = Question(**names, version=version, strict=strict, proof=proof)
@@ -169,7 +211,7 @@ class Ledger:
         base: str | os.PathLike[str] | None,
     ) -> tuple[Answer, Manifest]:
         if bool(question.struct.check.environment) == bool(question.struct.check.endpoint):
-            raise InvalidError("name either an environment or an endpoint")
+            raise InvalidError("exactly one of environment and endpoint must be given")
         unknown = []
         for manifest in manifests(folder):
             answer = question.ask(
@@ -179,7 +221,7 @@ class Ledger:
                 return answer, manifest
             unknown.append((answer, manifest))
         answer, manifest = unknown[0]
-        # The no stands whether or not it can be explained.
+        # The answer is no even if the search for an explanation fails.
         with contextlib.suppress(TallyError), self._client() as client:
             same, differences = manifest.same_weights(client, answer.environment)
             answer = replace(answer, same_weights=same, differences=differences)
@@ -189,10 +231,14 @@ class Ledger:
 
     @waits
     def record(self, event: Event, *, record_denial: bool = True) -> Receipt:
-        """Record an event, as `tally append` takes it, and wait for its receipt.
+        """Record an event and wait for its receipt.
 
-        `tally events` lists the types, `tally events describe TYPE` shows one with an example.
-        `record_denial=False`: what would be denied for a slip is only said, as commands do.
+        Args:
+            event: The event, in the JSON form that `tally append` accepts. `tally events` lists the
+                types, and `tally events describe TYPE` shows an example.
+            record_denial: If False, do a dry run first, as the commands of `tally` do. If only
+                preconditions fail, such as a duplicate name or a missing signature, raise
+                `DeniedError` without recording the denial.
         """
         service = self._service()
         if record_denial:
@@ -202,15 +248,18 @@ class Ledger:
         posted = service.post_batch(batch)
         try:
             return posted.result(self._timeout_s)
-        except FutureTimeoutError:  # of the wait; with an outbox the event still goes its way
-            raise DeadlineError(f"no receipt within {self._timeout_s} s") from None
+        except FutureTimeoutError:  # only the wait has ended; the event may still be recorded
+            raise DeadlineError(f"no receipt arrived within {self._timeout_s} s") from None
 
     def post(self, event: Event) -> Posted:
-        """The same without waiting. With an outbox the event is on disk when this returns."""
+        """Queue an event without waiting for the ledger, and return a future for its receipt.
+
+        With an outbox, the event is on disk when the method returns.
+        """
         return self._service().post(event)
 
     def waiting(self) -> Waiting:
-        """How many events are on their way, and what keeps them."""
+        """Report how many events are waiting for a receipt, and why the queue is stalled."""
         return self._service().waiting()
 
     def register(
@@ -227,10 +276,19 @@ class Ledger:
         run: str | None = None,
         **more: Option,
     ) -> Receipt:
-        """Record a folder as a version of a model: `tally register`.
+        """Register a folder as a version of a model, as `tally register` does.
 
-        `merges` and `quantises` name its source versions as "MODEL/VERSION". The new version
-        inherits their findings and inputs.
+        Args:
+            folder: The folder that contains the artifact.
+            model: The name of the model.
+            version: The name of the new version.
+            base: The registered base model, such as "base/tiny-llama".
+            trained_on: The registered data sets that the version was trained on.
+            merges: The versions that were merged, each as "MODEL/VERSION". The new version inherits
+                their findings and inputs.
+            quantises: The version that was quantised, as "MODEL/VERSION". The new version inherits
+                its findings and inputs.
+            run: The training run that produced the artifact.
         """
         return self.command(
             "register",
@@ -257,7 +315,10 @@ class Ledger:
         metrics: Mapping[str, float] | None = None,
         **more: Option,
     ) -> Receipt:
-        """Record what the tests of a version found: `tally evaluate`."""
+        """Record the result of evaluating a version, as `tally evaluate` does.
+
+        `version` has the form "MODEL/VERSION". `tally help evaluate` describes the other arguments.
+        """
         return self.command(
             "evaluate",
             version=version,
@@ -270,15 +331,19 @@ class Ledger:
         )
 
     def request(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
-        """Ask for approvals of a version in an environment: `tally request`."""
+        """Request approval of a version for an environment, as `tally request` does."""
         return self.command("request", version=version, environment=environment, **more)
 
     def renew(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
-        """Request the renewal of an approval. It stands until "approve" and "promote" renew it."""
+        """Request the renewal of an approval.
+
+        The commands "approve" and "promote" complete the renewal. The request does not affect the
+        current approval.
+        """
         return self.request(version, environment=environment, **more)
 
     def withdraw_approval(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
-        """End a version's approval in one environment: `tally withdraw --approval`."""
+        """End a version's approval in one environment, as `tally withdraw --approval` does."""
         return self.command(
             "withdraw", version=version, environment=environment, approval=True, **more
         )
@@ -286,17 +351,17 @@ class Ledger:
     def add_version(
         self, version: str, /, *, endpoint: str, root: str | os.PathLike[str], **more: Option
     ) -> Receipt:
-        """Record that a version is live at an endpoint beside the others.
+        """Record that a version is live at an endpoint, in addition to those already there.
 
-        This is `tally deploy start`, which gets `more`, and then `tally deploy activate --add`.
-        `root` is the folder or the manifest root of what the endpoint has loaded. If the
-        activation is denied, the rollout stays under way.
+        The method records two events: `tally deploy start`, which receives `more`, and then `tally
+        deploy activate --add`. `root` is the folder or the manifest root of the artifact that the
+        endpoint has loaded. If the activation is denied, the rollout stays in progress.
         """
         self.command("deploy start", endpoint=endpoint, version=version, **more)
         return self.command("deploy activate", endpoint=endpoint, root=root, add=True)
 
     def remove_version(self, version: str, /, *, endpoint: str, **more: Option) -> Receipt:
-        """Record that one version is no longer live: `tally deploy retire --version`."""
+        """Record that one version has left an endpoint, as `tally deploy retire --version` does."""
         return self.command("deploy retire", endpoint=endpoint, version=version, **more)
 
     def command(
@@ -306,9 +371,18 @@ class Ledger:
         /,
         **options: Option,
     ) -> Receipt:
-        """Record what a command of `tally` would, with its options: `tally help COMMAND`.
+        """Record the event that a command of `tally` would record.
 
-        ledger.command("deploy start", endpoint="scoring", version="scorer/1")
+        If only preconditions fail, the denial is not recorded unless you pass `record_denial=True`.
+
+        Args:
+            name: The command, such as "deploy start".
+            folder: The folder argument, for commands that have one.
+            options: The options that `tally help COMMAND` lists, with underscores for dashes. A
+                trailing underscore is dropped, for names that are Python keywords.
+
+        Example:
+            ledger.command("deploy start", endpoint="scoring", version="scorer/1")
         """
         self._signers.demand()
         record_denial = bool(options.pop("record_denial", False))
@@ -322,7 +396,10 @@ class Ledger:
         /,
         **options: Option,
     ) -> dict[str, Any]:
-        """The event that command() would record, for record() and post()."""
+        """Build the event that `command()` would record, for `record()` or `post()`.
+
+        The event includes its id, so recording the same draft again is idempotent.
+        """
         keep: list[Any] = []
         given = [
             {
@@ -352,10 +429,12 @@ class Ledger:
     def follow(
         self, start: int = 0, *, subject: str = "", wait: bool = True
     ) -> Iterator[dict[str, Any]]:
-        """Records from an index on, as `tally log --json` prints them, and then those to come.
+        """Yield records in order, as `tally log --json` prints them. They are unverified.
 
-        `subject`: only what is about it, or about what is below it. `wait=False` ends with the
-        last record that is there.
+        Args:
+            start: The index at which to start.
+            subject: Yield only records about this subject or about one below it.
+            wait: If True, keep waiting for new records. If False, stop at the end of the log.
         """
         pages = Pages(self, start, subject, wait=wait)
         while (page := waits(pages.read)()) is not None:
@@ -363,6 +442,7 @@ class Ledger:
 
     @waits
     def status(self) -> Status:
+        """Return the state of the ledger, as reported by whichever node responds."""
         return self._ask(_status, lib.tally_client_status, fresh=False)
 
     @waits
@@ -371,10 +451,10 @@ class Ledger:
         receipt: Receipt | bytes | str | os.PathLike[str],
         folder: str | os.PathLike[str] | None = None,
     ) -> Receipt:
-        """Check a receipt, which needs no node: see tally_ledger.verify()."""
+        """Verify a receipt offline with this ledger's trust file; see `tally_ledger.verify()`."""
         return verify(receipt, folder, trust=self._trust)
 
-    # ---- within ----
+    # ---- internal ----
 
     def _service(self) -> Service:
         with self._lock:
@@ -413,7 +493,7 @@ class Ledger:
     def _ask(
         self, then: Callable[[Any], T], function: Any, *arguments: Any, fresh: bool = True
     ) -> T:
-        """Call one of client.h, and take from its result what is wanted."""
+        """Call a function of tally/client.h, and convert its result with `then`."""
         with self._client(fresh=fresh) as client:
             return ask(then, function, client, *arguments)
 
@@ -428,15 +508,15 @@ class Ledger:
         return ffi.gc(batch[0], lib.tally_batch_free)
 
     def _ask_first(self, event: Any) -> None:
-        """What would be denied for a slip alone is not put on record."""
-        with contextlib.suppress(MalformedError):  # an older node, which does not know the question
+        """Raise DeniedError, without recording it, if only preconditions would fail."""
+        with contextlib.suppress(MalformedError):  # an older node does not support dry runs
             rules = self._ask(_slips, lib.tally_client_ask, event.data, event.size)
             if rules:
                 raise denied(rules)
 
 
 class Pages:
-    """The log, a page at a time."""
+    """Reads the log one page at a time."""
 
     def __init__(self, ledger: Ledger, start: int, subject: str, *, wait: bool) -> None:
         self._client = ledger.open_client(fresh=False)
@@ -449,14 +529,14 @@ class Pages:
         self._end = False
 
     def read(self) -> list[dict[str, Any]] | None:
-        """The next ones, which may be none; None: there is no more, and nobody waits."""
+        """Return the next page, which may be empty, or None at the end if `wait` is False."""
         if self._end:
             return None
         try:
             return ask(self._take, lib.tally_client_log, self._client, self._query)
         except DeadlineError:
             if self._query.wait_ms:
-                return []  # an election; nothing is lost
+                return []  # an election may be in progress; the next read continues here
             raise
 
     def _take(self, result: Any) -> list[dict[str, Any]]:
@@ -475,7 +555,7 @@ def ask(then: Callable[[Any], T], function: Any, client: Any, *arguments: Any) -
 
 
 def option(value: Option) -> str:
-    """An option of a command, as a person would type it."""
+    """Format the value of an option as it is written on the command line."""
     if value is True:
         return ""
     if isinstance(value, Mapping):
@@ -521,20 +601,29 @@ def connect(
     timeout: float = 30.0,
     left_over: Callable[[Future[Receipt]], None] | None = None,
 ) -> Ledger:
-    """A ledger. No node needs to be up; without an outbox nothing is opened or sent yet.
+    """Return a `Ledger` for a cluster.
 
-    cluster    where nodes answer: "tls+tcp://host:port", several with commas; TALLY_CLUSTER
-    ca         file with their certificates; TALLY_CA. Needless when the trust file names keys
-    trust      trust file, by which receipts are verified; TALLY_TRUST
-    key        who signs: a file of `tally keygen`, a Signer, or several. The first is the actor;
-               (key, "responsibility") signs in another meaning than to approve
-    outbox     a file that keeps events until they are recorded, whatever ends meanwhile
-    timeout    seconds after which a call gives up
-    left_over  is given what becomes of events that an earlier process left in the outbox
+    No node needs to be running. Without an outbox, no connection is opened until the first call
+    that needs one.
+
+    Args:
+        cluster: The URLs of one or more nodes, such as "tls+tcp://host:port", separated by commas.
+            The default is the environment variable TALLY_CLUSTER.
+        ca: A file with the nodes' TLS certificates. The default is TALLY_CA. It is not needed if
+            the trust file lists the nodes' keys.
+        trust: The trust file against which receipts are verified. The default is TALLY_TRUST.
+        key: The signing key, or a sequence of keys. Each is a file from `tally keygen` or a
+            `Signer`. The first key is the actor's; the others sign with the meaning "approve". In a
+            sequence, a pair such as `(key, "responsibility")` selects another meaning.
+        outbox: A file that stores events until they are recorded, so that they survive a crash or
+            an outage.
+        timeout: The time limit of each call, in seconds.
+        left_over: A callback that receives a completed future for each event that an earlier
+            process left in the outbox.
     """
     cluster = cluster or setting("TALLY_CLUSTER")
     if not cluster:
-        raise InvalidError("no ledger is named", "give cluster=URL, or set TALLY_CLUSTER")
+        raise InvalidError("no node URL was given", "pass cluster=URL, or set TALLY_CLUSTER")
     cluster = ",".join(re.findall(r"[^\s,;]+", cluster))
     keys = [key] if isinstance(key, str | os.PathLike | Signer) else key
     ca = ca or setting("TALLY_CA")

@@ -1,4 +1,4 @@
-"""May these bytes run there, now? A node's answer, and one that a file proves without any node."""
+"""Eligibility answers, from a node or verified offline from a status proof."""
 
 from __future__ import annotations
 
@@ -20,58 +20,91 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 DAY = timedelta(days=1)
-CLOCKS_S = 300  # so far clocks may be apart
-# For reasons that the remedy of their error type does not fit.
+CLOCKS_S = 300  # the tolerated clock skew
+# Remedies for the reasons that the default remedy of their exception does not fit.
 REMEDIES = {
-    "retired": "use another version, or record the artifact as a new one: ledger.register()",
-    "approval_expired": "renew the approval: ledger.renew(version, environment=...)",
+    "retired": "use another version, or register the artifact again with ledger.register()",
+    "approval_expired": "renew the approval with ledger.renew(version, environment=...)",
     "model_archived": "use a version of a model that is not archived",
-    "other_base": "load the base that it was approved on",
-    "evidence_retracted": "record a newer pass of the same suite: ledger.evaluate()",
+    "other_base": "load the base model on which the artifact was approved",
+    "evidence_retracted": "record a newer pass of the same suite with ledger.evaluate()",
 }
-SAME_WEIGHTS = "restore the files of that version, or record a new one: ledger.register()"
+SAME_WEIGHTS = "restore the files of that version, or register a new version with ledger.register()"
 
 
 @dataclass(frozen=True)
 class Input:
-    """Something that a version is built from."""
+    """A base model, data set or source version that a version is built from.
 
-    subject: str  # "base/llama", "dataset/loans" or "model/scorer/version/1"
+    Attributes:
+        subject: Its subject, such as "base/llama", "dataset/loans" or "model/scorer/version/1".
+        manifest_root: Its manifest root, in hexadecimal.
+    """
+
+    subject: str
     manifest_root: str
 
 
 @dataclass(frozen=True)
 class AnswerWarning:
-    """Something that speaks against a yes without ending it."""
+    """A concern about an artifact that does not prevent it from running.
 
-    type: str  # a stable word, such as "incident"
+    Attributes:
+        type: A stable identifier, such as "incident".
+        text: A human-readable description.
+        index: The index of the record that causes the warning, or 0 if no single record does.
+    """
+
+    type: str
     text: str
-    index: int  # of the record that causes it; 0: no single record does
+    index: int
 
 
 @dataclass(frozen=True)
 class Answer:
-    """May these bytes run there, now?"""
+    """The answer to whether an artifact may run in an environment.
+
+    Attributes:
+        approved: True if the artifact may run.
+        why: The answer as human-readable text.
+        warning: The texts of all warnings, joined.
+        environment: The name of the environment.
+        manifest_root: The manifest root of the artifact, in hexadecimal.
+        version: The version, such as "model/scorer/version/1", or "" if none is known.
+        approvers: The principals that approved the version.
+        index: The index of the record that approved the version, or 0 if there is none.
+        time: The time of that record.
+        code: The `code` of the error that `Ledger.approved()` would raise, or 0 for a yes.
+        proof: The status proof for `check_proof()`; empty unless one was requested.
+        reason: A stable identifier of the reason for a no, such as "revoked"; "" for a yes.
+        base: The base model of the version, if it is known.
+        inputs: All declared inputs, including the base.
+        warnings: All warnings that apply.
+        valid_until: When a yes expires, or None if no end is known.
+        model: The model to which the question was limited, such as that of an endpoint; or "".
+        same_weights: For an unregistered folder, a version that has the same weights; or "".
+        differences: The files in which the folder differs from that version.
+    """
 
     approved: bool
     why: str
-    warning: str  # what speaks against a yes without ending it
+    warning: str
     environment: str
     manifest_root: str
-    version: str  # "model/scorer/version/1"; "": none is known
+    version: str
     approvers: tuple[str, ...]
-    index: int  # of the record that approved it; 0: none did
-    time: datetime  # of that record
-    code: int  # of the error that `approved` raises; 0: none
-    proof: bytes = field(default=b"", repr=False)  # for check_proof(), if it was asked for
-    reason: str = ""  # of a no: a stable word, such as "revoked"
-    base: Input | None = None  # of the version
-    inputs: tuple[Input, ...] = ()  # all declared inputs, including the base
+    index: int
+    time: datetime
+    code: int
+    proof: bytes = field(default=b"", repr=False)
+    reason: str = ""
+    base: Input | None = None
+    inputs: tuple[Input, ...] = ()
     warnings: tuple[AnswerWarning, ...] = ()
-    valid_until: datetime | None = None  # a yes ends at this time; None: no end is known
-    model: str = ""  # the question was limited to this model, such as that of an endpoint
-    same_weights: str = ""  # for an unknown folder: a version that has its weights
-    differences: str = ""  # the files in which the folder differs from that version
+    valid_until: datetime | None = None
+    model: str = ""
+    same_weights: str = ""
+    differences: str = ""
 
 
 def _input(found: Any) -> Input:
@@ -103,7 +136,7 @@ def answer_of(answer: Any) -> Answer:
 
 
 def refusal(folder: str | os.PathLike[str], answer: Answer) -> TallyError:
-    """The error for a no."""
+    """Return the exception for a negative answer."""
     why, remedy = f"{folder}: {answer.why}", REMEDIES.get(answer.reason, "")
     if answer.same_weights:
         why, remedy = f"{why}; it has the weights of {answer.same_weights}", SAME_WEIGHTS
@@ -116,7 +149,7 @@ def refusal(folder: str | os.PathLike[str], answer: Answer) -> TallyError:
 
 
 def subject(kind: str, name: str | None) -> str | None:
-    """The subject of a name as people say it: "scorer/1" is model/scorer/version/1."""
+    """Expand a short name to a subject: the version "scorer/1" is model/scorer/version/1."""
     if name is None:
         return None
     if kind == "version":
@@ -126,7 +159,7 @@ def subject(kind: str, name: str | None) -> str | None:
 
 
 def is_root(base: str | os.PathLike[str]) -> bool:
-    """Does this name a manifest root? A folder can be named after one, so a path comes first."""
+    """Return True for a manifest root, unless a file or folder with that name exists."""
     return (
         isinstance(base, str)
         and re.fullmatch(r"[0-9a-fA-F]{64}", base) is not None
@@ -146,7 +179,7 @@ class Question:
             full = subject(kind, name)
             value = full and full.removeprefix("environment/")
             setattr(self.struct.check, kind, chars(value, self._keep))
-        self.base: Manifest | None = None  # of the folder of the base that was asked about last
+        self.base: Manifest | None = None  # of the base folder that was checked last
 
     def _root(self, root: str) -> Any:
         self._keep.append(ffi.from_buffer(bytes.fromhex(root)))
@@ -166,7 +199,7 @@ class Question:
             self.struct.base_root = self._root(str(base))
             return answer(self.struct)
         if not os.fspath(base):
-            raise InvalidError("the base is empty", "name its folder or its manifest root")
+            raise InvalidError("base is an empty string", "pass a folder or a manifest root")
         for candidate in manifests(base):
             self.base, self.struct.base_root = candidate, self._root(candidate.root)
             found = answer(self.struct)
@@ -188,24 +221,39 @@ def check_proof(
     max_age: timedelta = DAY,
     trust: str | os.PathLike[str] | None = None,
 ) -> Answer:
-    """What a status proof says of this folder, without any node.
+    """Verify a status proof offline, and return its answer for a folder.
 
-    `base` and `strict` are those of Ledger.approved(); the proof need not be made with them.
-    StaleError: the proof is older than `max_age`, or its yes has ended.
+    A no is returned and not raised, so check `approved` in the result. `environment`, `model` and
+    `version` must be those for which the proof was made. `base` and `strict` work as in
+    `Ledger.approved()`, and the proof need not have been made with them.
+
+    Args:
+        proof: The status proof, or the path of a file that contains it.
+        folder: The folder that contains the artifact.
+        max_age: The age of the oldest proof to accept. The default is one day.
+        trust: The trust file. The default is the environment variable TALLY_TRUST.
+
+    Raises:
+        StaleError: The proof is older than `max_age` or dated more than five minutes in the future,
+            its yes has expired, or the trust file is out of date.
+        MismatchError: The proof was made for a different artifact or question.
     """
     data = proof if isinstance(proof, bytes) else Path(proof).read_bytes()
-    believed = trusted(trust)
+    trust_data = trusted(trust)
     question = Question(environment=environment, model=model, version=version, strict=strict)
 
     def verified(asked: Any) -> Answer:
         found, now = ffi.new("struct tally_status **"), time.time()
-        files = (believed, len(believed), data, len(data))
+        files = (trust_data, len(trust_data), data, len(data))
         call(lib.tally_status_verify_at, *files, asked, int(now * 1000), found)
         status = ffi.gc(found[0], lib.tally_status_free)
         if status.receipt.expires_s and status.receipt.expires_s <= now:
             raise StaleError(f"the trust file expired at {moment(status.receipt.expires_s * 1000)}")
         if not now - max_age.total_seconds() <= status.time_ms / 1000 <= now + CLOCKS_S:
-            raise StaleError(f"the proof is of {moment(status.time_ms)}")
+            raise StaleError(
+                f"the status proof is dated {moment(status.time_ms)}, which is older than max_age "
+                "or ahead of this machine's clock"
+            )
         return answer_of(status.details)
 
     candidates = manifests(folder)

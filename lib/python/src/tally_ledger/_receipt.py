@@ -1,4 +1,4 @@
-"""Receipts: the proof that something was recorded. It needs no node, and holds for ever."""
+"""Receipts, which prove offline that an event was recorded."""
 
 from __future__ import annotations
 
@@ -18,23 +18,40 @@ from .errors import DeniedError, InvalidError, MismatchError, StaleError
 
 @dataclass(frozen=True)
 class Receipt:
-    """What was proven of a record. Texts are "" where it has none."""
+    """A verified proof that the ledger contains a record. Strings that do not apply are "".
 
-    data: bytes = field(repr=False)  # the .tlog-proof file, which `tally verify` accepts
+    Attributes:
+        data: The contents of the .tlog-proof file, which `tally verify` accepts.
+        index: The index of the record.
+        time: The ledger time of the record.
+        allowed: True if the rules allowed the event. A denied event also has a receipt.
+        type: The event type, such as "version.registered".
+        subject: The subject of the event, such as "model/scorer/version/1".
+        actor: The principal that acted.
+        on_behalf_of: The principal for which the actor acted.
+        event_hash: The hash of the event, in hexadecimal.
+        manifest_root: The manifest root of the event's adapter, in hexadecimal.
+        failed_rules: The numbers of the rules that denied the event.
+        cosigners: The names of the checkpoint's cosigners.
+        record: The whole record, as `tally log --json` prints it.
+    """
+
+    data: bytes = field(repr=False)
     index: int
     time: datetime
     allowed: bool
-    type: str  # "version.registered"
+    type: str
     subject: str
     actor: str
     on_behalf_of: str
     event_hash: str
-    manifest_root: str  # of the adapter that it is about
-    failed_rules: tuple[int, ...]  # why it was denied
-    cosigners: tuple[str, ...]  # nodes
-    record: dict[str, Any] = field(repr=False)  # everything that was recorded
+    manifest_root: str
+    failed_rules: tuple[int, ...]
+    cosigners: tuple[str, ...]
+    record: dict[str, Any] = field(repr=False)
 
     def save(self, path: str | os.PathLike[str]) -> None:
+        """Write the receipt to a file, which is usually named `*.tlog-proof`."""
         Path(path).write_bytes(self.data)
 
 
@@ -58,7 +75,7 @@ def failed(count: int, numbers: Any) -> tuple[int, ...]:
 
 
 def denied(rules: tuple[int, ...], receipt: Receipt | None = None) -> DeniedError:
-    """The rules in words, and what mends them."""
+    """Return a DeniedError that describes the failed rules and their remedies."""
     infos = [lib.tally_rule(number) for number in rules]
     return DeniedError(
         "; ".join(f"{text(info.text)} ({text(info.name)})" for info in infos),
@@ -69,7 +86,7 @@ def denied(rules: tuple[int, ...], receipt: Receipt | None = None) -> DeniedErro
 
 
 def prove(data: bytes, trust: bytes) -> Receipt:
-    """What a receipt proves to who believes this trust file, whatever was decided."""
+    """Verify a receipt against a trust file, whether its event was allowed or denied."""
     verdict, found = ffi.new("enum tally_verdict *"), ffi.new("struct tally_receipt **")
     call(lib.tally_receipt_verify, trust, len(trust), data, len(data), ffi.NULL, verdict, found)
     receipt = ffi.gc(found[0], lib.tally_receipt_free)
@@ -94,10 +111,10 @@ def prove(data: bytes, trust: bytes) -> Receipt:
 
 
 def trusted(trust: str | os.PathLike[str] | None) -> bytes:
-    """The trust file that is named, or that of TALLY_TRUST."""
+    """Read the given trust file, or else the one that TALLY_TRUST names."""
     path = trust or setting("TALLY_TRUST")
     if not path:
-        raise InvalidError("no trust file is named", "give trust=FILE, or set TALLY_TRUST")
+        raise InvalidError("no trust file was given", "pass trust=FILE, or set TALLY_TRUST")
     return Path(path).read_bytes()
 
 
@@ -108,22 +125,41 @@ def verify(
     *,
     trust: str | os.PathLike[str] | None = None,
 ) -> Receipt:
-    """Check a receipt, without any node: it is proven, was allowed, and speaks of this folder."""
+    """Verify a receipt offline, check that its event was allowed, and return its details.
+
+    A receipt shows that an event was recorded. To learn whether an artifact may run now, use
+    `Ledger.approved()` or `check_proof()`.
+
+    Args:
+        receipt: A `Receipt`, the contents of a .tlog-proof file, or the path of such a file.
+        folder: If given, the folder must contain the artifact that the event is about.
+        trust: The trust file. The default is the environment variable TALLY_TRUST.
+
+    Raises:
+        DeniedError: The receipt is valid, but the event was denied.
+        MismatchError: The folder contains a different artifact.
+        InvalidError: The record is one of the ledger's own and not an event.
+        StaleError: The trust file has expired.
+    """
     if isinstance(receipt, Receipt):
         receipt = receipt.data
     data = receipt if isinstance(receipt, bytes) else Path(receipt).read_bytes()
     proven = prove(data, trusted(trust))
     if not proven.type:
-        raise InvalidError("it is proven, but a record of the ledger itself, not an event")
+        raise InvalidError(
+            "the receipt is valid, but it is for an internal record and not an event"
+        )
     if not proven.allowed:
         raise denied(proven.failed_rules, proven)
     if folder is not None and not any(one.root in _recorded(proven) for one in manifests(folder)):
-        raise MismatchError(f"{os.fspath(folder)} does not hold the bytes of {proven.subject}")
+        raise MismatchError(
+            f"{os.fspath(folder)} is not the artifact recorded for {proven.subject}"
+        )
     return proven
 
 
 def _recorded(receipt: Receipt) -> list[str]:
-    """The roots of the bytes that a record is about."""
+    """Return the manifest roots of the artifacts that a record is about."""
     if receipt.manifest_root:
         return [receipt.manifest_root]
     artifacts = receipt.record["event"]["event"].get("artifacts", [])

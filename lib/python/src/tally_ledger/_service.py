@@ -1,4 +1,4 @@
-"""Events on their way to the ledger: struct tally_service."""
+"""The queue of events that are being recorded; a wrapper of struct tally_service."""
 
 from __future__ import annotations
 
@@ -19,24 +19,39 @@ if TYPE_CHECKING:
 
     from ._signers import Signers
 
-Event = Mapping[str, Any]  # as `tally append` takes it; `tally schema TYPE` tells the fields
+#: An event in the JSON form that `tally append` accepts. `tally schema TYPE` prints its fields.
+Event = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
 class Waiting:
-    """Events that were taken, and are not recorded yet."""
+    """The state of the queue of events that have no receipt yet.
+
+    Attributes:
+        events: The number of such events.
+        oldest_s: How long the oldest of them has been waiting, in seconds.
+        outbox_bytes: The space that they occupy in the outbox.
+        recorded: The number of receipts that this `Ledger` has obtained.
+        trouble: Why the queue is stalled, or "" if it is not.
+    """
 
     events: int
-    oldest_s: float  # for so long the oldest of them has waited
+    oldest_s: float
     outbox_bytes: int
-    recorded: int  # since the first event was posted
-    trouble: str  # why nothing moves; "": it does
+    recorded: int
+    trouble: str
 
 
 class Posted(Future[Receipt]):
-    """What becomes of an event: its receipt, or the error that `Ledger.record` would raise."""
+    """A `concurrent.futures.Future` for the outcome of `Ledger.post()`.
 
-    on_the_way: ClassVar[set[Posted]] = set()  # C has pointers to them
+    Its result is the receipt, or the exception that `Ledger.record()` would raise.
+
+    Attributes:
+        event_hash: The hash of the event, in hexadecimal.
+    """
+
+    on_the_way: ClassVar[set[Posted]] = set()  # kept alive because libtally points to them
 
     def __init__(self, service: Service) -> None:
         super().__init__()
@@ -45,7 +60,7 @@ class Posted(Future[Receipt]):
         self.context = ffi.new_handle(self)
 
     def cancel(self) -> bool:
-        """Take the event back. False: it was sent already."""
+        """Cancel the event. Return False if it has already been sent or is in an outbox."""
         if self.done() or not self.service.take_back(self.event_hash):
             return False
         self.on_the_way.discard(self)
@@ -57,7 +72,7 @@ class Posted(Future[Receipt]):
 
 
 class Service:
-    """One handle for all threads."""
+    """A struct tally_service, which all threads share."""
 
     def __init__(
         self,
@@ -83,20 +98,22 @@ class Service:
             options.left_over, options.left_over_context = lib.on_left_over, keep[-1]
         opened = ffi.new("struct tally_service **")
         call(lib.tally_service_open, options, opened)
-        # At the end of the program, too: then events without an outbox are still waited for.
+        # This also runs at exit, so that the program waits for events that are not in an outbox.
         self._end = weakref.finalize(self, _close, opened[0], keep)
 
     def close(self) -> None:
         self._end()
         for posted in [one for one in Posted.on_the_way if one.service is self]:
             Posted.on_the_way.discard(posted)
-            posted.set_exception(DeadlineError("the ledger was closed before the receipt came"))
+            posted.set_exception(
+                DeadlineError("the Ledger object was closed before the receipt arrived")
+            )
 
     def handle(self) -> Any:
         enter_network()
         closed = self._end.peek()
         if closed is None:
-            raise InvalidError("the ledger was closed", "connect again")
+            raise InvalidError("the Ledger object is closed", "call connect() again")
         return closed[2][0]
 
     def post(self, event: Event) -> Posted:
@@ -105,7 +122,7 @@ class Service:
         return self._post(event_hash, lib.tally_service_post, chars, event_hash)
 
     def post_batch(self, batch: Any) -> Posted:
-        """The same of a signed batch with one event."""
+        """Queue a signed batch that contains one event."""
         return self._post(batch.events[0].hash, lib.tally_service_post_batch, batch)
 
     def _post(self, event_hash: Any, function: Any, what: Any, *more: Any) -> Posted:

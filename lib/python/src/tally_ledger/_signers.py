@@ -1,4 +1,4 @@
-"""Who signs: key files, or keys that live elsewhere."""
+"""Signing keys, in key files or behind a callback."""
 
 from __future__ import annotations
 
@@ -16,15 +16,23 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Signer:
-    """A key in a key service or in hardware."""
+    """A signing key that is held in a key service or in hardware.
 
-    name: str  # the key speaks for principal/<name>
-    public_key: bytes  # 32 bytes, Ed25519
-    sign: Callable[[bytes], bytes]  # the signature of a message: 64 bytes, Ed25519
+    Attributes:
+        name: The key signs for `principal/<name>`.
+        public_key: The Ed25519 public key (32 bytes).
+        sign: A function that returns the Ed25519 signature (64 bytes) of a message.
+    """
+
+    name: str
+    public_key: bytes
+    sign: Callable[[bytes], bytes]
 
 
+#: A signing key: the path of a file from `tally keygen`, or a `Signer`.
 Key = str | os.PathLike[str] | Signer
-Meant = tuple[Key, str]  # a key, and the meaning in which it signs: "responsibility"
+#: A key and the meaning of its signature, such as "responsibility".
+Meant = tuple[Key, str]
 
 
 class Signers:
@@ -51,7 +59,10 @@ class Signers:
 
     def demand(self) -> None:
         if self.count == 0:
-            raise InvalidError("nobody signs", "connect with key=FILE, made by `tally keygen`")
+            raise InvalidError(
+                "no signing key was given",
+                "pass key=FILE to connect(); `tally keygen` creates a key file",
+            )
 
 
 @ffi.def_extern()  # type: ignore[untyped-decorator]

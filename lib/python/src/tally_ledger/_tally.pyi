@@ -1,4 +1,4 @@
-# Made by declare.py from lib/include/tally, which has the types.
+# declare.py generates this module from lib/include/tally, where the types are documented.
 from typing import Any
 
 ffi: Any

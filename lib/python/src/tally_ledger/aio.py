@@ -1,7 +1,11 @@
-"""The same ledger for asyncio: every method that waits is awaited.
+"""The asyncio interface to a ledger.
 
-ledger = tally_ledger.aio.connect(key="author")
-receipt = await ledger.record({...})
+`aio.connect()` accepts the arguments of `tally_ledger.connect()` and returns an `aio.Ledger`. It is
+not awaited.
+
+Example:
+    async with tally_ledger.aio.connect(key="author") as ledger:
+        receipt = await ledger.record({...})
 """
 
 from __future__ import annotations
@@ -33,7 +37,13 @@ def _awaited(
 
 
 class Ledger:
-    """As tally_ledger.Ledger, which is `blocking`."""
+    """A `tally_ledger.Ledger` whose methods return awaitables. Each call runs in a thread.
+
+    As an asynchronous context manager, it closes itself on exit.
+
+    Attributes:
+        blocking: The underlying `tally_ledger.Ledger`, which also has `post()` and `waiting()`.
+    """
 
     def __init__(self, blocking: _ledger.Ledger) -> None:
         self.blocking = blocking
@@ -63,6 +73,7 @@ class Ledger:
     async def follow(
         self, start: int = 0, *, subject: str = "", wait: bool = True
     ) -> AsyncIterator[dict[str, Any]]:
+        """Yield records as `tally_ledger.Ledger.follow()` does, for use with `async for`."""
         pages = _ledger.Pages(self.blocking, start, subject, wait=wait)
         while (page := await asyncio.wrap_future(background(pages.read))) is not None:
             for record in page:

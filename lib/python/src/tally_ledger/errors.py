@@ -1,4 +1,7 @@
-"""What can go wrong: one type for each reason, which says what to do about it."""
+"""The exceptions of the package, one for each error code.
+
+`TallyError`, `DeniedError` and `RefusedError` can also be imported from `tally_ledger`.
+"""
 
 from __future__ import annotations
 
@@ -12,11 +15,18 @@ if TYPE_CHECKING:
 
 
 class TallyError(Exception):
-    """Any of the errors below. Its text ends with the remedy."""
+    """The base class of the package's exceptions. The message is `why`, followed by `remedy`.
 
-    code: ClassVar[int] = -1  # of tally/err.h, and the exit status of `tally`
+    Attributes:
+        code: The error code in tally/err.h, which is also the exit status of `tally`; or -1.
+        why: The cause of the error.
+        remedy: What to do about it, or "".
+        retry: True if the same call may succeed later.
+    """
+
+    code: ClassVar[int] = -1
     remedy: str = ""
-    retry: ClassVar[bool] = False  # may the same call succeed later?
+    retry: ClassVar[bool] = False
 
     def __init__(self, why: str, remedy: str = "") -> None:
         self.why = why
@@ -25,88 +35,124 @@ class TallyError(Exception):
 
 
 class InvalidError(TallyError, ValueError):
+    """An argument is missing or invalid."""
+
     code = 1
 
 
 class MalformedError(TallyError, ValueError):
+    """An event, a file or a response cannot be decoded."""
+
     code = 2
 
 
 class ProofError(TallyError):
+    """A Merkle proof does not verify."""
+
     code = 3
-    remedy = "the file was changed, or is no receipt: fetch it again with `tally prove`"
+    remedy = "the file was modified or is not a receipt; fetch it again with `tally prove`"
 
 
 class SignatureError(TallyError):
+    """A signature does not verify."""
+
     code = 4
     remedy = (
-        "if the trust file is of today (`tally trust update`), ask who gave you this, and "
-        "believe nothing of it"
+        "run `tally trust update`; if the error persists, do not trust the data, and ask its sender"
     )
 
 
 class SplitViewError(TallyError):
+    """The ledger has lost records, or two of its checkpoints contradict each other."""
+
     code = 5
-    remedy = "the ledger shows two faces: tell its auditors, and record nothing more"
+    remedy = (
+        "the ledger has presented conflicting histories; stop recording and inform its auditors"
+    )
 
 
 class CorruptError(TallyError):
+    """Stored data is damaged."""
+
     code = 6
-    remedy = "the node's disk is damaged: tell who runs it"
+    remedy = "data on a node's disk or in the outbox is damaged; inform the operator"
 
 
 class NotFoundError(TallyError, LookupError):
+    """A file, record or subject does not exist."""
+
     code = 7
 
 
 class NotLeaderError(TallyError):
+    """The node is not the leader."""
+
     code = 8
     retry = True
-    remedy = "an election is under way: try again"
+    remedy = "an election is in progress; try again"
 
 
 class BusyError(TallyError):
+    """A queue is full, a node has reached a limit, or another process is using the outbox."""
+
     code = 9
     retry = True
     remedy = "try again later"
 
 
 class DeadlineError(TallyError, TimeoutError):
-    """Nobody knows yet whether it was recorded."""
+    """The call timed out. An event that it sent may or may not have been recorded."""
 
     code = 10
     retry = True
-    remedy = "the outcome is unknown: make the same call again, with the same event_id"
+    remedy = (
+        "the outcome is unknown; repeat the call, with the same event_id if it records an event"
+    )
 
 
 class SystemRefusedError(TallyError, OSError):
+    """An operating system call or the callback of a `Signer` failed."""
+
     code = 11
 
 
 class NoMemoryError(TallyError, MemoryError):
+    """An allocation failed."""
+
     code = 12
 
 
 class ConflictError(TallyError):
+    """An event id is in use with different content, or the target of a copy has other files."""
+
     code = 13
-    remedy = "leave event_id out, and another one is made"
+    remedy = "omit event_id to get a new id, or choose an empty folder for a copy"
 
 
 class QuorumError(TallyError):
+    """A checkpoint has fewer cosignatures than required."""
+
     code = 14
     remedy = (
-        "`tally cluster status` shows which nodes are away, "
-        "`tally trust update` follows new members"
+        "run `tally cluster status` to find unreachable nodes, or `tally trust update` if the "
+        "membership has changed"
     )
 
 
 class MismatchError(TallyError):
+    """The files differ from those that were recorded, or a proof is for a different question."""
+
     code = 15
-    remedy = "the files were changed after they were recorded: fetch them again"
+    remedy = "the files differ from those that were recorded; fetch them again"
 
 
 class DeniedError(TallyError):
-    """The rules refuse the event, and it changed nothing. `receipt`: the attempt is on record."""
+    """The ledger's rules denied the event, and the event changed nothing.
+
+    Attributes:
+        rules: The names of the rules that failed, such as "subject_exists".
+        receipt: The receipt of the denial, or None if the denial was not recorded.
+    """
 
     code = 16
 
@@ -118,93 +164,123 @@ class DeniedError(TallyError):
         receipt: Receipt | None = None,
     ) -> None:
         super().__init__(why, remedy)
-        self.rules = tuple(rules)  # that failed: "subject_exists"
+        self.rules = tuple(rules)
         self.receipt = receipt
 
 
 class StaleError(TallyError):
+    """A status proof or the trust file has expired or is out of date."""
+
     code = 17
     remedy = "get a new status proof, or a new trust file from the ledger's operator"
 
 
 class UnknownKeyError(TallyError):
+    """A signing key is not enrolled in the ledger."""
+
     code = 18
-    remedy = "an admin enrols the key: `tally key enrol`"
+    remedy = "ask an administrator to enrol the key with `tally key enrol`"
 
 
 class WrongLedgerError(TallyError):
+    """An event, a proof or the outbox belongs to a different ledger."""
+
     code = 19
-    remedy = "take the trust file of the ledger that TALLY_CLUSTER names"
+    remedy = "use the trust file of the ledger that TALLY_CLUSTER points to"
 
 
 class RefusedError(TallyError):
-    """These bytes may not run there now; the kinds of it say why."""
+    """The artifact may not run in the environment now. Each subclass is one kind of reason.
 
-    answer: Answer | None = None  # with the reason, if Ledger.approved() raised it
+    Attributes:
+        answer: The full `Answer`, if `Ledger.approved()` raised the error.
+    """
+
+    answer: Answer | None = None
 
 
 class NotApprovedError(RefusedError):
+    """The artifact has no valid approval for this environment, model or base."""
+
     code = 20
-    remedy = "ask for approval: ledger.request(version, environment=...)"
+    remedy = "request an approval with ledger.request(version, environment=...)"
 
 
 class RevokedError(RefusedError):
+    """The artifact's weights are revoked."""
+
     code = 21
-    remedy = "take them down: `tally report live` lists where they run"
+    remedy = "stop serving the artifact; `tally report live` lists where it runs"
 
 
 class BlockedError(RefusedError):
+    """The artifact, its base or a source version is quarantined, or an input is revoked."""
+
     code = 22
-    remedy = "take them down, or roll back: `tally report live` lists where they run"
+    remedy = "stop serving the artifact or roll back; `tally report live` lists where it runs"
 
 
 class AbsentError(RefusedError):
+    """No version with this artifact is registered."""
+
     code = 23
-    remedy = "is it the right folder? ledger.register() records a version"
+    remedy = "check that this is the right folder, or register it with ledger.register()"
 
 
 class WithdrawnError(RefusedError):
+    """The artifact was trained on data that is withdrawn or quarantined."""
+
     code = 27
-    remedy = "take them down: `tally report live` lists where they run"
+    remedy = "stop serving the artifact; `tally report live` lists where it runs"
 
 
 class FailedError(RefusedError):
+    """An evaluation failed, or a pass on which the approval relied was retracted."""
+
     code = 28
-    remedy = "a newer pass of the same suite on the same tests clears it: ledger.evaluate()"
+    remedy = "record a newer pass of the same suite on the same tests with ledger.evaluate()"
 
 
 class InDoubtError(RefusedError):
+    """The approval was signed with a compromised key."""
+
     code = 29
-    remedy = "take them down, or roll back: `tally report live` lists where they run"
+    remedy = "stop serving the artifact or roll back; `tally report live` lists where it runs"
 
 
 class WarningError(RefusedError):
-    """The question was strict, and there is a warning."""
+    """The check was strict, and there is a warning."""
 
     code = 30
     remedy = "resolve the warnings in `error.answer.warnings`; without strict the answer is yes"
 
 
 class TooLargeError(TallyError, ValueError):
+    """An event or a request exceeds a size limit."""
+
     code = 24
 
 
 class SignersError(TallyError):
+    """The signers are not the ones that the event requires."""
+
     code = 25
-    remedy = "connect with the keys of all who must sign: key=[...]"
+    remedy = "pass the keys of all required signers to connect(key=[...])"
 
 
 class LevelError(TallyError):
+    """The package, a node or the ledger's feature level is too old for the operation."""
+
     code = 26
     remedy = "upgrade whichever is older: tally-ledger, tallyd, or the ledger's feature level"
 
 
 class ForkedError(TallyError):
-    """The process was forked after the connection was used; it belongs to the parent."""
+    """The process was forked after its parent had used a ledger."""
 
     remedy = (
-        "use the ledger after the fork only (servers have a hook for the start of a worker), "
-        "or start processes by multiprocessing's 'spawn'"
+        "use the ledger only after the fork, for example in the server's worker start hook, or "
+        "start processes with multiprocessing's 'spawn' method"
     )
 
 

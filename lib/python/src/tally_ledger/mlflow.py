@@ -1,15 +1,17 @@
-"""A model registry for MLflow whose versions and aliases are on record: `tally+sqlite:///...`.
+"""An MLflow model registry store that records versions and aliases in a ledger.
 
-MLflow's own store does its work. This one comes before it, and asks the ledger.
+Select it with a registry URI that starts with `tally+sqlite` or `tally+postgresql`. It extends
+MLflow's SQL store and submits each change to the ledger first.
 
-Outbox    A change is written into a table beside MLflow's before the ledger hears of it, with
-          the event as it was first made. When it is recorded, MLflow's change and the end of
-          the row are one transaction. So whoever finds a row that a dead process left sends
-          the same event, which is recorded once, and goes on from there. A file could not do
-          it: the workers of a server are several processes.
-Versions  MLflow has them first, as PENDING_REGISTRATION, since it gives them their number. Its
-          clients wait until they are READY.
-Aliases   and removals are made when the ledger has allowed them.
+The store writes each change to an outbox table in MLflow's database, and saves the event there
+before sending it. Once the event is recorded, one transaction applies MLflow's change and deletes
+the row. If a process dies, another one finds the row and sends the same event, which the ledger
+records only once. The outbox is a table and not a file because an MLflow server has several worker
+processes.
+
+MLflow assigns version numbers, so a new version is first created with the status
+PENDING_REGISTRATION, and MLflow's clients wait until it is READY. Aliases and deletions take effect
+only after the ledger has allowed them.
 """
 
 from __future__ import annotations
@@ -75,56 +77,60 @@ if TYPE_CHECKING:
     from ._ledger import Ledger
 
 TESTED = "3.18"
-TIMEOUT_S = 10  # for an answer of the ledger
-PATIENCE_S = 20  # of a request, for the bytes of a version to be hashed and recorded
-LEASE_MS = 120_000  # for so long nobody else looks at a change
+TIMEOUT_S = 10  # of one call to the ledger
+PATIENCE_S = 20  # how long a request waits for a version to be hashed and recorded
+LEASE_MS = 120_000  # how long other workers leave a change alone
 AGAIN_MS = 2_000
 ATTEMPTS = 5  # when others change the model at the same time
-DOUBTS = (QuorumError, SplitViewError, StaleError)  # it may be on record
+DOUBTS = (QuorumError, SplitViewError, StaleError)  # the event may have been recorded
 log = logging.getLogger(__name__)
 
 TABLES = MetaData()
 MODELS = Table(
     "tally_models",
     TABLES,
-    Column("subject", String(64), primary_key=True),  # its name in the ledger, for ever
+    Column("subject", String(64), primary_key=True),  # its permanent name in the ledger
     Column("name", String(256), unique=True),  # in MLflow; NULL: it was deleted
 )
 CHANGES = Table(
     "tally_changes",
     TABLES,
     Column("id", Integer, primary_key=True),
-    Column("command", String(16), nullable=False),  # of `tally`, which says what is recorded
+    Column("command", String(16), nullable=False),  # the `tally` command to record
     Column("name", String(256), nullable=False),
     Column("version", Integer),
     Column("alias", String(256)),
     Column("person", String(256)),  # user of MLflow
     Column("event", Text),  # NULL: it was not made yet
     Column("due_ms", BigInteger, nullable=False),
-    sqlite_autoincrement=True,  # a number never comes back
+    sqlite_autoincrement=True,  # ids are never reused
 )
 
 
 class Undone(MlflowException):  # type: ignore[misc]
-    """Ends a transaction without a trace."""
+    """Raised to roll back a transaction."""
 
 
 class Store(SqlAlchemyStore):  # type: ignore[misc]
-    """MLflow's store for databases, with a ledger before it."""
+    """MLflow's SQL store, with each change to versions and aliases decided by the ledger.
+
+    MLflow creates the store from the registry URI. The environment variables TALLY_KEY,
+    TALLY_CLUSTER and TALLY_TRUST must be set.
+    """
 
     def __init__(self, store_uri: str) -> None:
         if MLFLOW_ENABLE_WORKSPACES.get():
             raise MlflowException("tally: models in workspaces are not supported")
         for name in ("TALLY_KEY", "TALLY_CLUSTER", "TALLY_TRUST"):
             if not setting(name):
-                raise MlflowException(f"tally: set {name}, see the README of tally-ledger")
+                raise MlflowException(f"tally: {name} is not set; see the README of tally-ledger")
         environments()
         super().__init__(store_uri.removeprefix("tally+"))
         self._sessions: Any = getattr(self, "ManagedSessionMaker", None)
         if not self._sessions or "read_only" not in inspect.signature(self._sessions).parameters:
             raise MlflowException(
-                f"tally: MLflow {mlflow.__version__} keeps its registry in another way than "
-                f"MLflow {TESTED}, with which tally-ledger was tested: install that one"
+                f"tally: MLflow {mlflow.__version__} stores its registry differently from "
+                f"MLflow {TESTED}, with which tally-ledger was tested; install that version"
             )
         self.ManagedSessionMaker = self._session
         self._thread = threading.local()
@@ -144,7 +150,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
         return self.get_model_version(name, created.version)
 
     def set_model_version_tag(self, name: str, version: Any, tag: Any) -> None:
-        """`tally.base` also registers what was refused, or is older than the ledger."""
+        """Set a tag. Setting `tally.base` also registers a version that is not yet recorded."""
         super().set_model_version_tag(name, version, tag)
         if tag.key != "tally.base" or self._is_prompt(name):
             return
@@ -219,7 +225,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
         first: Callable[[Session], None] | None = None,
         last: Callable[[Session], None] | None = None,
     ) -> Iterator[None]:
-        """What MLflow writes meanwhile is one transaction with what comes first and last."""
+        """Run `first` and `last` inside each write transaction that MLflow opens in the block."""
         self._thread.also = (first, last)
         try:
             yield
@@ -238,7 +244,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
     # ---- a change ----
 
     def _begin(self, session: Session, name: str, version: int | None = None) -> None:
-        """Write down that a version is to be registered: the newest one."""
+        """Add an outbox row that registers a version, by default the model's newest."""
         of_model = SqlModelVersion.name == name
         if version is None:
             version = session.scalar(select(func.max(SqlModelVersion.version)).where(of_model))
@@ -250,7 +256,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
         session.execute(
             update(SqlModelVersion)
             .where(of_model, SqlModelVersion.version == version)
-            .values(status="PENDING_REGISTRATION", status_message="the ledger is asked")
+            .values(status="PENDING_REGISTRATION", status_message="waiting for the ledger")
         )
         session.execute(
             insert(CHANGES).values(
@@ -259,15 +265,20 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
         )
 
     def _register(self, name: str, version: int) -> None:
-        """Do it now, if it does not take too long. What became of it is the version's status."""
+        """Register a version, waiting up to PATIENCE_S. Its status then shows the outcome."""
         try:
             for change in self._pending(CHANGES.c.name == name, CHANGES.c.version == version):
                 background(self._finish, change).result(PATIENCE_S)
         except Exception as problem:  # it is tried again, unless it was refused
-            log.warning("%s/%s: %s", name, version, problem or "it takes long")
+            log.warning(
+                "%s/%s is not registered yet: %s",
+                name,
+                version,
+                str(problem) or "the registration is still in progress",
+            )
 
     def _change(self, command: str, name: str, **about: Any) -> None:
-        """Ask the ledger, then have MLflow do it."""
+        """Record a change in the ledger, and then apply it in MLflow."""
         if "version" in about:
             about["version"] = int(about["version"])
         about = {"command": command, "name": name, "version": None, "alias": None} | about
@@ -279,7 +290,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
         with contextlib.suppress(Undone), self._together(last=undo):  # would MLflow do it at all?
             self._make(**about)
         same = [CHANGES.c[key] == value for key, value in about.items()]
-        if not self._pending(*same):  # else the caller comes again, after an answer that got lost
+        if not self._pending(*same):  # otherwise this is a retry after a lost response
             self._write(insert(CHANGES).values(due_ms=lease(), **about))
         last = max((change.id for change in self._pending(*same)), default=0)
         for change in self._pending(CHANGES.c.name == name, CHANGES.c.id <= last):
@@ -290,7 +301,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
                     self._finish(change)
 
     def _finish(self, change: Row[Any]) -> None:
-        """Bring a change to its end, from wherever it is."""
+        """Complete a pending change, from whichever step it has reached."""
         try:
             with self._ledger(change.person) as ledger:
                 index = self._record(ledger, change)
@@ -299,7 +310,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
                 self._tell(change, "PENDING_REGISTRATION", error)
                 due = update(CHANGES).values(due_ms=now_ms() + AGAIN_MS)
                 self._write(due.where(CHANGES.c.id == change.id))
-                why = f"the ledger gives no answer; the change is made when it does: {error}"
+                why = f"the ledger has not confirmed the change, which will be retried: {error}"
                 raise MlflowException(why, TEMPORARILY_UNAVAILABLE) from error
             self._tell(change, "FAILED_REGISTRATION", error)
             self._write(delete(CHANGES).where(CHANGES.c.id == change.id))
@@ -307,7 +318,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
 
         def end(session: Session) -> None:
             if not session.execute(delete(CHANGES).where(CHANGES.c.id == change.id)).rowcount:
-                raise Undone("")  # somebody else has finished it, and more may have happened since
+                raise Undone("")  # another worker has completed the change
             if change.command == "model archive":
                 of_model = MODELS.c.name == change.name
                 session.execute(update(MODELS).where(of_model).values(name=None))
@@ -324,7 +335,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
         person: str | None = None,  # noqa: ARG002
         index: int | None = None,
     ) -> None:
-        """What MLflow does about it."""
+        """Apply a change to MLflow's own tables."""
         if command == "alias set":
             super().set_registered_model_alias(name, alias, version)
         elif command == "alias remove":
@@ -353,7 +364,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
         session.execute(update(SqlModelVersion).where(*of_version).values(**values))
 
     def _finish_all(self) -> None:
-        """Changes that others left: they died, or the ledger was away."""
+        """Keep retrying the changes that a dead process or an unreachable ledger left pending."""
         while True:
             try:
                 for change in self._pending(CHANGES.c.due_ms <= now_ms()):
@@ -361,28 +372,28 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
                     if self._write(update(CHANGES).where(*mine).values(due_ms=lease())):
                         self._finish(change)
             except Exception as problem:
-                log.warning("%s", problem)
+                log.warning("cannot complete a pending change: %s", problem)
             time.sleep(AGAIN_MS / 1000)
 
     # ---- the ledger ----
 
     @staticmethod
     def _ledger(person: str | None) -> Ledger:
-        """As the server, and on behalf of a person who has a key here."""
+        """Connect with the server's key, and with the key of the user for whom it acts."""
         keys: list[Any] = [setting("TALLY_KEY")]
         if person:
             file = Path(setting("TALLY_USERS") or "", person)
             if not setting("TALLY_USERS") or file.name != person or not file.is_file():
                 raise InvalidError(
-                    f"the server has no key with which it may act for {person}",
-                    f"make one in the folder TALLY_USERS, `tally keygen --name={person} "
-                    f"--out={person}`, and have it enrolled: `tally key enrol`",
+                    f"the MLflow server has no key to act on behalf of {person}",
+                    f"run `tally keygen --name={person} --out={person}` in the folder "
+                    "TALLY_USERS, and enrol the key with `tally key enrol`",
                 )
             keys.append((file, "responsibility"))
         return connect(key=keys, timeout=TIMEOUT_S)
 
     def _record(self, ledger: Ledger, change: Row[Any]) -> int | None:
-        """The index of its record. None: the ledger never heard of what is removed."""
+        """Record a change and return its index, or None if there is nothing to record."""
         event = json.loads(change.event) if change.event else None
         for _ in range(ATTEMPTS):
             event = event or self._keep(change, self._draft(ledger, change))
@@ -395,14 +406,14 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
                     return None
                 if denial.rules != ("head_mismatch",):
                     raise
-                # Somebody else changed the model meanwhile: it takes another event.
+                # Another client has changed the model, so the event must be built again.
                 stale = (CHANGES.c.id == change.id, CHANGES.c.event == json.dumps(event))
                 self._write(update(CHANGES).where(*stale).values(event=None))
                 event = None
-        raise InvalidError("others change the model all the time", "try again")
+        raise InvalidError("other clients kept changing the model concurrently", "try again")
 
     def _keep(self, change: Row[Any], event: dict[str, Any] | None) -> dict[str, Any] | None:
-        """Write the event down before it is sent. The first one counts; without a row, none."""
+        """Save the event before it is sent. Return the first one saved, or None without a row."""
         if event is None:
             return None
         row = CHANGES.c.id == change.id
@@ -429,17 +440,17 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
             options["environment"] = environments().get(change.alias)
         try:
             if model is None:
-                raise NotFoundError("the ledger does not know the model")
+                raise NotFoundError("the model is not registered in the ledger")
             event = ledger.draft(change.command, **options)
         except NotFoundError as error:
             if change.command != "alias set":
                 return None
             raise NotFoundError(
-                error.why, "set the tag tally.base of the version, and it is registered"
+                error.why, "set the version's tag tally.base to register the version"
             ) from error
         alias = event.get("alias_set") or event.get("alias_removed")
         if alias and alias.get("old_root") == alias.get("new_root"):
-            return None  # for the ledger it points to the same bytes as before, or to none
+            return None  # in the ledger, the alias already has this artifact, or none
         return behalf(ledger, event)
 
     def _draft_version(self, ledger: Ledger, change: Row[Any], model: str) -> dict[str, Any]:
@@ -467,15 +478,17 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
             try:
                 return behalf(ledger, ledger.draft("register", folder, **options))
             except (InvalidError, NotFoundError) as error:
-                how = "here the base is the tag tally.base, of the version or of the model"
+                how = (
+                    "in MLflow, name the base model in the version's or the model's tag tally.base"
+                )
                 raise InvalidError(error.why, how) from error
 
     @contextlib.contextmanager
     def _files(self, name: str, version: int) -> Iterator[str]:
-        """The folder of a version: where it lies, or a copy for a while."""
+        """Yield a version's folder, or a temporary copy if its files are not local."""
         uri, path = self.get_model_version_download_uri(name, version), ""
         parts = urllib.parse.urlparse(uri)
-        if parts.scheme == "mlflow-artifacts":  # the server's own, which it does not ask by HTTP
+        if parts.scheme == "mlflow-artifacts":  # the server reads its own store without HTTP
             uri, path = os.environ["_MLFLOW_SERVER_ARTIFACT_DESTINATION"], parts.path.lstrip("/")
         repository = get_artifact_repository(uri)
         if isinstance(repository, LocalArtifactRepository):
@@ -486,7 +499,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
 
 
 class Refused(MlflowException):  # type: ignore[misc]
-    """The ledger said no, for good."""
+    """The ledger refused the change permanently."""
 
 
 def behalf(ledger: Ledger, event: dict[str, Any]) -> dict[str, Any]:
@@ -504,19 +517,21 @@ def caller() -> str | None:
 
 
 def environments() -> dict[str, str]:
-    """Which aliases are for which environment: TALLY_ALIASES=champion=production,..."""
+    """Parse TALLY_ALIASES, which maps aliases to environments: champion=production,..."""
     found = {}
     for pair in (setting("TALLY_ALIASES") or "").split(","):
         alias, _, environment = (part.strip() for part in pair.partition("="))
         if alias and environment:
             found[alias] = environment
-        elif pair.strip():  # an alias that nobody guards
-            raise MlflowException(f"tally: TALLY_ALIASES is ALIAS=ENVIRONMENT,... not {pair!r}")
+        elif pair.strip():  # ignoring it would leave an alias unchecked
+            raise MlflowException(
+                f"tally: TALLY_ALIASES must have the form ALIAS=ENVIRONMENT,... but has {pair!r}"
+            )
     return found
 
 
 def segment(name: str, again: int = 1) -> str:
-    """A name as the ledger takes it. One that it would not take gets the digits of its hash."""
+    """Convert a name to one that the ledger accepts, adding a hash if it has to be changed."""
     tail = f"-{again}" if again > 1 else ""
     if not re.fullmatch(r"[a-z0-9._-]{1,60}", name) or name in (".", ".."):
         readable = re.sub(r"[^a-z0-9._-]+", "-", name.lower())[:48]

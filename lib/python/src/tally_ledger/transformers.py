@@ -1,11 +1,12 @@
-"""A training run on record, from its start to its end, whatever ends it.
+"""A Hugging Face Transformers callback that records the start and end of a training run.
 
-with Run(ledger, "scorer/r12", base="tiny-llama", method="lora", trained_on=["loans"]) as run:
-    trainer = Trainer(..., callbacks=[run])
-    trainer.train()
-    trainer.save_model("adapter")
-    run.complete("adapter")
-ledger.register("adapter", model="scorer", version="7", base="base/tiny-llama", run="r12")
+Example:
+    with Run(ledger, "scorer/r12", base="tiny-llama", method="lora", trained_on=["loans"]) as run:
+        trainer = Trainer(..., callbacks=[run])
+        trainer.train()
+        trainer.save_model("adapter")
+        run.complete("adapter")
+    ledger.register("adapter", model="scorer", version="7", base="base/tiny-llama", run="r12")
 """
 
 from __future__ import annotations
@@ -32,14 +33,26 @@ log = logging.getLogger(__name__)
 
 
 class Run(TrainerCallback):  # type: ignore[misc]
-    """More options are those of `tally run start`: code, image, accelerator ..."""
+    """A Trainer callback and context manager that records one training run.
+
+    When training begins, it records `tally run start` with the Trainer's arguments and seed. If the
+    `with` block ends before `complete()` is called, it records the run as failed: as crashed after
+    an exception, and as cancelled after Ctrl-C or a normal exit.
+
+    Args:
+        ledger: The ledger in which to record the run.
+        name: The name of the run, as "MODEL/RUN".
+        base: The registered base model.
+        method: The training method, such as "lora".
+        more: Further options of `tally run start`, such as `code`, `image` and `accelerator`.
+    """
 
     def __init__(
         self, ledger: Ledger, name: str, /, *, base: str, method: str, **more: Option
     ) -> None:
         self._ledger, self._name = ledger, name
         self._start: dict[str, Option] = {"base": base, "method": method, **more}
-        self._began = 0.0  # 0: it is not on record, or has ended
+        self._began = 0.0  # 0 before the start is recorded, and after the end
         self._state: Any = None
 
     def on_train_begin(self, args: Any, state: Any, _control: Any, **_: Any) -> None:
@@ -58,9 +71,11 @@ class Run(TrainerCallback):  # type: ignore[misc]
         self._began, self._state = time.monotonic(), state
 
     def complete(self, folder: str | os.PathLike[str], **more: Option) -> Receipt | None:
-        """Record what came out: the folder of `save_model`, not a checkpoint.
+        """Record that the run has completed, with `folder` as its output.
 
-        None: another process of a distributed run records it.
+        Pass the folder that `save_model()` wrote, not a checkpoint. The method returns None if this
+        process has no run in progress. In distributed training, only the main process records the
+        run.
         """
         return self._end("run complete", output_root=folder, **more)
 
@@ -79,7 +94,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
         except TallyError as problem:
             if kind is None:
                 raise
-            log.error("the end of %s is not on record: %s", self._name, problem)
+            log.error("cannot record the end of run %s: %s", self._name, problem)
 
     def _end(self, command: str, **options: Option) -> Receipt | None:
         if not self._began:

@@ -1,9 +1,12 @@
-"""LoRA adapters for vLLM: those that the ledger approves, and no others.
+"""A vLLM plugin that resolves only the LoRA adapters that the ledger approves.
 
-vLLM loads this by itself. It takes adapters from VLLM_LORA_RESOLVER_CACHE_DIR, as vLLM's own
-resolver does. Those that are approved for TALLY_ENVIRONMENT are served, from a copy that nobody
-else changes. TALLY_BASE names the folder or manifest root of the base that vLLM has loaded;
-adapters that were approved on another base are then refused.
+vLLM loads the plugin through an entry point; set `VLLM_PLUGINS=tally` to disable its built-in
+resolvers. Like the built-in filesystem resolver, the plugin looks for adapters in
+VLLM_LORA_RESOLVER_CACHE_DIR. It serves an adapter only if the adapter is approved for the
+environment TALLY_ENVIRONMENT, and it serves a private copy of the files that it checked.
+
+If TALLY_BASE is set to the folder or manifest root of the base model that vLLM has loaded, the
+plugin refuses adapters that were approved on a different base.
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ log = logging.getLogger(__name__)
 
 
 class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
-    """vLLM's own one, behind a gate."""
+    """vLLM's filesystem resolver, restricted to the approved adapters in `folder`."""
 
     def __init__(self, folder: str, environment: str) -> None:
         super().__init__(folder)
@@ -56,19 +59,23 @@ class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
                 copy=tempfile.mkdtemp(dir=self._copies.name),
             )
         except (TallyError, OSError) as refusal:
-            log.error("the adapter is not served: %s", refusal)
+            log.error("refusing to serve the adapter: %s", refusal)
             return None
         return found
 
 
 def register() -> None:
-    """The entry point of the plugin `tally`."""
+    """Register the resolver with vLLM. This is the entry point of the plugin `tally`.
+
+    The function does nothing unless both TALLY_ENVIRONMENT and VLLM_LORA_RESOLVER_CACHE_DIR are
+    set. It raises `InvalidError` if vLLM's built-in resolvers are enabled.
+    """
     environment, folder = setting("TALLY_ENVIRONMENT"), envs.VLLM_LORA_RESOLVER_CACHE_DIR
     if not environment or not folder:
         return
     if envs.VLLM_PLUGINS is None or any("resolver" in name for name in envs.VLLM_PLUGINS):
         raise InvalidError(
-            "vLLM's own resolvers would serve what is not approved",
-            "set VLLM_PLUGINS=tally, with the names of other plugins that you need",
+            "vLLM's built-in LoRA resolvers are enabled and would serve unapproved adapters",
+            "set VLLM_PLUGINS=tally, and add any other plugins that you need",
         )
     LoRAResolverRegistry.register_resolver("tally", ApprovedResolver(folder, environment))
