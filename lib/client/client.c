@@ -14,11 +14,13 @@
 #include "client/reach.h"
 #include "client/rpc.h"
 
-/* Design notes
- * - An attempt is *unsent* (no connection), *unknown* (sent, no usable answer) or answered.
- * Once an attempt was unknown, a call can end with a node's final answer or with
- * TALLY_E_TIMEOUT; it can no longer say that nothing happened.
- * - Whom to ask is reach.h's matter; this file follows the leader that a node names. */
+/* Implements the client's handle and its retry loop.
+ *
+ * An attempt is unsent (no connection), unknown (sent, but with no usable response) or
+ * answered. After an unknown attempt, a call ends either with a node's final response or with
+ * TALLY_E_TIMEOUT, because it cannot rule out that the request took effect.
+ *
+ * reach.h selects the node. This file follows a node's redirect to the leader. */
 
 enum {
     TIMEOUT_MS_DEFAULT = 30 * 1000,
@@ -52,7 +54,7 @@ struct call {
     bool unknown;    /* an attempt may have been carried out */
     bool busy;       /* the last answer was TALLY_E_BUSY, but for who leads */
     bool election;   /* it was TALLY_E_NOT_LEADER */
-    size_t troubled; /* answers that spoke of the node's own trouble */
+    size_t troubled; /* responses that reported a fault of the node itself */
     char last[200];  /* why the last attempt was not the end */
 };
 
@@ -183,9 +185,9 @@ static void set_last(struct call *call, const char *why)
                    reach_url(call->client->reach), why);
 }
 
-/* Patience with the first answer. One that takes much longer than those before is probably
- * lost, with its node or a connection that died unseen: asking again is safe, and soon done.
- * Where answers are slow it would only add to the load, so it comes later each time. */
+/* Returns the timeout of the first attempt. A response that takes much longer than earlier ones
+ * is probably lost, and a retry is safe. When responses are slow, retries would only add load,
+ * so the timeout grows with the recent response time. */
 static uint32_t first_patience_ms(const struct tally_client *client)
 {
     const uint32_t usual_ms = ATTEMPT_ANSWERS * client->answer_ms;
@@ -374,7 +376,7 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
     return call->busy && !call->unknown ? TALLY_E_BUSY : TALLY_E_TIMEOUT;
 }
 
-/* Whom others would answer with less than the leader knows. */
+/* Returns true if the leader must serve the request, because other nodes may lag. */
 static bool is_fresh(const struct tally_client *client, const struct rpc_request *request)
 {
     switch (request->kind) {

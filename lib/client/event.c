@@ -1,4 +1,4 @@
-/* What tally/event.h promises: events from JSON, signed together. */
+/* Implements tally/event.h: builds events from JSON and signs them as a batch. */
 #include <tally/event.h>
 
 #include <stdlib.h>

@@ -1,7 +1,8 @@
-/* proto - protobuf messages in and out of bytes, with every limit checked.
+/* client/proto - Encodes and decodes protobuf messages with limits on size and memory.
  *
- * A message is a pointer to a generated struct and a descriptor one to its descriptor; both are
- * `void` here so that no header needs protobuf-c's. Thread-safe. */
+ * A message is a pointer to a generated struct, and a descriptor is a pointer to that struct's
+ * descriptor. Both are `void` pointers here, so that no header depends on protobuf-c. The
+ * functions are thread-safe. */
 #ifndef CLIENT_PROTO_H
 #define CLIENT_PROTO_H
 
@@ -14,21 +15,20 @@
 #include "base/bytes.h"
 
 enum proto_reading {
-    PROTO_STRICT,  /* no unknown fields, nothing twice, no NUL in a string: nothing is lost */
-    PROTO_LENIENT, /* what is unknown is passed over */
+    PROTO_STRICT,  /* refuses unknown or repeated fields, and NUL in a string */
+    PROTO_LENIENT, /* ignores unknown fields */
 };
 
-/* Decode at most `size_max` bytes. Strings of the result are valid UTF-8. It may use the memory
- * that base/limits.h allows (LIMIT_ARENA_*), all of it in `arena`.
- *   ret_message  where a pointer to the generated struct is stored
- * Errors: TALLY_E_TOO_LARGE, TALLY_E_MALFORMED (also over the memory rule), TALLY_E_NO_MEMORY.
- */
+/* Decodes a message of at most `size_max` bytes into `arena`, and stores a pointer to the
+ * generated struct in *ret_message. Its strings are valid UTF-8. Errors: TALLY_E_TOO_LARGE,
+ * TALLY_E_MALFORMED (also if decoding needs more memory than LIMIT_ARENA_* in base/limits.h
+ * allows), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err proto_decode(const void *descriptor, struct bytes bytes,
                                             size_t size_max, enum proto_reading reading,
                                             struct arena *arena, void **ret_message,
                                             struct tally_diag *diag);
-/* Encode into a buffer with one holder. Errors: TALLY_E_TOO_LARGE (over `size_max`),
- * TALLY_E_NO_MEMORY. */
+/* Encodes a message into a buffer that the caller must release. Errors: TALLY_E_TOO_LARGE (more
+ * than `size_max` bytes), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err proto_encode(const void *message, size_t size_max,
                                             struct buffer **ret_bytes, struct tally_diag *diag);
 

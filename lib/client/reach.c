@@ -15,8 +15,8 @@
 
 enum {
     HEAD_START_MS = 200,     /* of a node that is dialed for the first time */
-    PATIENCE_MS_MIN = 5000,  /* an attempt to connect that takes so long is begun anew, ... */
-    PATIENCE_MS_MAX = 40000, /* ... the next time after twice as long */
+    PATIENCE_MS_MIN = 5000,  /* the first timeout of a connection attempt */
+    PATIENCE_MS_MAX = 40000, /* the timeout doubles after each attempt, up to this */
 };
 
 struct node {

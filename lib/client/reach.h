@@ -1,10 +1,12 @@
-/* reach - a client's connections to the nodes it knows, and which one it asks.
+/* client/reach - Manages a client's connections to the nodes and selects the node to use.
  *
- * Dialing goes on in the background (wire/dialer.h). The node that is wanted gets a head start;
- * when it does not come, the next one is dialed beside it, and whoever is there first is asked
- * (as RFC 8305 does with addresses). A node that was connected once, or had its head start, is
- * not waited for again while another one is there: a dead leader costs its clients nothing.
- * One thread at a time, like the client. */
+ * Connections are opened in the background (wire/dialer.h). The selected node gets a head
+ * start. If it does not connect in that time, the next node is dialled as well, and the first
+ * to connect is used, as RFC 8305 does with addresses. A node gets only one head start, and
+ * none after it has been connected, so a dead leader does not delay clients that can reach
+ * another node.
+ *
+ * Only one thread may use a handle at a time. */
 #ifndef CLIENT_REACH_H
 #define CLIENT_REACH_H
 
@@ -19,37 +21,38 @@ enum { REACH_NODES_MAX = 32 };
 
 struct reach;
 
-/* `urls` and `ca_file` as in tally/client.h; the first node is dialed. Errors: TALLY_E_INVALID
- * (a URL; a file missing or superfluous), TALLY_E_IO (an unusable file), TALLY_E_NO_MEMORY. */
+/* Opens a handle and starts to dial the first node. `urls` and `ca_file` are as in
+ * tally/client.h. Errors: TALLY_E_INVALID (a bad URL, or a missing or unexpected `ca_file`),
+ * TALLY_E_IO (an unusable file), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err reach_open(const char *urls, const char *ca_file,
                                           struct reach **ret_reach, struct tally_diag *diag);
 void reach_close(struct reach *reach); /* NULL is accepted */
 
-size_t reach_count(const struct reach *reach);    /* nodes that are known */
-const char *reach_url(const struct reach *reach); /* of the node that is wanted; not NULL */
-/* Why the wanted node has no connection; valid until it is asked again. */
+size_t reach_count(const struct reach *reach);    /* the number of known nodes */
+const char *reach_url(const struct reach *reach); /* of the selected node; never NULL */
+/* Returns why the selected node has no connection. The text is valid until the next call. */
 const char *reach_trouble(struct reach *reach);
-void reach_next(struct reach *reach); /* want the next one */
-/* Want the node of this URL, which may be a new one. False: it is wanted already, it was dialed
- * and is not there, or its URL cannot be used beside the others (so nothing can lead from
- * tls+tcp to tcp). */
+void reach_next(struct reach *reach); /* selects the next node */
+/* Selects the node with this URL, adding it if it is new. Returns false if it is already
+ * selected, if dialling it has not succeeded, or if the URL cannot be used with the others. A
+ * redirect therefore cannot downgrade tls+tcp to tcp. */
 bool reach_want(struct reach *reach, const char *url);
 
-/* Wait until the wanted node is connected, or another one in its place, which is the wanted one
- * then; until `until_ms` (monotonic) at most. `*ret_connected`: did one come in time?
- * Errors: those of reach_open, for a node that is dialed for the first time. */
+/* Waits until the selected node connects, or another node does and becomes the selected one.
+ * The wait ends at `until_ms` (monotonic); *ret_connected is false if no node connected. The
+ * errors are those of reach_open(), for a node that is dialled for the first time. */
 TALLY_NODISCARD enum tally_err reach_connect(struct reach *reach, uint64_t until_ms,
                                              bool *ret_connected, struct tally_diag *diag);
 
 enum reach_result {
     REACH_ANSWERED,
-    REACH_UNSENT, /* there is no connection any more, and the request did not leave */
-    REACH_LOST,   /* the connection ended before an answer */
-    REACH_SILENT, /* no answer in time: the connection is ended, since it may be dead */
+    REACH_UNSENT, /* the connection was already closed, so the request was not sent */
+    REACH_LOST,   /* the connection closed before a response arrived */
+    REACH_SILENT, /* no response arrived in time, so the connection was closed */
 };
 
-/* Send a request to the wanted node, and wait for its answer until `until_ms`.
- *   ret_answer  with REACH_ANSWERED: one holder's */
+/* Sends a request to the selected node and waits for the response until `until_ms`. With
+ * REACH_ANSWERED, the caller must release *ret_answer. */
 TALLY_NODISCARD enum reach_result reach_ask(struct reach *reach, struct bytes request,
                                             uint64_t until_ms, struct buffer **ret_answer);
 

@@ -1,4 +1,4 @@
-/* Requests; their ranges are in rpc_ranges.c. Responses are in rpc_response.c. */
+/* Encodes and decodes requests. rpc_ranges.c checks their ranges. */
 #include "client/rpc.h"
 
 #include <inttypes.h>

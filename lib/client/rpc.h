@@ -1,11 +1,11 @@
-/* rpc - requests of clients and responses of nodes, between bytes and plain structs.
+/* client/rpc - Encodes and decodes the requests and responses of the client protocol.
  *
- * What it is    The schema is proto/rpc.proto; nobody else sees the generated types. Clients
- *               and nodes use the same two structs.
- * Limits        Sizes and counts are checked before anything is allocated for them; unpacking
- *               is capped by the arena rule of base/limits.h.
- * Ownership     Decoded structs borrow from the arena; encoding gives a buffer with one holder.
- * Threads       Thread-safe: no shared state. */
+ * The schema is proto/rpc.proto. Clients and nodes both use the plain structs in this header,
+ * and never see the generated types. Sizes and counts are checked before memory is allocated
+ * for them, and LIMIT_ARENA_* in base/limits.h caps the memory used for decoding.
+ *
+ * Decoded structs borrow from the arena. Encoding returns a buffer that the caller must
+ * release. The functions are thread-safe. */
 #ifndef CLIENT_RPC_H
 #define CLIENT_RPC_H
 
@@ -45,15 +45,15 @@ enum rpc_kind {
     RPC_SERVING,
 };
 
-/* Hand leadership on: signed by an admin's key over rpc_transfer_text. */
+/* A request to transfer leadership. An admin's key signs rpc_transfer_text(). */
 struct rpc_transfer {
-    uint32_t member; /* 0: whoever is furthest */
+    uint32_t member; /* 0 selects the most up-to-date member */
     uint64_t time_ms;
     uint8_t public_key[32], signature[64];
 };
 
 struct rpc_append {
-    struct bytes batch; /* encoded Batch, not looked into; 1..LIMIT_REQUEST_SIZE */
+    struct bytes batch; /* an encoded Batch, not parsed here; 1..LIMIT_REQUEST_SIZE */
     enum tally_ack ack;
     uint32_t timeout_ms; /* the client's deadline: 1..RPC_TIMEOUT_MS_MAX */
 };
@@ -66,8 +66,8 @@ struct rpc_get {
 
 struct rpc_request {
     enum rpc_kind kind; /* never RPC_NONE; RPC_STATUS has no member below */
-    bool fresh;         /* reads: see everything that was acknowledged to anyone before */
-    bool proof;         /* RPC_SUBJECT: with one */
+    bool fresh;         /* a read must see every event that was acknowledged earlier */
+    bool proof;         /* RPC_SUBJECT: also return a proof */
     union {
         struct rpc_append append;
         struct rpc_get get;
@@ -81,19 +81,19 @@ struct rpc_request {
         struct tally_serving_query serving; /* the same */
         struct tally_approvals_query approvals;
         struct bytes event;      /* RPC_ASK: encoded; 1..LIMIT_EVENT_SIZE */
-        uint64_t config_version; /* RPC_CONFIGS: those after it */
+        uint64_t config_version; /* RPC_CONFIGS: return later versions than this */
     };
 };
 
 struct rpc_configs {
-    const struct tally_bytes *proofs; /* of the records of Configs, in order */
+    const struct tally_bytes *proofs; /* the receipts of the Config records, in order */
     size_t proofs_count;
 };
 
 struct rpc_response {
     enum tally_err code;
-    const char *message;    /* detail for people; NULL is "" ; never NULL after decoding */
-    const char *leader_url; /* with TALLY_E_NOT_LEADER when known; as message */
+    const char *message;    /* human-readable; NULL means ""; never NULL after decoding */
+    const char *leader_url; /* with TALLY_E_NOT_LEADER, if known; NULL as for `message` */
     enum rpc_kind kind;     /* RPC_NONE unless code is TALLY_OK */
     union {
         struct tally_append_result append;
@@ -112,8 +112,8 @@ struct rpc_response {
     };
 };
 
-/* What an admin signs to hand leadership on: "tally/transfer/v1\n<origin>\n<member>\n<time>\n".
- */
+/* The text that an admin signs to transfer leadership:
+ * "tally/transfer/v1\n<origin>\n<member>\n<time>\n". */
 enum { RPC_TRANSFER_TEXT_MAX = 256 };
 size_t rpc_transfer_text(const char *origin, uint32_t member, uint64_t time_ms,
                          char ret_text[RPC_TRANSFER_TEXT_MAX]);
@@ -123,15 +123,15 @@ size_t rpc_transfer_text(const char *origin, uint32_t member, uint64_t time_ms,
 TALLY_NODISCARD enum tally_err rpc_request_encode(const struct rpc_request *request,
                                                   struct buffer **ret_bytes,
                                                   struct tally_diag *diag);
-/* The ranges that are stated here: checked before sending and after receiving. Errors:
- * TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
+/* Checks the ranges that this header documents, both before a request is sent and after it is
+ * received. Errors: TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
 TALLY_NODISCARD enum tally_err rpc_request_check(const struct rpc_request *request,
                                                  struct tally_diag *diag);
-/* What a request says it is, by its first byte; RPC_NONE: nothing. Decoding may find that it is
- * none at all, never that it is another one. */
+/* Returns the kind of an encoded request from its first byte, or RPC_NONE. Decoding may still
+ * reject the request, but it never yields a different kind. */
 enum rpc_kind rpc_request_kind_claimed(struct bytes bytes);
-/* Decode what a client sent. Errors: TALLY_E_TOO_LARGE, TALLY_E_MALFORMED (also unknown
- * fields), TALLY_E_INVALID (a member outside its range), TALLY_E_NO_MEMORY. */
+/* Decodes a request. Errors: TALLY_E_TOO_LARGE, TALLY_E_MALFORMED (also for unknown fields),
+ * TALLY_E_INVALID (a field is out of range), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err rpc_request_decode(struct bytes bytes, struct arena *arena,
                                                   struct rpc_request *ret_request,
                                                   struct tally_diag *diag);
@@ -140,13 +140,13 @@ TALLY_NODISCARD enum tally_err rpc_request_decode(struct bytes bytes, struct are
 TALLY_NODISCARD enum tally_err rpc_response_encode(const struct rpc_response *response,
                                                    struct buffer **ret_bytes,
                                                    struct tally_diag *diag);
-/* Decode what a node sent. Errors: as rpc_request_decode; unknown fields are ignored, so that
- * an older client can read a newer node. */
+/* Decodes a response. The errors are those of rpc_request_decode(), but unknown fields are
+ * ignored, so that an older client can use a newer node. */
 TALLY_NODISCARD enum tally_err rpc_response_decode(struct bytes bytes, struct arena *arena,
                                                    struct rpc_response *ret_response,
                                                    struct tally_diag *diag);
-/* A response with a code and a text, for requests that fail. Never fails: without memory the
- * result is NULL, and the client's deadline ends the call. */
+/* Encodes an error response. Returns NULL if an allocation fails; the client's call then ends
+ * at its deadline. */
 struct buffer *rpc_error_encode(enum tally_err code, const char *message,
                                 const char *leader_url);
 

@@ -1,4 +1,4 @@
-/* What requests may say. */
+/* Checks that the fields of a request are within their ranges. */
 #include <string.h>
 
 #include "base/limits.h"

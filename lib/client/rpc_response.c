@@ -1,4 +1,4 @@
-/* Responses, written. They are read in rpc_response_read.c; requests are in rpc.c. */
+/* Encodes responses. rpc_response_read.c decodes them, and rpc.c handles requests. */
 #include <stdlib.h>
 #include <string.h>
 

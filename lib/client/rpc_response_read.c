@@ -1,4 +1,4 @@
-/* Responses, read. */
+/* Decodes responses. */
 #include <string.h>
 
 #include "base/limits.h"

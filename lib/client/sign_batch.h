@@ -1,4 +1,5 @@
-/* sign_batch - encoded events, signed together by callbacks. Thread-safe. */
+/* client/sign_batch - Signs encoded events as one batch, using the signers' callbacks. The
+ * functions are thread-safe. */
 #ifndef CLIENT_SIGN_BATCH_H
 #define CLIENT_SIGN_BATCH_H
 
@@ -11,21 +12,22 @@
 #include "base/bytes.h"
 #include "record/batch.h"
 
-/* 1 to LIMIT_EVENT_SIGNERS signers, each with a name, a key, a function and a known meaning.
- * TALLY_E_INVALID: the diag says which has not. */
+/* Checks that there are 1 to LIMIT_EVENT_SIGNERS signers, each with a name, a key, a callback
+ * and a known meaning. Otherwise returns TALLY_E_INVALID, and `diag` identifies the signer. */
 TALLY_NODISCARD enum tally_err sign_batch_check(const struct tally_signer *signers,
                                                 size_t count, struct tally_diag *diag);
 
-/* Does the event require exactly these signers? TALLY_E_SIGNERS. */
+/* Returns TALLY_E_SIGNERS unless the event requires exactly these signers. */
 TALLY_NODISCARD enum tally_err sign_batch_fits(const struct event *event,
                                                const struct tally_signer *signers,
                                                uint32_t signers_count, struct tally_diag *diag);
 
-/* Have those sign whom the events require. Nobody is asked before everything else is right.
- *   ledger_id  NULL: that of the first event
- *   TALLY_E_SIGNERS    they are not those who are required
- *   TALLY_E_SIGNATURE  what a callback gave is no signature by its key
- *   errors of batch_decode() and of the callbacks */
+/* Signs the events with the signers that they require. No callback runs until all other checks
+ * have passed. If `ledger_id` is NULL, the id in the first event is used.
+ *
+ * The errors are those of batch_decode() and of the callbacks, and these:
+ *   TALLY_E_SIGNERS    The signers are not the required ones.
+ *   TALLY_E_SIGNATURE  A callback returned a signature that does not verify with its key. */
 TALLY_NODISCARD enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
                                           const struct tally_signer *signers,
                                           uint32_t signers_count,

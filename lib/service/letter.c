@@ -1,4 +1,4 @@
-/* Letters and parcels: made, listed, told of, freed. */
+/* Creates, lists, completes and frees queued events and their batches. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -104,7 +104,7 @@ void letter_free(struct letter *letter)
     free(letter);
 }
 
-/* With letters that nobody was promised anything about. */
+/* Frees the batch's events too, without calling their callbacks. */
 void parcel_free(struct parcel *parcel)
 {
     while (parcel->first != NULL) {
@@ -117,7 +117,7 @@ void parcel_free(struct parcel *parcel)
     free(parcel);
 }
 
-/* ---- the end of a letter ------------------------------------------------------------- */
+/* ---- completing an event ---- */
 
 void waiter_end(struct waiter *waiter, enum tally_err err, const struct tally_diag *diag)
 {

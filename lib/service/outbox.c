@@ -1,10 +1,13 @@
-/* Design notes
- * - One fdatasync for each batch: it makes the frame and the head last, and what was written
- *   before. The head says up to where an earlier one had made everything last (`sure`): a bad
- *   frame below that is damage, one above it was cut off by a crash.
- * - The head is one sector. Were it cut in two all the same, everything in the file is sent
- *   again.
- * - A file that is never empty is written anew when half of it is done. */
+/* Implements the outbox file.
+ *
+ * Each batch costs one fdatasync, which makes its frame, the header and all earlier writes
+ * durable. The header field `sure` is the offset up to which an earlier sync had made the file
+ * durable. A bad frame below that offset is corruption; one above it was truncated by a crash.
+ *
+ * The header is one sector. If it is torn nevertheless, every batch in the file is sent again.
+ *
+ * A file that never becomes empty is compacted when it is full and at least half of it has been
+ * recorded. */
 #include "service/outbox.h"
 
 #include <errno.h>
@@ -236,7 +239,7 @@ static enum tally_err open_locked(const char *path, int *ret_fd, struct tally_di
             *ret_fd = fd;
             return TALLY_OK;
         }
-        own_file_close(fd); /* its last user wrote it anew in between */
+        own_file_close(fd); /* its previous user has replaced the file in the meantime */
     }
 }
 
@@ -297,7 +300,7 @@ uint64_t outbox_waiting(const struct outbox *outbox)
     return outbox->end - outbox->head.first;
 }
 
-/* Copy what waits to the begin of another file. */
+/* Copies the pending frames to the start of another file. */
 static bool copy_waiting(const struct outbox *outbox, int to)
 {
     uint8_t *part = malloc(LIMIT_REQUEST_SIZE);
@@ -315,7 +318,7 @@ static bool copy_waiting(const struct outbox *outbox, int to)
     return good;
 }
 
-/* Write the file anew, without what is done. After an error it is as it was. */
+/* Rewrites the file without the batches that are recorded. An error leaves it unchanged. */
 static enum tally_err write_anew(struct outbox *outbox, struct tally_diag *diag)
 {
     char path[PATH_SIZE];

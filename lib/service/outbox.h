@@ -1,16 +1,20 @@
-/* outbox - signed batches that wait for a ledger, in a file.
+/* service/outbox - A durable first-in, first-out file of signed batches that are not yet
+ * recorded.
  *
- * What it is    A batch is on disk before outbox_add() returns. Batches leave in their order:
- *               outbox_done() takes the oldest. The newest checkpoint that was believed is kept
- *               beside them, so that a ledger that lost records is noticed after a restart,
- *               too.
- * The file      A head of 512 bytes; then frames, each a size (u32), a time (u64), whether it
- *               is loose (u8), a batch, and the first 8 bytes of the SHA-256 of all that.
- *               Numbers are big-endian.
- * After a crash A batch that was cut off had not been taken, and is dropped. One that was done
- *               may come again: it is recorded once.
- * Threads       One thread at a time. One process: the file is locked, and a child that it
- *               forks has no part in that. */
+ * A batch is on disk before outbox_add() returns, and outbox_done() removes the oldest batches.
+ * The file also stores the newest verified checkpoint, so that a ledger that has lost records
+ * is detected even after a restart.
+ *
+ * The file has a 512-byte header, followed by frames. A frame has the batch's size (u32), a
+ * time (u64), the `loose` flag (u8), the batch, and a checksum: the first 8 bytes of the
+ * SHA-256 of the preceding fields. Numbers are big-endian.
+ *
+ * After a crash, a truncated last frame is dropped; its batch had not been accepted. A batch
+ * that was already recorded may be sent again, which is harmless because appends are
+ * idempotent.
+ *
+ * Only one thread may use an outbox at a time. The file is locked for one process, and a forked
+ * child does not share the lock. */
 #ifndef SERVICE_OUTBOX_H
 #define SERVICE_OUTBOX_H
 
@@ -31,40 +35,43 @@ struct outbox_seen {
 
 struct outbox_batch {
     struct bytes bytes;
-    uint64_t time_ms; /* when it was taken, since 1970 */
-    bool loose;       /* its events need not stay together */
+    uint64_t time_ms; /* when the batch was accepted, since 1970 */
+    bool loose;       /* its events may be regrouped into other batches */
 };
 
-/* Open the file for a ledger, or make it.
- *   size_max  of the file; what is in it already may be more
- *   TALLY_E_BUSY          another process has it
- *   TALLY_E_WRONG_LEDGER  it is for another ledger
- *   TALLY_E_CORRUPT       a batch in the middle is damaged; nothing is changed
- *   TALLY_E_MALFORMED     it is no outbox
- *   TALLY_E_IO, TALLY_E_NO_MEMORY */
+/* Opens the outbox for a ledger, creating the file if necessary. `size_max` limits the file's
+ * growth; an existing file may be larger.
+ *
+ * The errors are TALLY_E_IO, TALLY_E_NO_MEMORY and these:
+ *   TALLY_E_BUSY          Another process is using the file.
+ *   TALLY_E_WRONG_LEDGER  The file belongs to a different ledger.
+ *   TALLY_E_CORRUPT       A frame in the middle is damaged. The file is left unchanged.
+ *   TALLY_E_MALFORMED     The file is not an outbox. */
 TALLY_NODISCARD enum tally_err outbox_open(const char *path, const struct tally_hash *ledger_id,
                                            uint64_t size_max, struct outbox **ret_outbox,
                                            struct tally_diag *diag);
-void outbox_close(struct outbox *outbox); /* what waits stays in the file; NULL is accepted */
+void outbox_close(struct outbox *outbox); /* keeps pending batches; NULL is accepted */
 
-/* Write a batch. TALLY_E_BUSY: the file is full; TALLY_E_IO. After an error it is not in it. */
+/* Appends a batch. Errors: TALLY_E_BUSY (the file is full), TALLY_E_IO. After an error, the
+ * batch is not in the outbox. */
 TALLY_NODISCARD enum tally_err outbox_add(struct outbox *outbox,
                                           const struct outbox_batch *batch,
                                           struct tally_diag *diag);
-/* The `count` oldest batches are recorded, under the checkpoint `seen`. */
+/* Removes the `count` oldest batches, which are recorded, and stores the checkpoint `seen`. */
 void outbox_done(struct outbox *outbox, uint32_t count, const struct outbox_seen *seen);
-/* Keep a batch that the ledger will not take in a file beside this one, PATH.refused, which is
- * an outbox, too. What is refused from such a file stays in it, behind all others. */
+/* Saves a batch that the ledger refused in a second outbox, PATH.refused. If this outbox
+ * already is such a file, the batch is appended to its own end. */
 TALLY_NODISCARD enum tally_err outbox_refuse(struct outbox *outbox,
                                              const struct outbox_batch *batch,
                                              struct tally_diag *diag);
-/* Believe the ledger as it is from now on: forget the checkpoint that was seen. */
+/* Discards the stored checkpoint, so that the ledger's current history is trusted. */
 TALLY_NODISCARD enum tally_err outbox_forget(struct outbox *outbox, struct tally_diag *diag);
-uint64_t outbox_waiting(const struct outbox *outbox); /* bytes of the batches in it */
+uint64_t outbox_waiting(const struct outbox *outbox); /* the size of the pending frames */
 
-/* Read a file, which another process may be using: each batch, the oldest first. `ledger_id`,
- * `seen` and `visit` may be NULL; what a visit returns other than TALLY_OK ends it and is
- * returned. Errors: as outbox_open(), and TALLY_E_NOT_FOUND. */
+/* Calls `visit` for each batch in a file, oldest first. Another process may be using the file.
+ * `ret_ledger_id`, `ret_seen` and `visit` may be NULL. If `visit` returns an error, the
+ * function stops and returns it. The other errors are those of outbox_open(), and
+ * TALLY_E_NOT_FOUND. */
 typedef enum tally_err outbox_visit(void *context, const struct outbox_batch *batch);
 TALLY_NODISCARD enum tally_err outbox_read(const char *path, struct tally_hash *ret_ledger_id,
                                            struct outbox_seen *ret_seen, outbox_visit *visit,

@@ -1,4 +1,4 @@
-/* Opening, closing and looking at a service. */
+/* Opens and closes a service, and reports its state. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -140,7 +140,7 @@ static enum tally_err start(struct tally_service *service)
     return TALLY_OK;
 }
 
-/* End the threads, and tell what is left that nobody knows more. */
+/* Stops the threads, and reports an unknown outcome for each remaining event. */
 static void stop(struct tally_service *service)
 {
     static const struct tally_diag why = {

@@ -1,4 +1,4 @@
-/* Events come in, and calls wait for what becomes of them. */
+/* Accepts events into the queue, and lets callers wait for their outcomes. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -20,7 +20,7 @@ static enum tally_err check_process(const struct tally_service *service,
     return TALLY_E_INVALID;
 }
 
-/* Under the lock: may letters come in? */
+/* Checks that `count` more events can be accepted. The caller holds the lock. */
 static enum tally_err check_room(const struct tally_service *service, uint32_t count,
                                  struct tally_diag *diag)
 {
@@ -43,7 +43,7 @@ static enum tally_err check_room(const struct tally_service *service, uint32_t c
 
 static tally_done recording_done;
 
-/* Give a parcel to the threads; with an outbox, wait until it is there. */
+/* Passes a batch to the threads. With an outbox, waits until the batch is on disk. */
 static enum tally_err post(struct tally_service *service, struct parcel *parcel,
                            struct tally_diag *diag)
 {

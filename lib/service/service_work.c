@@ -1,4 +1,4 @@
-/* What happens to letters between their post and their end: see service_internal.h. */
+/* The service's three threads, which sign, send and prove events; see service_internal.h. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,7 +34,7 @@ static bool too_late(const struct tally_service *service, const struct letter *l
            clock_monotonic_ms() >= letter->taken_ms + service->timeout_ms;
 }
 
-/* The batch of `count` letters, signed; NULL with an error. */
+/* Signs `count` events as one batch. Returns NULL on error. */
 static struct buffer *sign(const struct tally_service *service, const struct letter *letter,
                            uint32_t count, enum tally_err *ret_err, struct tally_diag *diag)
 {
@@ -121,15 +121,16 @@ void *service_pack(void *context)
 
 /* ---- send ---------------------------------------------------------------------------- */
 
-/* Letters of a parcel that are sent together: all, or some. */
+/* The events of a batch that are sent in one request: all of them, or a part. */
 struct part {
     struct letter *first;
     uint32_t count;
     struct buffer *batch; /* NULL: to be signed */
 };
 
-/* Does an error speak of the events? Else it is the trouble of nodes, the network, this process
- * or a key service, and passes. In an outbox events may wait until a wrong address is right. */
+/* Returns true if the error is a permanent refusal of the events. Any other error is a
+ * temporary fault of a node, the network, this process or a key service. With an outbox, events
+ * also wait until a wrong cluster address is corrected. */
 static bool is_verdict(const struct tally_service *service, enum tally_err err)
 {
     return err == TALLY_E_MALFORMED || err == TALLY_E_TOO_LARGE || err == TALLY_E_CONFLICT ||
@@ -156,9 +157,9 @@ static enum tally_err append(struct tally_service *service, const struct part *p
     return TALLY_E_TIMEOUT;
 }
 
-/* Have a part recorded, the same bytes again after any doubt. Its letters get their indexes.
- *   TALLY_E_TIMEOUT  too late, or the service ends; `diag` says what was heard last
- *   else             the ledger will not take it */
+/* Appends a part, sending the same batch again while its outcome is unknown, and stores the
+ * index of each event. Returns TALLY_E_TIMEOUT, with the last failure in `diag`, if the time
+ * limit passes or the service stops. Any other error is a permanent refusal. */
 static enum tally_err deliver(struct tally_service *service, struct part *part,
                               struct tally_diag *diag)
 {
@@ -194,8 +195,8 @@ static bool keep_refused(struct tally_service *service, const struct part *part,
     }
 }
 
-/* Where one event stands in the way of the others, parts of the parcel go: half as large after
- * each refusal, twice as large after each success. False: the parcel has come to no end. */
+/* Sends a batch. To isolate an event that the ledger refuses, it sends parts, halving their
+ * size after each refusal and doubling it after each success. Returns false if it gave up. */
 static bool send_parcel(struct tally_service *service, struct parcel *parcel)
 {
     struct part part = {parcel->first, parcel->count, parcel->batch};
@@ -255,7 +256,7 @@ void *service_send(void *context)
 
 /* ---- prove --------------------------------------------------------------------------- */
 
-/* This is not the ledger that it was: nothing is taken any more. */
+/* Stops trusting the ledger. The service accepts no more events. */
 static void refuse_ledger(struct tally_service *service, enum tally_err err,
                           const struct tally_diag *diag)
 {
@@ -266,7 +267,7 @@ static void refuse_ledger(struct tally_service *service, enum tally_err err,
     pthread_mutex_unlock(&service->lock);
 }
 
-/* The checkpoint of a receipt that was believed must extend the newest one before it. */
+/* Checks that a verified receipt's checkpoint extends the newest one seen before it. */
 static enum tally_err check_growth(struct tally_service *service,
                                    const struct tally_receipt *receipt,
                                    const struct tally_prove_result *result,
@@ -296,7 +297,7 @@ static enum tally_err check_growth(struct tally_service *service,
     return TALLY_OK;
 }
 
-/* Check the receipt of the parcel's first letter, and end that. */
+/* Verifies the receipt of the batch's first event, and completes that event. */
 static enum tally_err take_receipt(struct tally_service *service, struct parcel *parcel,
                                    const struct tally_prove_result *result,
                                    struct tally_bytes bytes, struct tally_diag *diag)
@@ -345,7 +346,7 @@ static enum tally_err check_size(struct tally_service *service, struct tally_dia
     return TALLY_E_SPLIT_VIEW;
 }
 
-/* Receipts for the parcel's first letters, as many as one answer has. */
+/* Fetches the receipts of the batch's first events, as many as one response contains. */
 static enum tally_err get_receipts(struct tally_service *service, struct parcel *parcel,
                                    struct tally_diag *diag)
 {
@@ -398,7 +399,7 @@ static enum tally_err get_receipts(struct tally_service *service, struct parcel 
     return err;
 }
 
-/* False: the parcel has come to no end. */
+/* Obtains the receipts of a batch. Returns false if it gave up. */
 static bool prove_parcel(struct tally_service *service, struct parcel *parcel)
 {
     if (service->refused != TALLY_OK) { /* by this thread */
@@ -435,7 +436,8 @@ static bool prove_parcel(struct tally_service *service, struct parcel *parcel)
     return true;
 }
 
-/* NULL: the service ends. Once the ledger was refused, all parcels come here to their end. */
+/* Returns NULL when the service stops. Once the ledger is not trusted, all queued batches come
+ * here to be failed. */
 static struct parcel *next_to_prove(struct tally_service *service)
 {
     while (!service->stop) {
