@@ -438,7 +438,7 @@ struct tally_ask_result {
     struct tally_outcome outcome;
     /* The event would be denied, but only for precondition failures. The caller can fix these,
      * for example with a different order of events, another name or one more signature
-     * (docs/rules.md). */
+     * (docs/reference/rules.md). */
     bool slip;
 };
 

@@ -1,8 +1,9 @@
 /* tally/eligibility.h - Asks a ledger whether an artifact may run, and what is serving.
  *
  * These structures extend struct tally_check_query and struct tally_check_result, whose sizes
- * are fixed for binary compatibility. docs/eligibility.md defines the answer, its reasons and
- * its warnings. Strings in an answer are never NULL. Times are milliseconds since 1970.
+ * are fixed for binary compatibility. docs/reference/eligibility.md defines the answer, its
+ * reasons and its warnings. Strings in an answer are never NULL. Times are milliseconds since
+ * 1970.
  *
  * The rules for ownership and threads, and the common errors, are those of tally/client.h. An
  * answer from a node is unverified; tally/status.h verifies one offline.

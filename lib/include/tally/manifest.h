@@ -2,13 +2,13 @@
  *
  * A manifest lists the path, size and SHA-256 of every regular file below a directory, sorted
  * by the raw bytes of the paths. The manifest root is the root of the RFC 6962 Merkle tree over
- * this list (docs/formats.md). A symbolic link to a regular file counts as that file; any other
- * link, a device or a socket is refused. At the top level, `.git`, `.gitattributes` and
- * `*.tlog-proof` are always ignored.
+ * this list (docs/reference/formats.md). A symbolic link to a regular file counts as that file;
+ * any other link, a device or a socket is refused. At the top level, `.git`, `.gitattributes`
+ * and `*.tlog-proof` are always ignored.
  *
  * When `tally` registers a model, it also ignores files that other programs leave behind, such
- * as `.DS_Store` and `.cache/huggingface` (docs/artifacts.md). Roots that the first release
- * recorded include these files. To check a directory against a recorded root, try
+ * as `.DS_Store` and `.cache/huggingface` (docs/reference/model-folders.md). Roots that the
+ * first release recorded include these files. To check a directory against a recorded root, try
  * tally_manifest_read_model() first and then tally_manifest_read().
  *
  * The functions are thread-safe. */
