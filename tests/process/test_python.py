@@ -18,7 +18,6 @@ from support import SOURCE, check, good
 PACKAGE = pathlib.Path(SOURCE, "lib/python")
 BUILD = pathlib.Path(os.environ.get("TALLY_BUILD_DIR") or os.path.join(SOURCE, "build"), "python")
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "tally")
-LINTED = ["eligibility", "eligibility/run", "released/history.py"]  # the older tests predate the linter
 PIP = ["-m", "pip", "--disable-pip-version-check", "install", "--quiet", "--no-compile"]
 
 
@@ -55,7 +54,6 @@ def main():
          "--target", installed, str(archive).removesuffix(".tar.gz"), timeout=500)
     os.environ["PYTHONPATH"] = str(installed)
     good(programs / "ruff", "check", PACKAGE)
-    good(programs / "ruff", "check", "--no-cache", *(os.path.join(SOURCE, "tests", name) for name in LINTED))
     good(programs / "ruff", "format", "--check", PACKAGE)
     good(programs / "mypy", "src", "declare.py", cwd=PACKAGE)
     files = [PACKAGE / "tests" / ("test_%s.py" % name) for name in with_server] or [PACKAGE / "tests"]

@@ -1,7 +1,8 @@
 """A history with findings, overrides, deployments and aliases, in commands that every release with status proofs has.
 
-It needs a ledger with the default policy and the environment production. Each artifact is a folder in the current directory, and the
-tables give the exit status of `tally check` for it."""
+It needs a ledger with the default policy and the environment production. Each artifact is a folder in the
+current directory, and the tables give the exit status of `tally check` for it."""
+
 import hashlib
 import json
 import pathlib
@@ -27,10 +28,14 @@ LEVEL_4_ANSWERS = {**RELEASED_ANSWERS, "twin": REVOKED}
 
 def write_weights(folder, file, config, names):
     """A folder with a configuration and a safetensors file whose values depend on the folder's name."""
-    header = {name: {"dtype": "F32", "shape": [2, 2], "data_offsets": [16 * i, 16 * i + 16]} for i, name in enumerate(names)}
+    header = {
+        name: {"dtype": "F32", "shape": [2, 2], "data_offsets": [16 * i, 16 * i + 16]} for i, name in enumerate(names)
+    }
     text = json.dumps(header).encode()
     text += b" " * (-len(text) % 8)
-    values = b"".join(struct.pack("<f", byte / 256) for byte in hashlib.shake_128(folder.encode()).digest(4 * len(names)))
+    values = b"".join(
+        struct.pack("<f", byte / 256) for byte in hashlib.shake_128(folder.encode()).digest(4 * len(names))
+    )
     pathlib.Path(folder).mkdir()
     pathlib.Path(folder, file + "model.safetensors").write_bytes(struct.pack("<Q", len(text)) + text + values)
     pathlib.Path(folder, file + "config.json").write_text(json.dumps(config))
@@ -44,7 +49,14 @@ class Recorder:
 
     def by(self, roles, line):
         first, *others = roles.split("+")
-        self.tally([*line.split(), "--key=" + self.key(first), *["--with=" + self.key(other) for other in others], "--ack=committed"])
+        self.tally(
+            [
+                *line.split(),
+                "--key=" + self.key(first),
+                *["--with=" + self.key(other) for other in others],
+                "--ack=committed",
+            ]
+        )
 
     def base(self, name):
         write_weights(name, "", {"model_type": "llama"}, ["model.embed_tokens.weight", "lm_head.weight"])
@@ -59,7 +71,9 @@ class Recorder:
         if folder is None:
             write_weights(model, "adapter_", {"peft_type": "LORA", "r": 2}, ["q.lora_A.weight", "q.lora_B.weight"])
         self.by("author", f"model create --model={model} --owner=author --risk-tier=low")
-        self.by("author", f"register --model={model} --version=1 --base=base/{base} --trained-on={data} {folder or model}")
+        self.by(
+            "author", f"register --model={model} --version=1 --base=base/{base} --trained-on={data} {folder or model}"
+        )
 
     def approve(self, model, **inputs):
         self.register(model, **inputs)
@@ -73,7 +87,7 @@ class Recorder:
 
 
 def record(tally, key):
-    """Record the history. The roles are admin, author, steward, evaluator, approver, deployer, reviewer and reviewer2."""
+    """Record the history. Roles: admin, author, steward, evaluator, approver, deployer, reviewer and reviewer2."""
     ledger = Recorder(tally, key)
     by = ledger.by
     for name in "sound-base", "poisoned-base":
@@ -110,7 +124,9 @@ def record(tally, key):
 def check_answers(tally, answers):
     for folder, status in answers.items():
         result = run(tally, "check", "--environment=production", folder)
-        check(result.status == status, f"{tally} check {folder}: exit status {result.status}, not {status}\n{result.text}")
+        check(
+            result.status == status, f"{tally} check {folder}: exit status {result.status}, not {status}\n{result.text}"
+        )
 
 
 def write_proof(tally, folder):
@@ -130,5 +146,8 @@ def check_proofs(writer, verifier, answers):
     """One program writes a status proof of each artifact, and another one verifies it with the same result."""
     for folder, status in answers.items():
         written, verified = write_proof(writer, folder), verify_proof(verifier, folder)
-        check(written == verified.status == status,
-              f"status proof of {folder}: {writer} says {written} and {verifier} says {verified.status}, not {status}\n{verified.text}")
+        check(
+            written == verified.status == status,
+            f"status proof of {folder}: {writer} says {written} and {verifier} says {verified.status}, "
+            f"not {status}\n{verified.text}",
+        )
