@@ -1,7 +1,7 @@
-# tally: everything but libc inside, so that an auditor carries one file.
+# tally links everything except libc statically, so that an auditor needs only one file.
 file(GLOB sources CONFIGURE_DEPENDS tally/*/*.c)
 if(sources)
-  # The installed policies are in the program, too: a table for explain/packs.c. policies/levelN holds the editions
+  # The installed policies are also embedded, as a table for explain/packs.c. policies/levelN holds the editions
   # for feature levels up to N.
   set(table)
   set(packs)
@@ -22,7 +22,7 @@ if(sources)
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
   file(CONFIGURE OUTPUT ${generated}/explain/packs_table.h CONTENT "${table}static const struct pack packs[] = {${packs}};\n"
     @ONLY)
-  # So are the pages of the console, and the schemas that they read records by: a table for console/pages.c.
+  # The console's pages, and the schemas with which they decode records, are embedded as a table for console/pages.c.
   set(type_html text/html)
   set(type_css text/css)
   set(type_js text/javascript)
@@ -60,7 +60,7 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tally/main.c)
     list(APPEND static ${STATIC_${name}})
   endforeach()
   add_library(tally_static_lib STATIC $<TARGET_OBJECTS:tally_internal> $<TARGET_OBJECTS:tally_objects> $<TARGET_OBJECTS:tally_proto>)
-  # The replay of `tally audit`: archives by path, since the targets bring shared libraries with them.
+  # `tally audit` replays with the node's code. Link the archives by path, because their targets pull in shared libraries.
   set(replay $<TARGET_FILE:tally_node_ledger> $<TARGET_FILE:tally_node_memory>)
   add_dependencies(tally tally_node_ledger tally_node_memory)
   target_link_libraries(tally PRIVATE tally_cli ${replay} tally_static_lib ${static} Threads::Threads)

@@ -5,6 +5,7 @@ A new user must reach a yes, a revocation and a no in at most ten commands. A fa
 leave nothing behind, and `stop` must touch nothing but its own node and directory.
 """
 
+import contextlib
 import ipaddress
 import json
 import os
@@ -33,11 +34,9 @@ def processes_in(folder: Path) -> list[int]:
     """Return the ids of the processes whose working directory is or was inside `folder`."""
     found = []
     for link in Path("/proc").glob("[0-9]*/cwd"):
-        try:
+        with contextlib.suppress(OSError):
             if link.readlink().is_relative_to(folder):
                 found.append(int(link.parent.name))
-        except OSError:
-            continue
     return found
 
 

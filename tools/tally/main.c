@@ -1,3 +1,4 @@
+/* main - The entry point of the tally program. */
 #include <malloc.h>
 
 #include "cli/cli.h"
@@ -5,7 +6,8 @@
 int main(int argc, char **argv)
 {
 #ifdef __GLIBC__
-    /* A log is read page by page. Their memory is used again, not given back each time. */
+    /* A log is read page by page. Keep freed page buffers for reuse, instead of returning each
+     * one to the kernel. */
     (void)mallopt(M_MMAP_THRESHOLD, 4 << 20);
     (void)mallopt(M_TRIM_THRESHOLD, 16 << 20);
 #endif

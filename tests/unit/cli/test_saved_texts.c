@@ -419,7 +419,8 @@ START_TEST(variables_end_with_a_line_feed)
     ck_assert_msg(strstr(diag.text, "trust names no keys for TLS") != NULL, "%s", diag.text);
     ck_assert_int_eq(setenv("TALLY_TRUST", "\n", 1), 0);
     ck_assert_int_eq(command("verify --proof=receipt", &diag), 64);
-    ck_assert_ptr_nonnull(strstr(diag.text, "--trust=FILE is missing, and so is $TALLY_TRUST"));
+    ck_assert_ptr_nonnull(
+        strstr(diag.text, "--trust=FILE is missing; give the option or set $TALLY_TRUST"));
     ck_assert_int_eq(unsetenv("TALLY_TRUST"), 0);
 }
 END_TEST

@@ -1,4 +1,4 @@
-/* cli: the parser; help and the manual page are in cli_help.c. The only user of popt. */
+/* cli - The command-line parser, and the only file of tally that uses popt. */
 #include "cli/cli.h"
 
 #include <popt.h>
@@ -18,7 +18,7 @@ enum { WORDS_MAX = 256, MESSAGE_SIZE = 1024 };
 
 /* ---- messages ------------------------------------------------------------------------ */
 
-/* Text may come from a hostile file: nothing in it may steer a terminal. */
+/* Replace control characters: the text may come from an untrusted file. */
 static void print_clean(FILE *file, const char *text)
 {
     for (; *text != '\0'; text++)
@@ -37,7 +37,7 @@ __attribute__((format(printf, 3, 0))) static void print_message(
     (void)fputc('\n', err);
 }
 
-/* Codes that stand for many things: their own text adds nothing to a detail. */
+/* These codes have many causes, so their general text adds nothing to a detailed message. */
 static bool says_little(enum tally_err err)
 {
     return err == TALLY_E_INVALID || err == TALLY_E_NOT_FOUND || err == TALLY_E_IO ||
@@ -73,7 +73,7 @@ void cli_note(struct cli *cli, const char *format, ...)
     va_end(arguments);
 }
 
-/* A wrong command line. `command` is NULL when there is none yet. */
+/* Report an invalid command line. `command` is NULL if no command was recognised. */
 __attribute__((format(printf, 3, 4))) static int usage(FILE *err,
                                                        const struct cli_command *command,
                                                        const char *format, ...)
@@ -88,7 +88,7 @@ __attribute__((format(printf, 3, 4))) static int usage(FILE *err,
     return CLI_USAGE;
 }
 
-/* ---- for code that prints nothing itself ---------------------------------------------- */
+/* ---- callbacks for lib/workflow, which prints nothing itself ------------------------- */
 
 static void say(void *context, enum tally_err err, const char *text)
 {
@@ -118,7 +118,7 @@ static void show(void *context, uint64_t done, uint64_t total)
     progress_show(&cli->progress, done, total);
 }
 
-/* Once the options are known. */
+/* Set up the context for lib/workflow, after the options are parsed. */
 static void begin_talk(struct cli *cli)
 {
     const bool watched = begin_progress(cli).to != NULL;
@@ -133,7 +133,7 @@ static void begin_talk(struct cli *cli)
 
 /* ---- values -------------------------------------------------------------------------- */
 
-/* options_count: it has no such option. */
+/* Returns options_count if the command has no such option. */
 static size_t find_option(const struct cli *cli, const char *name)
 {
     size_t i = 0;
@@ -187,16 +187,19 @@ enum tally_err cli_time(struct cli *cli, const char *name, uint64_t *ret_time_ms
         ms += now_ms;
     else if (!moment_parse(text, &ms))
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--%s=%s: write a time, or a span from now on: 2027-12-31 or 400d",
+                         "--%s=%s: the value must be a date such as 2027-12-31, or a duration "
+                         "from now such as 400d",
                          name, text);
-    if (ms <= now_ms) return cli_failf(cli, TALLY_E_INVALID, "--%s=%s has passed", name, text);
+    if (ms <= now_ms)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--%s=%s is in the past; give a time in the future", name, text);
     *ret_time_ms = ms;
     return TALLY_OK;
 }
 
 /* ---- parsing ------------------------------------------------------------------------- */
 
-/* How many words of argv name `command`; 0: it is another one. */
+/* Returns the number of words of argv that name `command`, or 0 if they do not. */
 static int words_match(const struct cli_command *command, int argc, const char *const *argv)
 {
     const char *space = strchr(command->name, ' ');
@@ -242,8 +245,8 @@ static void popt_table(const struct cli_command *command,
     table[i] = (struct poptOption){0};
 }
 
-/* Take one option's value; popt gives it on the heap, `cli` keeps it for the process's life
- * (one command line is parsed once). Returns 0 or CLI_USAGE. */
+/* Check and store one option's value, which must outlive the command. Returns 0 or
+ * CLI_USAGE. */
 static int take_option(struct cli *cli, size_t place, const char *value)
 {
     const struct cli_option *option = &cli->command->options[place];
@@ -261,7 +264,8 @@ static int take_option(struct cli *cli, size_t place, const char *value)
     cli->options[place].value = value;
     if (option->type != CLI_NUMBER) return 0;
     if (!decimal_parse(value, strlen(value), option->max, &number) || number < option->min)
-        return usage(cli->err, cli->command, "--%s=%s: a whole number from %llu to %llu",
+        return usage(cli->err, cli->command,
+                     "--%s=%s: the value must be a whole number from %llu to %llu",
                      option->name, value, (unsigned long long)option->min,
                      (unsigned long long)option->max);
     return 0;
@@ -282,7 +286,7 @@ static const char *keep_text(struct texts *texts, enum cli_type type, char *text
     return text;
 }
 
-/* Options that were not given, from the environment. Errors: TALLY_E_NO_MEMORY. */
+/* Read absent options from their environment variables. Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err take_variables(struct cli *cli, struct texts *texts)
 {
     for (size_t i = 0; i < cli->command->options_count; i++) {
@@ -309,13 +313,13 @@ static int check_complete(struct cli *cli, struct texts *texts)
     if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     for (size_t i = 0; i < command->options_count; i++)
         if (command->options[i].required && cli->options[i].value == NULL)
-            return usage(cli->err, command, "--%s=%s is missing%s%s", command->options[i].name,
-                         command->options[i].argument,
-                         command->options[i].variable == NULL ? "" : ", and so is $",
-                         command->options[i].variable == NULL ? ""
-                                                              : command->options[i].variable);
+            return usage(
+                cli->err, command, "--%s=%s is missing%s%s", command->options[i].name,
+                command->options[i].argument,
+                command->options[i].variable == NULL ? "" : "; give the option or set $",
+                command->options[i].variable == NULL ? "" : command->options[i].variable);
     if (cli->arguments_count < command->arguments_min)
-        return usage(cli->err, command, "%s is missing", command->arguments);
+        return usage(cli->err, command, "the argument %s is missing", command->arguments);
     return 0;
 }
 
@@ -344,7 +348,7 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
         if (copy == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
         argument = keep_text(texts, CLI_TEXT, copy);
         if (cli->arguments_count == cli->command->arguments_max)
-            status = usage(cli->err, cli->command, "'%s' is one argument too many", argument);
+            status = usage(cli->err, cli->command, "unexpected argument '%s'", argument);
         else if (argument[0] == '\0')
             status = usage(cli->err, cli->command, "an argument is empty");
         else
@@ -361,7 +365,9 @@ static int run_command(const struct cli_command *command, int argc, const char *
     struct texts texts = {0};
     const char *words[WORDS_MAX] = {"tally"};
 
-    if (argc > WORDS_MAX - 2) return usage(err, command, "too many words");
+    if (argc > WORDS_MAX - 2)
+        return usage(err, command, "the command line has more than %d options and arguments",
+                     WORDS_MAX - 2);
     for (int i = 0; i < argc; i++) words[i + 1] = argv[i];
     for (size_t i = 0; i < command->options_count; i++)
         cli.options[i].name = command->options[i].name;
@@ -379,9 +385,9 @@ static int run_command(const struct cli_command *command, int argc, const char *
     }
     for (size_t i = 0; i < texts.count; i++) free(texts.items[i]);
     poptFreeContext(context);
-    /* The last part may fit though an earlier one did not. */
+    /* The last write can succeed even though an earlier one failed. */
     if ((fflush(out) != 0 || ferror(out) != 0) && status == 0)
-        status = (int)cli_failf(&cli, TALLY_E_IO, "cannot write the output");
+        status = (int)cli_failf(&cli, TALLY_E_IO, "cannot write to standard output");
     return status;
 }
 
@@ -390,11 +396,11 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
     int words = 0;
 
     if (argc < 2) {
-        cli_help_all(err);
+        cli_help_all(false, err);
         return CLI_USAGE;
     }
     if (strcmp(argv[1], "--help") == 0) {
-        cli_help_all(out);
+        cli_help_all(false, out);
         return 0;
     }
     if (strcmp(argv[1], "--version") == 0)
@@ -402,8 +408,9 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
     const struct cli_command *command = cli_find(argc - 1, argv + 1, &words);
     if (command == NULL && cli_is_group(argv[1]))
         return usage(err, NULL,
-                     "'%s%s%s' is not a command; 'tally help %s' lists those that begin so",
-                     argv[1], argc > 2 ? " " : "", argc > 2 ? argv[2] : "", argv[1]);
+                     "'%s%s%s' is not a command; 'tally help %s' lists the commands that start "
+                     "with '%s'",
+                     argv[1], argc > 2 ? " " : "", argc > 2 ? argv[2] : "", argv[1], argv[1]);
     if (command == NULL) return usage(err, NULL, "'%s' is not a command", argv[1]);
     return run_command(command, argc - 1 - words, argv + 1 + words, out, err);
 }

@@ -1,10 +1,13 @@
 #include "cli/cli_help.h"
 
+#include <ctype.h>
 #include <string.h>
 
-enum { WIDTH = 92 };
+#include "cli/cli_sections.h"
 
-/* Is it a command of two words that begins with these `size` characters? */
+enum { WIDTH = 92, SUMMARY_COLUMN = 25 };
+
+/* Is this a two-word command whose first word is the first `size` characters of `word`? */
 static bool in_group(const struct cli_command *command, const char *word, size_t size)
 {
     return strncmp(command->name, word, size) == 0 && command->name[size] == ' ';
@@ -52,47 +55,55 @@ void cli_wrap(FILE *out, const char *text, size_t column, size_t indent)
     (void)fputc('\n', out);
 }
 
-/* Is command n the first one of its group? */
-static bool is_first(size_t n, size_t size)
+static void summary_line(const struct cli_command *command, FILE *out)
 {
-    for (size_t i = 0; i < n; i++)
-        if (in_group(cli_command_at(i), cli_command_at(n)->name, size)) return false;
-    return true;
+    (void)fprintf(out, "  %-*s ", SUMMARY_COLUMN - 3, command->name);
+    cli_wrap(out, command->summary, SUMMARY_COLUMN, SUMMARY_COLUMN);
 }
 
-/* "genesis ...      new, sign, seal" */
-static void group_line(const char *word, size_t size, FILE *out)
+/* List the names in a section, without a line break inside a name. */
+static void name_lines(const struct cli_section *section, FILE *out)
 {
     const struct cli_command *command = NULL;
-    char line[512] = "";
-    size_t at = 0;
+    size_t column = 0;
 
-    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++)
-        if (in_group(command, word, size))
-            at += (size_t)snprintf(line + at, sizeof line - at, "%s%s", at == 0 ? "" : ", ",
-                                   command->name + size + 1);
-    (void)fprintf(out, "  %.*s ...%*s", (int)size, word, size < 13 ? (int)(13 - size) : 1, "");
-    cli_wrap(out, line, 19, 19);
-}
+    for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++) {
+        const size_t size = 2 + strlen(command->name);
 
-void cli_help_all(FILE *out)
-{
-    const struct cli_command *command = NULL;
-
-    (void)fputs("usage: tally COMMAND [--key=value ...] [ARGUMENT ...]\n\n", out);
-    (void)fputs("An append-only audit ledger for changes to AI models.\n\n", out);
-    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) {
-        const size_t size = strcspn(command->name, " ");
-
-        if (command->name[size] == '\0')
-            (void)fprintf(out, "  %-16s %s\n", command->name, command->summary);
-        else if (is_first(n, size))
-            group_line(command->name, size, out);
+        if (n > 0 && column + size >= WIDTH) {
+            (void)fputs(",\n", out);
+            column = 0;
+        }
+        (void)fprintf(out, "%s%s", column == 0 ? "  " : ", ", command->name);
+        column += size;
     }
-    (void)fputs(
-        "\n'tally help COMMAND' explains one, 'tally help genesis' those that begin so. "
-        "The exit\nstatus is 0, or the number of an error; a wrong command line is 64.\n",
-        out);
+    (void)fputc('\n', out);
+}
+
+void cli_help_all(bool all_summaries, FILE *out)
+{
+    const struct cli_section *section = NULL;
+    bool spaced = true; /* the section before this one had summaries */
+
+    (void)fputs("usage: tally COMMAND [--option=value ...] [ARGUMENT ...]\n\n", out);
+    (void)fputs("Tally is an append-only audit ledger for changes to AI models.\n", out);
+    for (size_t i = 0; (section = cli_section_at(i)) != NULL; i++) {
+        const bool summaries = all_summaries || section->kind == CLI_SECTION_EVERYDAY;
+        const struct cli_command *command = NULL;
+
+        if (section->kind == CLI_SECTION_ALIASES) continue;
+        (void)fprintf(out, "%s%s:\n", spaced ? "\n" : "", section->title);
+        spaced = summaries;
+        if (!summaries) name_lines(section, out);
+        for (size_t n = 0; summaries && (command = cli_section_command(section, n)) != NULL;
+             n++)
+            summary_line(command, out);
+    }
+    (void)fputc('\n', out);
+    cli_wrap(out,
+             "'tally help COMMAND' describes one command, and 'tally help --all' summarises "
+             "every command. If you are new to Tally, read 'tally help sandbox start'.",
+             0, 0);
 }
 
 void cli_help_group(const char *word, FILE *out)
@@ -100,11 +111,17 @@ void cli_help_group(const char *word, FILE *out)
     const struct cli_command *command = NULL;
 
     for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++)
-        if (in_group(command, word, strlen(word)))
-            (void)fprintf(out, "  %-24s %s\n", command->name, command->summary);
+        if (in_group(command, word, strlen(word))) summary_line(command, out);
 }
 
-/* What an option is for, and where its value comes from when it is not given. */
+const char *cli_summary_sentence(const struct cli_command *command, char to[CLI_SENTENCE_SIZE])
+{
+    (void)snprintf(to, CLI_SENTENCE_SIZE, "%s.", command->summary);
+    to[0] = (char)toupper((unsigned char)to[0]);
+    return to;
+}
+
+/* Format an option's description, followed by its environment variable. */
 static const char *option_help(const struct cli_option *option, char *to, size_t size)
 {
     (void)snprintf(
@@ -113,24 +130,24 @@ static const char *option_help(const struct cli_option *option, char *to, size_t
     return to;
 }
 
-static void option_text(const struct cli_option *option, char *to, size_t size)
+void cli_option_syntax(const struct cli_option *option, char to[CLI_SYNTAX_SIZE])
 {
     if (option->argument == NULL)
-        (void)snprintf(to, size, "--%s", option->name);
+        (void)snprintf(to, CLI_SYNTAX_SIZE, "--%s", option->name);
     else
-        (void)snprintf(to, size, "--%s=%s", option->name, option->argument);
+        (void)snprintf(to, CLI_SYNTAX_SIZE, "--%s=%s", option->name, option->argument);
 }
 
-static void usage_line(const struct cli_command *command, FILE *out)
+void cli_help_usage(const struct cli_command *command, FILE *out)
 {
     char line[1024];
     size_t at = (size_t)snprintf(line, sizeof line, "tally %s", command->name);
 
     for (size_t i = 0; i < command->options_count; i++) {
         const bool required = command->options[i].required;
-        char text[128];
+        char text[CLI_SYNTAX_SIZE];
 
-        option_text(&command->options[i], text, sizeof text);
+        cli_option_syntax(&command->options[i], text);
         at += (size_t)snprintf(line + at, sizeof line - at, " %s%s%s", required ? "" : "[",
                                text, required ? "" : "]");
     }
@@ -142,16 +159,22 @@ static void usage_line(const struct cli_command *command, FILE *out)
 
 void cli_help_command(const struct cli_command *command, FILE *out)
 {
-    usage_line(command, out);
-    (void)fprintf(out, "\n%s.\n\n", command->summary);
+    char summary[CLI_SENTENCE_SIZE];
+
+    cli_help_usage(command, out);
+    (void)fputc('\n', out);
+    cli_wrap(out, cli_summary_sentence(command, summary), 0, 0);
+    (void)fputc('\n', out);
     cli_wrap(out, command->description, 0, 0);
     if (command->options_count > 0) (void)fputs("\nOptions:\n", out);
     for (size_t i = 0; i < command->options_count; i++) {
-        char text[128], help[1024];
+        char text[CLI_SYNTAX_SIZE], help[1024];
 
-        option_text(&command->options[i], text, sizeof text);
-        (void)fprintf(out, "  %-24s ", text);
-        if (strlen(text) > 24) (void)fprintf(out, "\n%27s", "");
+        cli_option_syntax(&command->options[i], text);
+        if (strlen(text) > 24)
+            (void)fprintf(out, "  %s\n%27s", text, "");
+        else
+            (void)fprintf(out, "  %-24s ", text);
         cli_wrap(out, option_help(&command->options[i], help, sizeof help), 27, 27);
     }
     if (command->examples[0] != '\0') (void)fputs("\nExamples:\n", out);
@@ -161,14 +184,15 @@ void cli_help_command(const struct cli_command *command, FILE *out)
         (void)fprintf(out, "  %.*s\n", (int)size, line);
         line += size + (line[size] == '\n' ? 1 : 0);
     }
-    (void)fputs("\nExit status: 0 success, 64 wrong command line", out);
-    (void)fputs(command->exits_count > 0 ? ", and\n" : ".\n", out);
-    for (size_t i = 0; i < command->exits_count; i++)
-        (void)fprintf(out, "  %3d  %s\n", (int)command->exits[i].err, command->exits[i].text);
+    (void)fputs("\nExit status:\n    0  success\n", out);
+    for (size_t i = 0; i < command->exits_count; i++) {
+        (void)fprintf(out, "  %3d  ", (int)command->exits[i].err);
+        cli_wrap(out, command->exits[i].text, 7, 7);
+    }
+    (void)fprintf(out, "  %3d  the command line is invalid\n", CLI_USAGE);
 }
 
-/* Text for roff: backslashes and dashes escaped, no line that begins with a control character.
- */
+/* Print text as roff: escape backslashes, dashes, and control characters that start a line. */
 static void roff(FILE *out, const char *text)
 {
     bool begin = true;
@@ -189,19 +213,21 @@ static void roff(FILE *out, const char *text)
 
 static void man_command(const struct cli_command *command, FILE *out)
 {
+    char summary[CLI_SENTENCE_SIZE];
+
     (void)fputs(".SS ", out);
     roff(out, command->name);
     (void)fputc(' ', out);
     roff(out, command->arguments);
     (void)fputs("\n", out);
-    roff(out, command->summary);
-    (void)fputs(".\n.PP\n", out);
+    roff(out, cli_summary_sentence(command, summary));
+    (void)fputs("\n.PP\n", out);
     roff(out, command->description);
     (void)fputc('\n', out);
     for (size_t i = 0; i < command->options_count; i++) {
-        char text[128], help[1024];
+        char text[CLI_SYNTAX_SIZE], help[1024];
 
-        option_text(&command->options[i], text, sizeof text);
+        cli_option_syntax(&command->options[i], text);
         (void)fputs(".TP\n.B ", out);
         roff(out, text);
         (void)fputc('\n', out);
@@ -215,17 +241,30 @@ static void man_command(const struct cli_command *command, FILE *out)
     }
 }
 
-void cli_help_man(FILE *out)
+static void man_section(const struct cli_section *section, FILE *out)
 {
     const struct cli_command *command = NULL;
 
+    (void)fputs(".SH ", out);
+    for (const char *at = section->title; *at != '\0'; at++)
+        (void)fputc(toupper((unsigned char)*at), out);
+    (void)fputc('\n', out);
+    for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)
+        man_command(command, out);
+}
+
+void cli_help_man(FILE *out)
+{
+    const struct cli_section *section = NULL;
+
     (void)fputs(".TH TALLY 1 \"\" \"tally " TALLY_VERSION "\"\n.SH NAME\n"
                 "tally \\- an append\\-only audit ledger for changes to AI models\n"
-                ".SH SYNOPSIS\n.B tally\n.I COMMAND\n[\\-\\-key=value ...] [ARGUMENT ...]\n"
-                ".SH COMMANDS\n",
+                ".SH SYNOPSIS\n.B tally\n.I COMMAND\n[\\-\\-option=value ...] [ARGUMENT ...]\n",
                 out);
-    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) man_command(command, out);
-    (void)fputs(".SH EXIT STATUS\n64 for a wrong command line, otherwise\n", out);
+    for (size_t n = 0; (section = cli_section_at(n)) != NULL; n++) man_section(section, out);
+    (void)fputs(".SH EXIT STATUS\nThe status is 64 if the command line is invalid. Otherwise "
+                "it is one of these:\n",
+                out);
 #define X(name, value, retry, text) (void)fprintf(out, ".TP\n%d\n%s\n", value, text);
     TALLY_ERR_TABLE(X)
 #undef X

@@ -3,7 +3,8 @@
 #include "command/workflow_command.h"
 #include "workflow/workflow.h"
 
-/* Before and behind those of workflow_command.h. */
+/* The commands before and after those of workflow_command.h. The order in the help text comes
+ * from cli/cli_sections.c. */
 static const struct cli_command *const first[] = {
     &command_setup,        &command_keygen,       &command_genesis_new,
     &command_genesis_sign, &command_genesis_seal, &command_adapter_root,

@@ -1,4 +1,6 @@
-/* commands - every command's table entry; each lives in its cmd_*.c. */
+/* commands - Declares the table entry of each command, which its cmd_*.c file defines.
+ *
+ * A new command also needs a line in commands.c and a section in cli/cli_sections.c. */
 #ifndef COMMAND_COMMANDS_H
 #define COMMAND_COMMANDS_H
 

@@ -1,0 +1,178 @@
+/* Tests that the help sections cover every command exactly once, and that the Markdown
+ * reference is complete and well formed. */
+#include <check.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include "cli/cli_sections.h"
+#include "support/check_main.h"
+#include "support/command/cli_run.h"
+#include "workflow/workflow.h"
+
+/* Find a formatted text in the output, at or after `from`. */
+__attribute__((format(printf, 2, 3))) static const char *find(const char *from,
+                                                              const char *format, ...)
+{
+    char text[256];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    return strstr(from, text);
+}
+
+static bool is_alias(const struct cli_command *command)
+{
+    for (size_t n = 0; workflow_row(n) != NULL; n++)
+        if (strcmp(workflow_row(n)->name, command->name) == 0)
+            return workflow_row(n)->alias_of != NULL;
+    return false;
+}
+
+START_TEST(every_command_is_in_one_section)
+{
+    const struct cli_command *command = NULL, *member = NULL;
+    const struct cli_section *section = NULL;
+
+    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) {
+        int count = 0;
+
+        for (size_t i = 0; (section = cli_section_at(i)) != NULL; i++) {
+            for (size_t k = 0; (member = cli_section_command(section, k)) != NULL; k++) {
+                if (member != command) continue;
+                ck_assert_int_eq(section->kind == CLI_SECTION_ALIASES, is_alias(command));
+                count++;
+            }
+        }
+        ck_assert_msg(count == 1, "'%s' is in %d sections of cli_sections.c", command->name,
+                      count);
+    }
+}
+END_TEST
+
+START_TEST(overview)
+{
+    const struct cli_command *command = NULL;
+
+    ck_assert_int_eq(cli_run("help"), 0);
+    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) {
+        const bool listed = find(cli_run_out, "\n  %s  ", command->name) != NULL ||
+                            find(cli_run_out, " %s,", command->name) != NULL ||
+                            find(cli_run_out, " %s\n", command->name) != NULL;
+
+        ck_assert_msg(listed != is_alias(command), "%s", command->name);
+    }
+    const char *check = find(cli_run_out, "\n  check  ");
+    ck_assert(check != NULL && find(check, "genesis new") != NULL);
+}
+END_TEST
+
+/* The bash completion reads the names from these lines. */
+START_TEST(all_summaries)
+{
+    const struct cli_command *command = NULL;
+
+    ck_assert_int_eq(cli_run("help --all"), 0);
+    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) {
+        const bool listed =
+            find(cli_run_out, "\n  %-22s %.20s", command->name, command->summary) != NULL;
+
+        ck_assert_msg(listed != is_alias(command), "%s", command->name);
+    }
+    ck_assert_int_eq(cli_run("help --all check"), TALLY_E_INVALID);
+    ck_assert_int_eq(cli_run("help --all --markdown"), TALLY_E_INVALID);
+}
+END_TEST
+
+static void check_reference(const struct cli_command *command, const char *begin)
+{
+    const char *const end = find(begin + 1, "\n##");
+
+    ck_assert_ptr_nonnull(find(cli_run_out, "[`tally %s`](#tally-", command->name));
+    for (size_t i = 0; i < command->options_count; i++) {
+        const struct cli_option *option = &command->options[i];
+        const char *row =
+            find(begin, "\n| `--%s%s", option->name, option->argument == NULL ? "`" : "=");
+
+        ck_assert_msg(row != NULL && row < end, "%s --%s", command->name, option->name);
+        if (option->variable != NULL)
+            ck_assert(find(row, "| `%s` |\n", option->variable) + strlen(option->variable) +
+                          strlen("| `` |") ==
+                      strchr(row + 1, '\n'));
+    }
+    for (size_t i = 0; i < command->exits_count; i++) {
+        const char *row = find(begin, "\n| %d | ", (int)command->exits[i].err);
+
+        ck_assert_msg(row != NULL && row < end, "%s: status %d", command->name,
+                      (int)command->exits[i].err);
+    }
+}
+
+START_TEST(markdown_is_complete)
+{
+    const struct cli_command *command = NULL;
+
+    ck_assert_int_eq(cli_run("help --markdown"), 0);
+    ck_assert_ptr_nonnull(find(cli_run_out, "\n| 21 | `TALLY_E_REVOKED` | "));
+    for (size_t n = 0; (command = cli_command_at(n)) != NULL; n++) {
+        const char *begin = find(cli_run_out, "\n### tally %s\n", command->name);
+
+        ck_assert_msg((begin == NULL) == is_alias(command), "%s", command->name);
+        if (begin != NULL) check_reference(command, begin);
+    }
+}
+END_TEST
+
+/* Check that no code span stays open and no text looks like HTML. Returns the number of
+ * bars. */
+static int check_markup(const char *line)
+{
+    bool in_code = false;
+    int bars = 0;
+
+    for (const char *at = line; *at != '\0'; at++) {
+        if (at > line && at[-1] == '\\') continue;
+        if (*at == '`') in_code = !in_code;
+        if (*at == '|') bars++;
+        if (!in_code && (*at == '<' || *at == '*')) ck_abort_msg("unescaped markup: %s", line);
+    }
+    ck_assert_msg(!in_code, "%s", line);
+    return bars;
+}
+
+START_TEST(markdown_is_well_formed)
+{
+    bool in_block = false;
+    int table_bars = 0;
+
+    ck_assert_int_eq(cli_run("help --markdown"), 0);
+    for (char *rest = cli_run_out, *line; (line = strsep(&rest, "\n")) != NULL;) {
+        const bool fence = strncmp(line, "```", 3) == 0;
+
+        in_block ^= fence;
+        if (in_block || fence) continue;
+        const int bars = check_markup(line);
+        if (line[0] == '|')
+            ck_assert_msg(table_bars == 0 || bars == table_bars, "%s", line);
+        else
+            ck_assert_msg(strlen(line) <= 120, "%s", line);
+        table_bars = line[0] == '|' ? bars : 0;
+    }
+    ck_assert(!in_block);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("cli help");
+    TCase *all = tcase_create("all");
+
+    tcase_add_test(all, every_command_is_in_one_section);
+    tcase_add_test(all, overview);
+    tcase_add_test(all, all_summaries);
+    tcase_add_test(all, markdown_is_complete);
+    tcase_add_test(all, markdown_is_well_formed);
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}
