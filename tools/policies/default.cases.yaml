@@ -1,4 +1,4 @@
-# What the default policy decides: a row per cell of its table and per boundary.
+# Test cases for the default policy. They cover every rule, each risk tier and the boundary values.
 #   tally policy test --every-rule default.yaml default.cases.yaml
 persons:
   - {id: ada, unit: lending, site: oslo, roles: [author]}
@@ -21,7 +21,7 @@ persons:
   - {id: adele, unit: it, site: rome, roles: [admin]}
   - {id: alan, unit: it, site: bern, roles: [admin]}
   - {id: gone, unit: risk, site: rome, active: false, roles: [approver, reviewer, author, deployer]}
-  - {id: homeless, roles: [approver]}                       # no unit is known
+  - {id: homeless, roles: [approver]}                       # belongs to no unit
   - {id: autobot, kind: robot, unit: risk, site: rome, roles: [approver, reviewer, validator, author, admin]}
   - {id: pipeline, kind: service, unit: it, site: oslo, roles: [author, deployer, admin]}
   - {id: all, unit: audit, site: rome, roles: [author, owner, approver, reviewer, validator, evaluator]}
@@ -123,7 +123,7 @@ cases:
   - {case: "register: a tier that is not known counts as high", from: register, unknown: [tier], base: unpinned,
      expect: denied, failed: [high_tier_inputs_pinned]}
 
-  # ---- to staging ----------------------------------------------------------------------------
+  # ---- promotion to staging ------------------------------------------------------------------
   - {case: "staging, low tier: the owner", from: staging, tier: low, expect: allowed}
   - {case: "staging, low tier: a deployer is no owner", from: staging, tier: low, actor: dev, expect: denied,
      failed: [staging_by_owner]}
@@ -151,7 +151,7 @@ cases:
   - {case: "an environment that is not known asks for all environments' gates and permits nothing", from: production_medium,
      unknown: [environment], expect: denied, failed: [no_permit, staging_reviewed]}
 
-  # ---- what a version was made of, in every tier ---------------------------------------------
+  # ---- the inputs of a version, in every tier ------------------------------------------------
   - {case: "staging, low tier: a data set is in quarantine", from: staging, tier: low, data: quarantined, expect: denied,
      failed: [inputs_in_order]}
   - {case: "production, low tier: consent to a data set was withdrawn", from: production, tier: low,
@@ -171,7 +171,7 @@ cases:
   - {case: "what is live on quarantined data is taken away", from: deploy, event: deployment.retired, data: quarantined,
      expect: allowed}
 
-  # ---- to production, low tier ---------------------------------------------------------------
+  # ---- promotion to production, low tier -----------------------------------------------------
   - {case: "production, low tier: an approver who is not the author", from: production, tier: low,
      approvals: [{by: bo, age: 1h}], expect: allowed}
   - {case: "production, low tier: the owner may do it, too", from: production, tier: low, actor: olga,
@@ -195,7 +195,7 @@ cases:
   - {case: "production, low tier: an author may not move it", from: production, tier: low, actor: ada,
      approvals: [{by: bo, age: 1h}], expect: denied, failed: [production_by_owner_or_deployer]}
 
-  # ---- to production, medium tier ------------------------------------------------------------
+  # ---- promotion to production, medium tier --------------------------------------------------
   - {case: "production, medium tier: two persons, evaluated", from: production_medium, expect: allowed}
   - {case: "production, medium tier: two persons of one unit are fine", from: production_medium,
      approvals: [{by: bo, age: 1h}, {by: bea, age: 1h}], expect: allowed}
@@ -233,7 +233,7 @@ cases:
   - {case: "production, medium tier: nothing at all", from: production_medium, approvals: [], evidence: [], expect: denied,
      failed: [production_medium_approved, production_medium_evaluated]}
 
-  # ---- to production, high tier --------------------------------------------------------------
+  # ---- promotion to production, high tier ----------------------------------------------------
   - {case: "production, high tier: everything is there", from: production_high, expect: allowed}
   - {case: "production, high tier: two people of one unit", from: high_but_approvers,
      more_approvals: [{by: bo, age: 1h}, {by: bea, age: 1h}], expect: denied, failed: [production_high_approved]}
@@ -341,7 +341,7 @@ cases:
   - {case: "revoke: an approver is no reviewer", from: revoke, actor: bo, expect: denied,
      failed: [released_or_revoked_by_reviewers]}
 
-  # ---- policy --------- -----------------------------------------------------------------------
+  # ---- publishing a policy --------------------------------------------------------------------
   - {case: "policy change: two admins", from: policy_change, expect: allowed}
   - {case: "policy change: one admin", from: policy_change, approvals: [{by: adam, meaning: author}], expect: denied,
      failed: [two_admins]}

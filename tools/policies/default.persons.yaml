@@ -1,4 +1,4 @@
-# The fewest persons with whom every gate of the default policy can be passed:
+# The smallest team that can meet every requirement of the default policy:
 #   tally policy check --persons=default.persons.yaml default.yaml
 persons:
   - {id: ada, unit: lending, site: oslo, roles: [author, owner]}

@@ -1,4 +1,5 @@
-# What the policy for small teams decides: every gate is passed without each of the three, and by nobody alone.
+# Test cases for the policy 'small'. Any two of the three people can meet its requirements for approval, but no
+# person can meet them alone.
 #   tally policy test --every-rule small.yaml small.cases.yaml
 persons:
   - {id: ada, roles: [admin, approver, author, deployer, evaluator]}
@@ -54,7 +55,7 @@ templates:
     actor: ada
 
 cases:
-  # ---- to production, while one of the three is away -----------------------------------------
+  # ---- promotion to production while one of the three is absent ------------------------------
   - {case: "ada trained it, and cem is away", from: production, approvals: [{by: bo, age: 1h}], expect: allowed}
   - {case: "ada trained it, and bo is away", from: production, approvals: [{by: cem, age: 1h}], expect: allowed}
   - {case: "ada trained it, and is away herself", from: production, requester: [bo], actor: bo,
@@ -63,7 +64,7 @@ cases:
   - {case: "high tier: ada trained it, and is away herself", from: high, requester: [bo], actor: bo,
      approvals: [{by: cem, age: 1h}], expect: allowed}
 
-  # ---- nobody approves alone what he trained --------------------------------------------------
+  # ---- authors cannot approve their own versions ----------------------------------------------
   - {case: "ada approves what she trained", from: production, approvals: [{by: ada, age: 1h}], expect: denied,
      failed: [approved_by_another]}
   - {case: "ada approves what the pipeline trained for her", from: production, author: [pipeline, ada],
@@ -75,7 +76,7 @@ cases:
   - {case: "an auditor promotes", from: production, actor: audi, approvals: [{by: bo, age: 1h}], expect: denied,
      failed: [stages]}
 
-  # ---- what the tiers ask for -----------------------------------------------------------------
+  # ---- the requirements of each tier ----------------------------------------------------------
   - {case: "medium tier: not tested", from: production, tier: medium, approvals: [{by: bo, age: 1h}], expect: denied,
      failed: [evaluated]}
   - {case: "high tier: ada tested it herself", from: high, expect: denied, failed: [high_tier_tested_by_another],
@@ -87,7 +88,7 @@ cases:
   - {case: "a tier is lowered by who it holds up", event: model.updated, subject: model/scorer, tier: high, actor: ada,
      requester: [ada], approvals: [{by: ada, age: 0s}], expect: denied, failed: [tier_changed_by_another]}
 
-  # ---- what it was made of --------------------------------------------------------------------
+  # ---- the inputs of a version ----------------------------------------------------------------
   - {case: "promoted, and the consent to its data was withdrawn", from: production, data: consent_withdrawn,
      approvals: [{by: bo, age: 1h}], expect: denied, failed: [inputs_in_order]}
   - {case: "promoted, a merge that names its sources", from: production, kind: merge, approvals: [{by: bo, age: 1h}],
@@ -99,12 +100,12 @@ cases:
      failed: [inputs_in_order]}
   - {case: "deployed, and its base is revoked", from: deploy, base: revoked, expect: denied, failed: [inputs_in_order]}
 
-  # ---- a roll-back takes one, whoever is away, and whatever became of the inputs --------------
+  # ---- a rollback needs one person, regardless of the state of the inputs ---------------------
   - {case: "ada rolls back", from: roll_back, data: quarantined, expect: allowed}
   - {case: "bo rolls back", from: roll_back, actor: bo, expect: allowed}
   - {case: "cem rolls back", from: roll_back, actor: cem, expect: allowed}
 
-  # ---- a change of the policy takes two, whoever is away --------------------------------------
+  # ---- any two of the three can change the policy ---------------------------------------------
   - {case: "a new policy while ada is away", from: policy, actor: bo, approvals: [{by: bo, meaning: author}, {by: cem}],
      expect: allowed}
   - {case: "a new policy while bo is away", from: policy, actor: ada, approvals: [{by: ada, meaning: author}, {by: cem}],
@@ -116,7 +117,7 @@ cases:
   - {case: "a new policy by a pipeline", from: policy, actor: pipeline, approvals: [{by: ada}, {by: bo}], expect: denied,
      failed: [machines_decide]}
 
-  # ---- the rest -------------------------------------------------------------------------------
+  # ---- the other rules ------------------------------------------------------------------------
   - {case: "revoked by two", from: revoke, approvals: [{by: ada, meaning: author}, {by: bo}], expect: allowed}
   - {case: "revoked by one", from: revoke, approvals: [{by: ada, meaning: author}], expect: denied, failed: [undone_by_two]}
   - {case: "a key is rotated by its owner", event: key.rotated, subject: principal/bo, actor: bo, expect: allowed}

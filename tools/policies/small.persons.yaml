@@ -1,4 +1,4 @@
-# Three persons who share all the work. Every gate can be passed, also while any one of them is away:
+# Three people who share all the work. They can meet every requirement, even while any one of them is absent:
 #   tally policy check --persons=small.persons.yaml --one-away small.yaml
 persons:
   - {id: ada, roles: [admin, approver, author, deployer, evaluator]}

@@ -1,23 +1,23 @@
-# For three to five persons who share all the work: each of them has every role but auditor, which is for somebody from
-# outside. Whoever trained something finds one other person who approves it, and any one of three may be away.
+# A policy for three to five people who share all the work. Each of them has every role except auditor, which is for
+# an outsider. One person other than the author approves a version, so a team of three can work while one is absent.
 #
 #   tally policy check --persons=persons.yaml --one-away small.yaml
 #
-# Copy it, change it, and give the copy another name. A rule's id stands in every denial: never give it to another rule.
+# To adapt it, copy it and give the copy another name. Recorded denials refer to a rule by its id, so never reuse an id.
 #
 # This edition needs feature level 4. level3/small.yaml is the edition for ledgers at levels 1 to 3.
 name: small
 roles:
-  - admin        # who may do what
-  - approver     # looks at what others made
-  - auditor      # reads, and reviews emergencies
-  - author       # trains and registers
-  - deployer     # brings versions to endpoints and watches them
-  - evaluator    # runs tests
+  - admin        # manages people, keys, roles and the policy
+  - approver     # reviews the work of others
+  - auditor      # reads the log and reviews emergencies
+  - author       # trains and registers versions
+  - deployer     # deploys versions and monitors endpoints
+  - evaluator    # runs evaluations
 environments: [production, staging]
 
 rules:
-  # ---- trust: two admins say who may do what --------------------------------------------------
+  # ---- administration: two admins must sign to grant access -----------------------------------
   - id: 2110
     permit: admins_administer
     events: [ledger.member_changed, ledger.upgraded, policy.published, organisation.registered, principal.registered,
@@ -41,7 +41,7 @@ rules:
              breakglass.opened, breakglass.reviewed]
     actors: [service, robot]
 
-  # ---- work -----------------------------------------------------------------------------------
+  # ---- training, evaluation and approval ------------------------------------------------------
   - id: 2200
     permit: work_of_authors
     events: [base_model.registered, base_model.status, dataset.registered, dataset.quarantined, dataset.released,
@@ -62,18 +62,18 @@ rules:
     clauses:
       - actor_role: [approver]
   - id: 2203
-    require: undone_by_two                # the end of a quarantine, and what is gone for good
+    require: undone_by_two                # releases and irreversible steps need two people
     events: [dataset.released, version.released, version.revoked, erasure.executed, hold.released]
     clauses:
       - approvals: {role: [approver, auditor], count: 2, meaning: [author, review, approve, execute]}
   - id: 2204
-    require: tier_changed_by_another      # or an author would choose the gates for his own versions
+    require: tier_changed_by_another      # otherwise authors could lower the requirements for their own versions
     events: [model.updated]
-    tiers: [medium, high]                 # the higher one of before and after
+    tiers: [medium, high]                 # matches the higher of the old and the new tier
     clauses:
       - approvals: {role: [approver], count: 1, exclude: [requester], meaning: [review, approve]}
 
-  # ---- to staging and production --------------------------------------------------------------
+  # ---- promotion to staging and production ----------------------------------------------------
   - id: 2300
     permit: stages
     events: [stage.transitioned]
@@ -81,13 +81,13 @@ rules:
     clauses:
       - actor_role: [deployer]
   - id: 2301
-    require: inputs_in_order              # nothing that is withdrawn, in quarantine, deprecated or revoked
+    require: inputs_in_order              # no input may be withdrawn, in quarantine, deprecated or revoked
     events: [stage.transitioned, deployment.started, deployment.activated]
     clauses:
       - base_ok: if_any
       - data_ok: if_any
   - id: 2310
-    require: approved_by_another          # than who trained it
+    require: approved_by_another          # the approver must not be an author of the version
     events: [stage.transitioned]
     environments: [production]
     clauses:
@@ -118,7 +118,7 @@ rules:
     clauses:
       - not_state: [untraced]
 
-  # ---- operation: one person is enough, also at night -----------------------------------------
+  # ---- operation: one deployer is enough, so that a person on call can act alone --------------
   - id: 2400
     permit: operation
     events: [alias.set, alias.removed, deployment.started, deployment.activated, deployment.failed,
@@ -127,7 +127,7 @@ rules:
     clauses:
       - actor_role: [deployer]
   - id: 2401
-    permit: emergencies_reviewed          # by somebody who took no part: the ledger checks that
+    permit: emergencies_reviewed          # the ledger checks that the reviewer took no part in the emergency
     events: [breakglass.reviewed]
     clauses:
       - actor_role: [approver, auditor]

@@ -1,23 +1,24 @@
 # The edition of ../default.yaml for ledgers at feature levels 1 to 3. Its digest is released: do not change its rules.
 name: default
 roles:
-  - admin        # policy administrator
+  - admin        # manages people, keys, roles and the policy
   - approver
   - auditor
-  - author       # trains and registers
+  - author       # trains and registers versions
   - deployer
   - evaluator    # runs evaluations
-  - operator     # runs endpoints and watches them
-  - owner        # answers for a model
+  - operator     # runs and monitors endpoints
+  - owner        # is responsible for a model
   - responder    # handles incidents
   - reviewer
-  - steward      # answers for data sets and bases
+  - steward      # is responsible for data sets and base models
   - validator    # checks a high-tier change independently
 environments: [production, staging]
 
 rules:
-  # ---- trust: who may change who may do what -------------------------------------------------
-  # A signature on the event itself is an approval, too: the actor's with meaning author. Root keys ask no policy.
+  # ---- administration: people, keys, roles and the policy ------------------------------------
+  # A signature on the event itself counts as an approval, and the actor's signature has the meaning author.
+  # The policy does not apply to events that the root keys sign.
   - id: 1110
     permit: admins_administer
     events: [ledger.member_changed, ledger.upgraded, policy.published, organisation.registered, principal.registered,
@@ -78,7 +79,7 @@ rules:
     clauses:
       - actor_role: [operator, admin]
 
-  # ---- change --------------------------------------------------------------------------------
+  # ---- models, runs and versions -------------------------------------------------------------
   - id: 1300
     permit: models_managed
     events: [model.created, model.updated, model.archived]
@@ -102,13 +103,13 @@ rules:
     clauses:
       - actor_role: [author, evaluator, validator, auditor]
   - id: 1304
-    require: tier_changed_by_two       # or an author would choose the gates for his own versions
+    require: tier_changed_by_two       # otherwise authors could lower the requirements for their own versions
     events: [model.updated]
-    tiers: [medium, high]              # the higher one of before and after
+    tiers: [medium, high]              # matches the higher of the old and the new tier
     clauses:
       - approvals: {role: [reviewer, approver], count: 1, exclude: [requester], meaning: [review, approve]}
 
-  # ---- assurance and approval ----------------------------------------------------------------
+  # ---- evaluation and approval ---------------------------------------------------------------
   - id: 1400
     permit: evaluations
     events: [evaluation.recorded, evaluation.retracted]
@@ -131,13 +132,13 @@ rules:
       - actor_role: [approver, reviewer, validator]
 
   - id: 1502
-    permit: requests_taken_back             # by who made them: the ledger checks that
+    permit: requests_taken_back             # the ledger checks that the actor made the request
     events: [approval.withdrawn]
     clauses:
       - actor_role: [author, owner, deployer]
 
-  # ---- to staging, to production, to an endpoint ----------------------------------------------
-  # What is revoked, deprecated, in quarantine or withdrawn stops every step. A roll-back asks nothing of it.
+  # ---- all promotions and deployments ---------------------------------------------------------
+  # An input that is revoked, deprecated, in quarantine or withdrawn blocks these steps, but not a rollback.
   - id: 1510
     require: inputs_in_order
     events: [stage.transitioned, deployment.started, deployment.activated]
@@ -145,7 +146,7 @@ rules:
       - base_ok: if_any
       - data_ok: if_any
 
-  # ---- to staging ----------------------------------------------------------------------------
+  # ---- promotion to staging ------------------------------------------------------------------
   - id: 1600
     permit: staging_by_owner
     events: [stage.transitioned]
@@ -167,7 +168,7 @@ rules:
     clauses:
       - evidence: {kind: quality}
 
-  # ---- to production -------------------------------------------------------------------------
+  # ---- promotion to production ---------------------------------------------------------------
   - id: 1610
     permit: production_by_owner_or_deployer
     events: [stage.transitioned]
@@ -203,7 +204,7 @@ rules:
     clauses:
       - approvals: {role: [approver], count: 2, distinct: org_unit, exclude: [author, requester]}
   - id: 1641
-    require: production_high_validated      # by somebody who did not develop it and is none of the two approvers
+    require: production_high_validated      # the validator must not be an author or one of the two approvers
     events: [stage.transitioned]
     environments: [production]
     tiers: [high]
@@ -240,7 +241,7 @@ rules:
     clauses:
       - actor_role: [owner, deployer]
   - id: 1701
-    permit: deployments                     # rolling back to an approved digest is one of them
+    permit: deployments                     # includes a rollback to an approved artifact
     events: [deployment.started, deployment.activated, deployment.failed, deployment.rolled_back, deployment.retired]
     clauses:
       - actor_role: [deployer]
