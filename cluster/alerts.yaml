@@ -1,4 +1,4 @@
-# Prometheus alerting rules for Tally. The annotation `do` gives the remedy. See docs/operations.md, "Watch it".
+# Prometheus alerting rules for Tally. The annotation `do` gives the remedy. See docs/operations/monitoring.md.
 # The rules expect the name of each ledger's scrape job to begin with "tally".
 groups:
   - name: tally

@@ -1,5 +1,5 @@
-# A ledger of three members on Kubernetes: docs/install.md, "Kubernetes". Each node makes its key on its own volume, and
-# waits there until the ledger knows it. Say your image and your storage; everything else may stay.
+# A ledger of three members on Kubernetes: docs/operations/install.md, "Kubernetes". Each node creates its key on its own
+# volume and waits for the genesis. Set the image and the storage; the other settings can stay as they are.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -120,7 +120,8 @@ spec:
         - {name: genesis, configMap: {name: genesis, optional: true}}
         # Certificates of your own, for the section `tls` of the configuration; from feature level 3 on there need be none.
         - {name: tls, secret: {secretName: tls, optional: true, defaultMode: 0440}}
-  # Never restored from a snapshot or copied: docs/operations.md, "Copies and backups". It stays when the set is deleted.
+  # Never copy a volume, and read docs/operations/backup-and-recovery.md before restoring one from a snapshot.
+  # The volumes remain when the StatefulSet is deleted.
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Goal: what docs/operations/setup.md says to do when something is lost brings the ledger back, as far as it promises. Method: the
+"""Goal: the procedures in docs/operations/backup-and-recovery.md work as described. Method: the
 commands of the page, typed by machines.py, after a disk was lost, then a majority, then everything."""
 import signal
 
@@ -7,8 +7,8 @@ from machines import Machines, commands
 from support import check, until
 
 
-def type_all(machines: Machines, heading: str) -> None:
-    for name, command in commands("docs/operations/setup.md", heading):
+def type_all(machines: Machines, heading: str, page: str = "backup-and-recovery.md") -> None:
+    for name, command in commands("docs/operations/" + page, heading):
         machines.type(name, command)
 
 
@@ -20,14 +20,14 @@ def lose(machines: Machines, name: str) -> None:
 
 def main() -> None:
     with Machines() as machines:
-        type_all(machines, "Three machines, ten commands")
+        type_all(machines, "Create a ledger on three machines", "setup.md")
         machines.type("n1", "tally model create --key=alice --model=first --owner=alice --risk-tier=low")
-        type_all(machines, "When something is lost")
+        type_all(machines, "Save snapshots")
 
         lose(machines, "n3")
-        type_all(machines, "A new member for a lost one")
+        type_all(machines, "Replace a lost member")
         status = machines.type("n1", "tally cluster status")
-        check("n4 " in status and "3 of 3 voters work" in status, status)
+        check("n4 " in status and "3 of 3 voters are available" in status, status)
 
         lose(machines, "n4")
         lose(machines, "n2")
@@ -38,7 +38,7 @@ def main() -> None:
         # What people have kept: their keys, the trust files, the snapshot.
         machines.type("n5", "cp -r ../n1/alice* ../n1/bob* ../n9/acme-snapshot . && cp ../n1/ledger.trust old.trust && "
                             "cp ../n1/ledger.trust.* older.trust")
-        type_all(machines, "A new ledger for a lost one")
+        type_all(machines, "Start a new ledger")
         machines.type("n5", "tally snapshot status acme-snapshot --trust=old.trust")
         machines.type("n5", "tally verify --trust=older.trust --proof=../n1/model-first.model.created.tlog-proof")
         kept = machines.type("n5", "sha256sum acme-snapshot/checkpoint").split()[0]

@@ -11,12 +11,12 @@ def refuse(machines: Machines, name: str, command: str, status: int, text: str) 
 
 
 def main() -> None:
-    typed = commands("docs/operations/setup.md", "Three machines, ten commands")
+    typed = commands("docs/operations/setup.md", "Create a ledger on three machines")
     check(len(typed) <= 10, "%d commands" % len(typed))
     with Machines() as machines:
         for name, command in typed:
             if command == "scp ledger.genesis 10.0.1.1:":
-                refuse(machines, "n2", "tallyd run --config=n2.yaml", 7, "ledger.genesis is not there")
+                refuse(machines, "n2", "tallyd run --config=n2.yaml", 7, "ledger.genesis does not exist")
             machines.type(name, command)
         check(machines.type("n2", "tallyd setup --name=n2 --site=paris").strip() == machines.lines["n2"],
               "another line after the start")
@@ -25,7 +25,7 @@ def main() -> None:
                             "--cluster=tls+tcp://10.0.2.1:7500 --trust=ledger.trust")
         machines.end("n3")
         machines.type("n3", "mv n3.data elsewhere")
-        refuse(machines, "n3", "tallyd run --config=n3.yaml", 7, "is its disk mounted?")
+        refuse(machines, "n3", "tallyd run --config=n3.yaml", 7, "check that its disk is mounted")
         machines.type("n3", "mv elsewhere n3.data")
         machines.type("n3", "tallyd run --config=n3.yaml")
         machines.type("n3", "tally cluster status --cluster=tls+tcp://10.0.2.1:7500 --ca=../n1/ledger.trust")

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Goal: systemd runs a node and a console with few rights, and never starts a node again that must wait for a person.
-Method: systemd's own tools read the units, which name the programs of this build; docs/operations/setup.md says which exit statuses."""
+Method: systemd's own tools read the units, which name the programs of this build; docs/reference/exit-codes.md says which exit statuses."""
 import pathlib
 import re
 import tempfile
@@ -30,14 +30,14 @@ def read(file: str, name: str, program: str) -> str:
 
 
 def main() -> None:
-    manual = pathlib.Path(SOURCE, "docs/operations/setup.md").read_text(encoding="utf-8")
+    manual = pathlib.Path(SOURCE, "docs/reference/exit-codes.md").read_text(encoding="utf-8")
     read("tallyd.tally-console.service", "tally-console.service", "/usr/bin/tally")
     stay = statuses(read("tallyd@.service", "tallyd@n1.service", "/usr/sbin/tallyd"), "RestartPreventExitStatus=")
-    may = statuses(manual, "A supervisor may restart a node that ended with ")
-    never = statuses(manual, "It must **not** restart one that ended with ")
+    may = statuses(manual, "A supervisor may restart a node that exited with ")
+    never = statuses(manual, "It must **not** restart a node that exited with ")
     check(never <= stay, "the unit restarts after %s" % (never - stay))
     check(not may & stay, "the unit does not restart after %s" % (may & stay))
-    print("systemd takes the units, and stops a node where docs/operations/setup.md says so")
+    print("systemd takes the units, and stops a node where docs/reference/exit-codes.md says so")
 
 
 main()
