@@ -31,7 +31,7 @@ const struct manifest_reader *tensors_reader(struct tensors *tensors);
  * it from one thread, after all reading has ended. */
 const struct tensor_file *tensors_find(struct tensors *tensors, const char *path);
 
-/* Can a file that starts with these bytes be a tensor file? */
+/* Whether a file that begins with `start` can be a tensor file. */
 bool tensors_may_start(struct bytes start);
 
 #endif

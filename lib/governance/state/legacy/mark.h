@@ -8,7 +8,7 @@
  *   'b' event hash          struct ancestor: the artifact that this event registered
  *   'l' manifest root       struct lineage: all inputs of the artifact, under any name;
  *                           also stored for weights (weights.h)
- *   'l' root, house u64     struct lineage: the inputs that this owning subject declares
+ *   'l' root, owner u64     struct lineage: the inputs that this owning subject declares
  *   'n' path                struct lineage of a run; may also be followed by an owning
  *   subject */
 #ifndef ENTRY_MARK_H

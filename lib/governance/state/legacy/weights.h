@@ -7,7 +7,7 @@
  *   key                     value
  *   'f' manifest root       the artifact's weights (32); if absent, the root identifies them
  *   'f' weights, 1 u8       struct weights
- *   'f' weights, house u64  struct home */
+ *   'f' weights, owner u64  struct home */
 #ifndef ENTRY_WEIGHTS_H
 #define ENTRY_WEIGHTS_H
 
