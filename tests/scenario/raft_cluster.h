@@ -1,13 +1,16 @@
-/* raft_cluster - several cores of node/raft on one clock, with disks, checks and wires that a
- * test moves by hand: no threads, no time of its own.
+/* raft_cluster - A simulated cluster of node/raft cores that share one clock. The test drives
+ * the disks, the signature verification and the network explicitly; there are no threads and no
+ * real time.
  *
- * What a step wants done happens as node/run does it: writes go to the node's disk one after
- * another and last only when cluster_disk() says so; messages that wait for them are held;
- * signatures are checked when cluster_verify() says so. A crash loses all but the disk.
+ * The actions of a step are performed as in node/run. Writes reach the node's disk in order and
+ * become durable only when the test calls cluster_disk(); messages that depend on them are held
+ * until then. Signatures are verified when the test calls cluster_verify(). A crash loses
+ * everything except the disk.
  *
- * After every step it is checked that a term has one leader, that what is committed never
- * changes and was never forged, that a majority's disks hold it when a leader commits it, and
- * that a new leader holds all of it. The first failure is kept in `failure`. */
+ * After every step the cluster checks that a term has at most one leader, that committed blocks
+ * never change and were never forged, that a block is on the disks of a majority when a leader
+ * commits it, and that a new leader holds every committed block. The first violation is stored
+ * in `failure`. */
 #ifndef SUPPORT_RAFT_CLUSTER_H
 #define SUPPORT_RAFT_CLUSTER_H
 

@@ -1,4 +1,5 @@
-/* raft_script_words - what the commands and the expectations of raft_script share. */
+/* raft_script_words - The interpreter state and the argument parsers that the commands and the
+ * expectations of raft_script share. */
 #ifndef SUPPORT_RAFT_SCRIPT_WORDS_H
 #define SUPPORT_RAFT_SCRIPT_WORDS_H
 

@@ -1,17 +1,22 @@
-/* sim - whole ledgers in virtual time, drawn from one seed.
+/* sim - A deterministic simulator that runs whole ledgers in virtual time, generated from one
+ * seed.
  *
- * What runs     the shipped state machine of a node (node/core/node.c with raft and publish in
- *               it), the shipped jobs (ingress, verification, apply, receipts, what the witness
- *               says) over store_mem, and clients that retry. Threads, sockets and the disk are
- *               replaced by a queue of things that happen at a virtual time.
- * Weather       per seed: 3, 4, 5 or 7 nodes, and how much of each fault of enum sim_fault.
- *               Faults that one copy of a block cannot survive hit a minority of the nodes
- *               only. In half of the runs members come and go; some of these begin with one.
- * Phases        storm (safety is checked at every step); then everything is healed, and within
- *               a bounded time all members must agree and all clients have their answers.
- * Replay        the same seed gives the same run and the same digest on every compiler: no
- *               clock, address or environment is looked at. A violation prints the seed and
- *               ends the process with 10 + its check. */
+ * It runs the production state machine of a node (node/core/node.c, including raft and
+ * publish), the production jobs (ingress, verification, apply, receipts and the safety file)
+ * over store_mem, and clients that retry. A queue of events in virtual time replaces threads,
+ * sockets and the disk.
+ *
+ * The seed chooses the number of nodes (3, 4, 5 or 7) and the rate of each fault in enum
+ * sim_fault. Faults that destroy a copy of a block affect only a minority of the nodes. In half
+ * of the runs members join and leave; some of those runs start with a single member.
+ *
+ * In the first phase (the storm), faults are injected and safety is checked at every step. Then
+ * all faults are healed, and within a bounded time all members must agree and all clients must
+ * have their responses.
+ *
+ * The same seed gives the same run and the same digest with every compiler, because the
+ * simulator depends on no clock, memory address or environment variable. A violation prints the
+ * seed and ends the process with exit status 10 plus the number of the check. */
 #ifndef SIM_SIM_H
 #define SIM_SIM_H
 

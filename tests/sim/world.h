@@ -1,18 +1,18 @@
-/* world - the parts of one simulated ledger.
+/* world - The internal state and interfaces of one simulated ledger.
  *
- *   world.c    virtual time, the queue of what happens, the phases
- *   weather.c  what is drawn at the start and every quarter of a second; healing
- *   network.c  messages on their way
- *   node.c     a simulated machine: steps, the actions of a step, crash, restart
- *   disk.c     jobs: what a machine does with its disk, and what a crash leaves of it
- *   request.c  what a machine is asked, and its answers
- *   client.c   clients: build, send, retry, remember what was acknowledged
- *   churn.c    the client that adds, promotes and removes members
- *   members.c  who the members are
- *   check.c    what must hold at every step
- *   check_end.c  what must hold at the end
- *   story.c      what clients say
- *   break.c    shows each check a violation */
+ *   world.c      virtual time, the event queue and the phases
+ *   weather.c    fault injection, chosen at the start and every 250 ms; healing
+ *   network.c    messages in flight
+ *   node.c       a simulated machine: steps, their actions, crash and restart
+ *   disk.c       a machine's disk jobs, and the state of its disk after a crash
+ *   request.c    the requests that a machine receives, and its responses
+ *   client.c     clients, which build, send and retry batches and track acknowledgements
+ *   churn.c      the client that adds, promotes and removes members
+ *   members.c    the current membership
+ *   check.c      the invariants that are checked at every step
+ *   check_end.c  the properties that are checked at the end
+ *   story.c      the events that clients submit
+ *   break.c      deliberate violations, which show that each check can fail */
 #ifndef SIM_WORLD_H
 #define SIM_WORLD_H
 

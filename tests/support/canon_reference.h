@@ -1,5 +1,6 @@
-/* canon_reference - the rule of docs/formats.md, "Encoding", word by word: parse, encode again,
- * compare all bytes. protobuf-c does both; what it does not check is checked apart. */
+/* canon_reference - A reference implementation of the canonical encoding rule (see "Encoding"
+ * in the format specification): parse, encode again and compare all bytes. protobuf-c parses
+ * and encodes; the conditions that it does not check are checked separately. */
 #ifndef SUPPORT_CANON_REFERENCE_H
 #define SUPPORT_CANON_REFERENCE_H
 

@@ -1,4 +1,4 @@
-/* check_main - run one Check suite as a test program. */
+/* check_main - Runs one Check suite as a test program. */
 #ifndef SUPPORT_CHECK_MAIN_H
 #define SUPPORT_CHECK_MAIN_H
 

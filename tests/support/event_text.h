@@ -1,6 +1,6 @@
-/* event_text - examples of events as JSON that can be changed, and what becomes of them.
+/* event_text - Provides example events as editable JSON, and encodes and decodes them.
  *
- * Failures inside are wrong tests: ASSERT. One thread at a time. */
+ * A failure is a bug in the test, and aborts it. Not thread-safe. */
 #ifndef SUPPORT_EVENT_TEXT_H
 #define SUPPORT_EVENT_TEXT_H
 

@@ -1,4 +1,4 @@
-/* folder - a temporary folder of a test. A failure inside is a wrong test. */
+/* folder - A temporary folder for a test. A failure is a bug in the test, and aborts it. */
 #ifndef SUPPORT_FOLDER_H
 #define SUPPORT_FOLDER_H
 

@@ -1,6 +1,7 @@
-/* genesis_words - what a genesis of three root keys, three members and two people is made of,
- * for tests that change one word of it. Keys come from fixed seeds. A failure inside is a wrong
- * test. One thread at a time: the words are the test's own globals. */
+/* genesis_words - A fixture with the inputs of a genesis that has three root keys, three
+ * members and two people, for tests that change one input. Keys come from fixed seeds. A
+ * failure is a bug in the test, and aborts it. Not thread-safe, because the inputs are
+ * global. */
 #ifndef SUPPORT_GENESIS_WORDS_H
 #define SUPPORT_GENESIS_WORDS_H
 

@@ -1,6 +1,7 @@
-/* model - small seeded random models, written as safetensors or GGUF files with random headers.
+/* model - A seeded generator of small random models, written as safetensors or GGUF files with
+ * random headers.
  *
- * Files go into the current one of a series of temporary folders. One thread. */
+ * Files are written to the current folder in a series of temporary folders. Not thread-safe. */
 #ifndef SUPPORT_MODEL_H
 #define SUPPORT_MODEL_H
 

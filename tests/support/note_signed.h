@@ -1,4 +1,4 @@
-/* note_signed - signed lines of notes, for tests. */
+/* note_signed - Adds signature lines to notes in tests. */
 #ifndef SUPPORT_NOTE_SIGNED_H
 #define SUPPORT_NOTE_SIGNED_H
 

@@ -1,8 +1,8 @@
-/* signer - keys, certificates and DSSE envelopes as other programs make them, by libcrypto
- * alone.
+/* signer - Creates keys, certificates and DSSE envelopes as other programs would, using only
+ * libcrypto.
  *
- * What is returned is valid until signer_close(). A failure inside is a wrong test. One thread.
- */
+ * Returned values are valid until signer_close(). A failure is a bug in the test, and aborts
+ * it. Not thread-safe. */
 #ifndef SUPPORT_SIGNER_H
 #define SUPPORT_SIGNER_H
 

@@ -1,7 +1,7 @@
-/* store_texts - blocks that say which block they are, for tests of a store.
+/* store_texts - Self-identifying blocks for tests of a store.
  *
- * Block `index` of text "a" holds "a <index>", and then spaces up to `size`. A failure inside a
- * check is a failed test. */
+ * Block `index` of text "a" contains "a <index>", padded with spaces to `size`. A failed check
+ * fails the test. */
 #ifndef SUPPORT_STORE_TEXTS_H
 #define SUPPORT_STORE_TEXTS_H
 

@@ -1,7 +1,8 @@
-/* support/trust_text - trust files for tests: fixed keys, and marks that stand for them.
+/* trust_text - Builds trust files for tests from templates in which placeholders represent
+ * fixed keys.
  *
- * $L1, $L2 are log keys named "log", $X is a log key named "other", $W1 .. $W4 are the
- * cosignature keys of n1 .. n4. */
+ * $L1 and $L2 are log keys named "log", $X is a log key named "other", and $W1 to $W4 are the
+ * cosignature keys of n1 to n4. */
 #ifndef SUPPORT_TRUST_TEXT_H
 #define SUPPORT_TRUST_TEXT_H
 

@@ -1,4 +1,5 @@
-/* weights - safetensors files of a test. A failure inside is a wrong test. */
+/* weights - Writes safetensors files for tests. A failure is a bug in the test, and aborts
+ * it. */
 #ifndef SUPPORT_WEIGHTS_H
 #define SUPPORT_WEIGHTS_H
 

@@ -1,5 +1,5 @@
-/* decide_expect - what a decision must say. Check fails the running test with the case's name.
- */
+/* decide_expect - Assertions about which rules a decision fails. A mismatch fails the running
+ * Check test with the name of the case. */
 #ifndef SUPPORT_DECIDE_EXPECT_H
 #define SUPPORT_DECIDE_EXPECT_H
 

@@ -1,9 +1,9 @@
-/* ledger_fixture - a small world for tests: members, people with keys from fixed seeds, a
- * sealed genesis, and builders of events, signed batches and signed blocks.
+/* ledger_fixture - A test fixture with members, people whose keys come from fixed seeds, a
+ * sealed genesis, and builders for events, signed batches and signed blocks.
  *
- * Nothing here is random: the same calls make the same bytes. Everything that is returned lives
- * in the fixture's arena until fixture_close. A failure inside is a wrong test: ASSERT. One
- * thread at a time. */
+ * The fixture is deterministic: the same calls produce the same bytes. Returned values live in
+ * the fixture's arena until fixture_close(). A failure is a bug in the test, and aborts it. Not
+ * thread-safe. */
 #ifndef SUPPORT_LEDGER_FIXTURE_H
 #define SUPPORT_LEDGER_FIXTURE_H
 

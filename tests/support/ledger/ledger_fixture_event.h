@@ -1,4 +1,4 @@
-/* ledger_fixture_event - the events of ledger_fixture.h, which includes this. */
+/* ledger_fixture_event - The event builders of ledger_fixture.h, which includes this header. */
 #ifndef SUPPORT_LEDGER_FIXTURE_EVENT_H
 #define SUPPORT_LEDGER_FIXTURE_EVENT_H
 

@@ -1,5 +1,5 @@
-/* ledger_fixture_example - payloads of the types that fixture_event() has no builder for: those
- * of their examples (event_describe.h). Inside tests/support. */
+/* ledger_fixture_example - Supplies the example payload (event_describe.h) for each event type
+ * that fixture_event() has no builder for. Internal to tests/support. */
 #ifndef SUPPORT_LEDGER_FIXTURE_EXAMPLE_H
 #define SUPPORT_LEDGER_FIXTURE_EXAMPLE_H
 

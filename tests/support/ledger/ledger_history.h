@@ -1,9 +1,9 @@
-/* ledger_history - one chain of blocks that meets every kind of outcome: registrations, keys
- * and roles, denials (some of them cut), retries, conflicts, Void events and blocks,
- * boundaries, changes of leader and clocks that step back. For tests about replicas, restarts
- * and readers.
+/* ledger_history - A fixed chain of blocks that covers every kind of outcome: registrations,
+ * keys and roles, denials (some with truncated events), retries, conflicts, Void events and
+ * blocks, boundaries, leader changes and clocks that step back. Tests of replicas, restarts and
+ * readers use it.
  *
- * Every step is asserted to work. One thread. */
+ * Every step asserts that it succeeds. Not thread-safe. */
 #ifndef SUPPORT_LEDGER_HISTORY_H
 #define SUPPORT_LEDGER_HISTORY_H
 

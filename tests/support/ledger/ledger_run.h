@@ -1,6 +1,7 @@
-/* ledger_run - one ledger over a store in memory, for tests that append event by event.
+/* ledger_run - A ledger over an in-memory store, for tests that append one event at a time.
  *
- * Every step is asserted to work; what is looked at are results. One thread. */
+ * Every step asserts that it succeeds, so tests only need to inspect the results. Not
+ * thread-safe. */
 #ifndef SUPPORT_LEDGER_RUN_H
 #define SUPPORT_LEDGER_RUN_H
 

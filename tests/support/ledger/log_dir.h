@@ -1,8 +1,8 @@
-/* log_dir - the leaves of a ledger as a log that a test may falsify, and write as an export.
+/* log_dir - A copy of a ledger's leaves that a test can falsify and then write as an export.
  *
- * Writing hashes the whole tree anew and has all members sign it, as a dishonest cluster could:
- * a falsified leaf then shows in nothing but the replay. A failure inside is a wrong test:
- * ASSERT. What is returned lives in the fixture's arena. One thread. */
+ * Writing hashes the whole tree again and has all members sign it, as a dishonest cluster
+ * could, so only a replay detects a falsified leaf. Returned values live in the fixture's
+ * arena. A failure is a bug in the test, and aborts it. Not thread-safe. */
 #ifndef SUPPORT_LOG_DIR_H
 #define SUPPORT_LOG_DIR_H
 

@@ -1,6 +1,6 @@
-/* member_run - changes of the members of a ledger, step by step.
+/* member_run - Helpers that change the membership of a ledger_run step by step.
  *
- * Over a ledger_run; each step is asserted. One at a time, one thread. */
+ * Each step asserts its outcome. Only one can be in use at a time. Not thread-safe. */
 #ifndef SUPPORT_MEMBER_RUN_H
 #define SUPPORT_MEMBER_RUN_H
 

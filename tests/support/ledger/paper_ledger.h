@@ -1,8 +1,8 @@
-/* paper_ledger - a ledger without nodes, for tests of receipts and of those who read them.
+/* paper_ledger - A ledger without nodes, for tests of receipts and their verifiers.
  *
- * On top of ledger_fixture: records are put into a tree by hand, members cosign it, receipts
- * and a trust file come out. Nothing is random. A failure inside is a wrong test: ASSERT. What
- * is returned lives until paper_close. One thread at a time. */
+ * It builds on ledger_fixture: the test adds records to a tree directly, the members cosign the
+ * tree, and the module produces receipts and a trust file. It is deterministic. Returned values
+ * live until paper_close(). A failure is a bug in the test, and aborts it. Not thread-safe. */
 #ifndef SUPPORT_PAPER_LEDGER_H
 #define SUPPORT_PAPER_LEDGER_H
 

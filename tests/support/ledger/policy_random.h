@@ -1,7 +1,8 @@
-/* policy_random - seeded random policies and views, small enough that rules often decide.
+/* policy_random - A seeded generator of random policies and views, small enough that rules
+ * often apply.
  *
- * A struct policy_random owns everything that its policy and view point to; it may not be
- * moved. One thread. */
+ * A struct policy_random owns everything that its policy and view point to, and must not be
+ * moved. Not thread-safe. */
 #ifndef SUPPORT_POLICY_RANDOM_H
 #define SUPPORT_POLICY_RANDOM_H
 

@@ -1,7 +1,8 @@
-/* policy_run - policies on the ledger of ledger_run, from YAML: publish one, and append events
- * that several people sign.
+/* policy_run - Helpers that publish a YAML policy on a ledger_run and append events with
+ * several signers.
  *
- * Every step is asserted to work; what is looked at are results. One thread. */
+ * Every step asserts that it succeeds, so tests only need to inspect the results. Not
+ * thread-safe. */
 #ifndef SUPPORT_POLICY_RUN_H
 #define SUPPORT_POLICY_RUN_H
 

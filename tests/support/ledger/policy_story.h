@@ -1,8 +1,9 @@
-/* policy_story - a small policy and a view that it allows, for tests that change one thing.
+/* policy_story - A fixture with a small policy and a view that the policy allows, for tests
+ * that change one thing.
  *
- * Rule 0 permits everything, rule 1 is a REQUIRE to which a test adds clauses, rules 2 and 3
- * are REQUIREs that are not in the policy yet. Four persons in sight; everybody has role bit 0,
- * ann bit 1 as well. Global state: one test at a time. */
+ * Rule 0 permits everything, rule 1 is a REQUIRE to which a test adds clauses, and rules 2 and
+ * 3 are REQUIREs that are not yet in the policy. The view has four people; all have role bit 0,
+ * and ann also has bit 1. The state is global, so only one test can use it at a time. */
 #ifndef SUPPORT_POLICY_STORY_H
 #define SUPPORT_POLICY_STORY_H
 

@@ -1,9 +1,10 @@
-/* random_history - a seeded random history of what governance keeps, on the ledger of
- * stage_run: few subjects that share their bytes, few people who sign alone and together, and
- * events that mostly name something that is there. Some are allowed, most rules get to deny.
+/* random_history - A seeded generator of random governance events on the ledger of stage_run.
+ * It uses a few subjects that share artifacts, a few people who sign alone and together, and
+ * events that mostly refer to things that exist. Some events are allowed, and most rules deny
+ * at least one.
  *
- * The same seed gives the same blocks. It also chooses the feature level, and whether the
- * ledger is upgraded in the middle. One thread. */
+ * The same seed gives the same blocks. The seed also chooses the feature level, and whether the
+ * ledger is upgraded midway. Not thread-safe. */
 #ifndef SUPPORT_RANDOM_HISTORY_H
 #define SUPPORT_RANDOM_HISTORY_H
 

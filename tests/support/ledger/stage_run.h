@@ -1,10 +1,12 @@
-/* stage_run - the way of a version to an endpoint on the ledger of policy_run, step by step.
+/* stage_run - Helpers that take a model version through approval to deployment on the ledger of
+ * policy_run.
  *
- * stage_run_open() makes a ledger with a policy under which an approver who is neither author
- * nor requester must approve a transition to production, environments production and staging,
- * the endpoint endpoint/e in production, and model/m/version/1 (bytes fixture_hash(1)) on
- * base/b. Every step answers with the first rule that denied it, or 0.
- * Who does what: author registers and asks, approver approves, everyone deploys. One thread. */
+ * stage_run_open() creates a ledger whose policy requires a transition to production to be
+ * approved by an approver who is neither the author nor the requester. The ledger has the
+ * environments production and staging, the endpoint endpoint/e in production, and
+ * model/m/version/1 (manifest root fixture_hash(1)) on base/b. Every step returns the first
+ * rule that denied it, or 0. The principal `author` registers and requests, `approver`
+ * approves, and `everyone` deploys. Not thread-safe. */
 #ifndef SUPPORT_STAGE_RUN_H
 #define SUPPORT_STAGE_RUN_H
 

@@ -1,6 +1,6 @@
-/* standing_run - what people do in tests about standing
- * (governance/eligibility/legacy/standing.h), on the ledger of stage_run. Each step that can be
- * denied answers with the first rule that did it, or 0. One thread. */
+/* standing_run - Helpers that append the events for tests of deployment eligibility
+ * (governance/eligibility/legacy/standing.h) to the ledger of stage_run. A step that can be
+ * denied returns the first rule that denied it, or 0. Not thread-safe. */
 #ifndef SUPPORT_STANDING_RUN_H
 #define SUPPORT_STANDING_RUN_H
 

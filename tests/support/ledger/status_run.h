@@ -1,5 +1,5 @@
-/* status_run - what the ledger of ledger_run proves of the present (tally/status.h). One
- * thread. */
+/* status_run - Helpers that create and verify status proofs (tally/status.h) on the ledger of
+ * ledger_run. Not thread-safe. */
 #ifndef SUPPORT_STATUS_RUN_H
 #define SUPPORT_STATUS_RUN_H
 

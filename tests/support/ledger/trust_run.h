@@ -1,6 +1,7 @@
-/* trust_run - principals, keys and roles on the ledger of ledger_run, event by event.
+/* trust_run - Helpers that append events about principals, keys and roles to the ledger of
+ * ledger_run.
  *
- * Every step is asserted to end as the caller says. One thread. */
+ * Every step asserts the outcome that the caller expects. Not thread-safe. */
 #ifndef SUPPORT_TRUST_RUN_H
 #define SUPPORT_TRUST_RUN_H
 

@@ -1,6 +1,6 @@
-/* endpoints - addresses and certificates for tests that open sockets.
+/* endpoints - Provides addresses and certificates for tests that open sockets.
  *
- * NNG panics in a forked child: with CK_FORK=yes such a test ends at once. */
+ * NNG panics in a forked child, so with CK_FORK=yes such a test ends immediately. */
 #ifndef SUPPORT_ENDPOINTS_H
 #define SUPPORT_ENDPOINTS_H
 

@@ -1,4 +1,4 @@
-/* fake_node - a node for clients to talk to: a client_net whose answers follow a script. */
+/* fake_node - A mock node for client tests: a client_net whose responses follow a script. */
 #ifndef SUPPORT_FAKE_NODE_H
 #define SUPPORT_FAKE_NODE_H
 

@@ -1,8 +1,9 @@
-/* lone_node - member 1 of three, whose disk, workers and peers are played by the test.
+/* lone_node - A harness for member 1 of a three-member cluster, in which the test plays the
+ * disk, the workers and the peers.
  *
- * A job begins when the node asks for it and is done when the test says so; what the node sends
- * and answers is kept for the test to look at. The store is in memory. A failure inside is a
- * wrong test: ASSERT. One thread. */
+ * A job starts when the node requests it and completes when the test finishes it. The node's
+ * messages and responses are recorded for the test to inspect. The store is in memory. A
+ * failure is a bug in the test, and aborts it. Not thread-safe. */
 #ifndef SUPPORT_LONE_NODE_H
 #define SUPPORT_LONE_NODE_H
 

@@ -1,4 +1,5 @@
-/* peer_pair - the sessions of two members, with every frame in the test's hands. */
+/* peer_pair - A pair of sessions between two members, in which the test delivers every
+ * frame. */
 #ifndef SUPPORT_PEER_PAIR_H
 #define SUPPORT_PEER_PAIR_H
 

@@ -1,5 +1,5 @@
-/* wire_ends - both ends of a link, for tests: one that answers each message with itself, and
- * one that asks. */
+/* wire_ends - The two ends of a link for tests: an echo server, and a client that sends
+ * requests. */
 #ifndef SUPPORT_WIRE_ENDS_H
 #define SUPPORT_WIRE_ENDS_H
 

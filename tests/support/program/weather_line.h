@@ -1,8 +1,8 @@
-/* weather_line - packets on their way from one place to another, and what happens to them
- * there.
+/* weather_line - A simulated network for fault injection, which holds the packets in flight
+ * between hosts.
  *
- * A sky holds every packet in flight, ordered by the time at which it arrives. The rule of each
- * link (one direction between two places) says what becomes of a packet; all chances are drawn
+ * A `sky` holds every packet in flight, ordered by arrival time. The rule of each link (one
+ * direction between two hosts) determines what happens to a packet. All random choices come
  * from one seed. Not thread-safe. */
 #ifndef SUPPORT_WEATHER_LINE_H
 #define SUPPORT_WEATHER_LINE_H
