@@ -322,11 +322,11 @@ static void measure_proofs(struct ledger_run *run, uint64_t versions)
         tally_receipt_free(receipt);
         tally_status_free(status);
     }
-    printf("\na proof of the present: %.0f bytes, made in %.0f us, checked in %.0f us\n",
-           median(size), median(make), median(check));
+    printf("\na status proof: %.0f bytes, made in %.0f us, checked in %.0f us\n", median(size),
+           median(make), median(check));
 }
 
-/* ---- a start with the file of the map, and without ---- */
+/* ---- a start with the state tree file, and without ---- */
 
 static uint64_t open_again(struct ledger_run *run)
 {
@@ -366,7 +366,7 @@ static void measure_start(struct ledger_run *run)
     (void)open_again(run); /* nobody writes the file any more */
     (void)snprintf(map, sizeof map, "%s.map", store_path(run->store));
     (void)unlink(map);
-    printf("\na start without the file of the map takes %" PRIu64 " ms\n", open_again(run));
+    printf("\na start without the state tree file takes %" PRIu64 " ms\n", open_again(run));
 }
 
 int main(int argc, char **argv)

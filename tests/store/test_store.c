@@ -457,7 +457,7 @@ START_TEST(one_process_at_a_time)
 
     begin(ROCKSDB);
     ck_assert_int_eq(store_rocksdb_open(path, &second, &diag), TALLY_E_IO);
-    ck_assert_ptr_nonnull(strstr(diag.text, "has it open"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "is locked by a running node"));
     ck_assert_int_eq(store_rocksdb_create(path, &diag), TALLY_E_CONFLICT);
     ck_assert_int_eq(store_rocksdb_open("/nonexistent/db", &second, &diag), TALLY_E_NOT_FOUND);
     end();

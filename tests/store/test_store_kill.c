@@ -162,7 +162,7 @@ START_TEST(kill_9)
         }
         ck_assert_uint_eq(taken, steps);
         ck_assert_int_eq(store_rocksdb_open(path, &second, &diag), TALLY_E_IO);
-        ck_assert_ptr_nonnull(strstr(diag.text, "a running node has it open"));
+        ck_assert_ptr_nonnull(strstr(diag.text, "is locked by a running node"));
         ck_assert_int_eq(kill(child, SIGKILL), 0);
         ck_assert_int_eq(waitpid(child, &status, 0), child);
         ck_assert(WIFSIGNALED(status));

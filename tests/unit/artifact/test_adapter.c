@@ -334,7 +334,7 @@ START_TEST(other_encodings)
         struct bytes text;
         const char *cause;
     } rows[] = {
-        {{(const uint8_t *)"\xff\xfe{\0}\0", 6}, "UTF-16: save it as UTF-8"},
+        {{(const uint8_t *)"\xff\xfe{\0}\0", 6}, "UTF-16; save it as UTF-8"},
         {{(const uint8_t *)"\xef\xbb\xbf{}", 5}, "save it as UTF-8 without one"},
     };
 

@@ -93,7 +93,7 @@ START_TEST(hash_of_the_curve)
                       "row %zu: %s", i, diag.text);
         ck_assert_uint_eq(result.verified, rows[i].good ? 1 : 0);
         if (!rows[i].good && strcmp(rows[i].hash, "SHA256") == 0)
-            ck_assert_ptr_nonnull(strstr(diag.text, "signed it with SHA-256"));
+            ck_assert_ptr_nonnull(strstr(diag.text, "signed the document with SHA-256"));
     }
     end();
 }
@@ -366,7 +366,7 @@ START_TEST(times_and_uses)
     root = make_chain(from, to, "serverAuth", NULL);
     ck_assert_int_eq(with_root(bundle(leaf_key, 2), root, SIGNER_NOW_S, &result),
                      TALLY_E_SIGNATURE);
-    ck_assert_ptr_nonnull(strstr(diag.text, "another use"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "not valid for code signing"));
     end();
 }
 END_TEST

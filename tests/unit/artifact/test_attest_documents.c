@@ -81,15 +81,15 @@ START_TEST(documents_refused)
          "no dsseEnvelope"},
         {"{\"dsseEnvelope\":7}", "no dsseEnvelope"},
         {ENVELOPE("e30=", SIGNER_TYPE, ""), "no signatures"},
-        {ENVELOPE("e30=", SIGNER_TYPE, "{\"sig\":\"\"}"), "the sig"},
-        {ENVELOPE("e30=", SIGNER_TYPE, "{\"sig\":\"*AAA\"}"), "no base64"},
+        {ENVELOPE("e30=", SIGNER_TYPE, "{\"sig\":\"\"}"), "the 'sig' field"},
+        {ENVELOPE("e30=", SIGNER_TYPE, "{\"sig\":\"*AAA\"}"), "not valid base64"},
         {ENVELOPE("", SIGNER_TYPE, "{\"sig\":\"AAAA\"}"), "payload is missing"},
         {ENVELOPE("e30=", "text/plain", "{\"sig\":\"AAAA\"}"), "payloadType is 'text/plain'"},
-        {ENVELOPE("e30=", SIGNER_TYPE, "{\"sig\":\"AAAA\"}"), "no in-toto statement"},
-        {ENVELOPE("AAAA", SIGNER_TYPE, "{\"sig\":\"AAAA\"}"), "not JSON"},
+        {ENVELOPE("e30=", SIGNER_TYPE, "{\"sig\":\"AAAA\"}"), "not an in-toto statement"},
+        {ENVELOPE("AAAA", SIGNER_TYPE, "{\"sig\":\"AAAA\"}"), "not valid JSON"},
         {"{\"dsseEnvelope\":" ENVELOPE("e30=", SIGNER_TYPE,
                                        "{\"sig\":\"AAAA\"},{\"sig\":\"AAAA\"}") "}",
-         "exactly one signature"},
+         "several signatures, but must have exactly one"},
         {"{\"payload\":\"e30=\",\"payload\":\"e30=\",\"payloadType\":\"x\"}", "twice"},
         {"{\"_type\":\"https://in-toto.io/Statement/v1\"}", "predicateType"},
         {"{\"_type\":\"https://in-toto.io/Statement/v1\",\"predicateType\":\"p\"}",
@@ -99,18 +99,18 @@ START_TEST(documents_refused)
          "no digest"},
         {"{\"_type\":\"https://in-toto.io/Statement/v1\",\"predicateType\":\"p\","
          "\"subject\":[{\"name\":\"f\",\"digest\":{\"sha256\":\"AA\"}}]}",
-         "of the length of its kind"},
+         "the wrong length for its algorithm"},
         {"{\"_type\":\"https://in-toto.io/Statement/v1\",\"predicateType\":"
          "\"https://model_signing/signature/"
          "v1.0\",\"subject\":[{\"digest\":{\"sha256\":\"0\"}}],"
          "\"predicate\":{\"resources\":[{\"name\":\"f\"}]}} {}",
-         "one statement a file"},
+         "one file per statement"},
         {"{\"messageSignature\":{},\"mediaType\":\"application/"
          "vnd.dev.sigstore.bundle.v0.3+json\"}",
-         "signs the bytes of one file"},
-        {"{\"base64Signature\":\"AAAA\"}", "signs the bytes of one file"},
-        {"[{\"dsseEnvelope\":{}}]", "inside of other JSON"},
-        {"{\"attestations\":[{\"bundle\":{\"dsseEnvelope\":{}}}]}", "inside of other JSON"},
+         "a signature of a single file"},
+        {"{\"base64Signature\":\"AAAA\"}", "a signature of a single file"},
+        {"[{\"dsseEnvelope\":{}}]", "nested inside other JSON"},
+        {"{\"attestations\":[{\"bundle\":{\"dsseEnvelope\":{}}}]}", "nested inside other JSON"},
     };
     struct attest_view view;
 
@@ -136,7 +136,7 @@ START_TEST(model_contradicts_itself)
     ck_assert_ptr_nonnull(last);
     last[0] = '1';
     ck_assert_int_eq(read_text(text, &view), TALLY_E_MALFORMED);
-    ck_assert_ptr_nonnull(strstr(diag.text, "not that of its list"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "does not match the signature's list of files"));
     end();
 }
 END_TEST

@@ -156,7 +156,7 @@ START_TEST(nothing_else)
     ck_assert_int_eq(
         tally_manifest_read_model(in_folder("empty"), NULL, NULL, &manifest, &diag),
         TALLY_E_NOT_FOUND);
-    ck_assert_ptr_nonnull(strstr(diag.text, "leftovers"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "no files other than ignored ones"));
 }
 END_TEST
 

@@ -187,7 +187,7 @@ START_TEST(nothing_there)
                      TALLY_E_NOT_FOUND);
     ck_assert_int_eq(tally_manifest_read("/dev/null", NULL, NULL, &manifest, &diag),
                      TALLY_E_NOT_FOUND);
-    ck_assert_ptr_nonnull(strstr(diag.text, "name the folder that it is in"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "pass the folder that contains it"));
     ck_assert_int_eq(tally_manifest_read(in_folder("no"), NULL, NULL, &manifest, NULL),
                      TALLY_E_NOT_FOUND);
     folder_remove(folder);

@@ -173,7 +173,7 @@ START_TEST(changed_after_manifest)
     folder_flip(model_path("model.safetensors"), 2999999, 1);
     ck_assert_int_eq(weights_read(model_path(""), &manifest, NULL, NULL, &after, &diag),
                      TALLY_E_MISMATCH);
-    ck_assert_ptr_nonnull(strstr(diag.text, "model.safetensors: it changed"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "model.safetensors: the file changed"));
     tally_manifest_free(&manifest);
     after = digests();
     ck_assert(!reaches(&before, &after));

@@ -176,7 +176,7 @@ static const struct fault {
     enum tally_err err;
     const char *said;
 } faults[] = {
-    {"no JSON", "{", NULL, 2, 2, TALLY_E_MALFORMED, "event 1: not JSON, line 1"},
+    {"no JSON", "{", NULL, 2, 2, TALLY_E_MALFORMED, "event 1: invalid JSON at line 1"},
     {"no payload", "{}", NULL, 2, 2, TALLY_E_MALFORMED, "event 1: the event has no payload"},
     {"unknown field", WITH("\"colour\": 1"), NULL, 2, 2, TALLY_E_MALFORMED, "colour"},
     {"no subject", "{\"model_created\": {\"name\": \"b\"}}", NULL, 2, 2, TALLY_E_MALFORMED,
@@ -186,11 +186,11 @@ static const struct fault {
     {"other signers",
      WITH("\"required_signers\": [{\"key_id\": \"" OTHER
           "\", \"meaning\": \"MEANING_REVIEW\"}]"),
-     NULL, 2, 2, TALLY_E_SIGNERS, "event 1 requires"},
-    {"no event", NULL, NULL, 0, 2, TALLY_E_INVALID, "0 events"},
-    {"too many events", NULL, NULL, 4097, 2, TALLY_E_TOO_LARGE, "4097 events"},
-    {"no signer", NULL, NULL, 2, 0, TALLY_E_INVALID, "0 signers"},
-    {"too many signers", NULL, NULL, 2, 9, TALLY_E_INVALID, "9 signers"},
+     NULL, 2, 2, TALLY_E_SIGNERS, "not the required signers of event 1"},
+    {"no event", NULL, NULL, 0, 2, TALLY_E_INVALID, "events, not 0"},
+    {"too many events", NULL, NULL, 4097, 2, TALLY_E_TOO_LARGE, "events, not 4097"},
+    {"no signer", NULL, NULL, 2, 0, TALLY_E_INVALID, "signers, not 0"},
+    {"too many signers", NULL, NULL, 2, 9, TALLY_E_INVALID, "signers, not 9"},
     {"no trust file", NULL, "ledger\n", 2, 2, TALLY_E_MALFORMED, "line 1"},
     {"no ledger in it", NULL, "log $L1\nquorum none\n", 2, 2, TALLY_E_MALFORMED, "no line"},
 };

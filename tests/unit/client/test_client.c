@@ -126,14 +126,18 @@ static const struct {
     {"busy; who leads", {FAKE_BUSY, FAKE_NOT_LEADER}, 2, TALLY_E_BUSY, "busy"},
     {"election", {FAKE_NOT_LEADER, FAKE_NOT_LEADER, FAKE_ANSWER}, 3, TALLY_OK, ""},
     {"no leader", {FAKE_NOT_LEADER}, 1, TALLY_E_TIMEOUT, "the node says why"},
-    {"no quorum", {FAKE_TIMEOUT}, 1, TALLY_E_TIMEOUT, "unknown"},
-    {"unknown, then busy", {FAKE_TIMEOUT, FAKE_BUSY}, 2, TALLY_E_TIMEOUT, "unknown"},
+    {"no quorum", {FAKE_TIMEOUT}, 1, TALLY_E_TIMEOUT, "may have been recorded"},
+    {"unknown, then busy",
+     {FAKE_TIMEOUT, FAKE_BUSY},
+     2,
+     TALLY_E_TIMEOUT,
+     "may have been recorded"},
     {"unknown, then the result", {FAKE_TIMEOUT, FAKE_ANSWER}, 2, TALLY_OK, ""},
     {"refused", {FAKE_UNKNOWN_KEY}, 1, TALLY_E_UNKNOWN_KEY, "the node says why"},
     {"damaged, then the result", {FAKE_CORRUPT, FAKE_ANSWER}, 2, TALLY_OK, ""},
     {"damaged, nobody else", {FAKE_CORRUPT}, 1, TALLY_E_TIMEOUT, "the node says why"},
     {"garbage, then the result", {FAKE_GARBAGE, FAKE_ANSWER}, 2, TALLY_OK, ""},
-    {"another answer", {FAKE_OTHER}, 1, TALLY_E_TIMEOUT, "unknown"},
+    {"another answer", {FAKE_OTHER}, 1, TALLY_E_TIMEOUT, "may have been recorded"},
     {"silent at first", {FAKE_HOLD, FAKE_ANSWER}, 2, TALLY_OK, ""},
 };
 
@@ -219,7 +223,7 @@ START_TEST(nobody_there)
     endpoints_url("tcp://", 9, 7301, dead, sizeof dead);
     struct tally_client *client = client_open(dead, NULL, 300);
     ck_assert_int_eq(append(client, &diag), TALLY_E_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(diag.text, "nothing listens there"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "nothing is listening at that address"));
     tally_client_close(other);
     tally_client_close(client);
     fake_node_close(&node);
@@ -234,7 +238,7 @@ START_TEST(a_strange_certificate)
     fake_node_open(&node, 1, 7302, &certs[0]);
     struct tally_client *client = client_open(node.url, certs[1].cert, 1000);
     ck_assert_int_eq(append(client, &diag), TALLY_E_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(diag.text, "comes from /CN=tally, which is not among"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "was issued by /CN=tally, which is not trusted"));
     tally_client_close(client);
     fake_node_close(&node);
 }

@@ -152,44 +152,48 @@ static const struct row node_rows[] = {
     {"", "etc/n1.yaml:1:1: the file is empty\n"},
     {"# only words\n", "etc/n1.yaml:1:1: the file is empty\n"},
     {"data: d\n# f\xfcr Kl\xe4re\n",
-     "etc/n1.yaml:2:1: this is not UTF-8: save the file as UTF-8\n"},
+     "etc/n1.yaml:2:1: the text is not valid UTF-8; save the file as UTF-8\n"},
     {"- a\n", "etc/n1.yaml:1:1: 'the file' must be a mapping\n"},
-    {PLAIN "---\nx: 1\n", "etc/n1.yaml:4:1: a second document; one file is one document\n"},
+    {PLAIN "---\nx: 1\n", "etc/n1.yaml:4:1: a second YAML document begins here; the file must "
+                          "contain exactly one\n"},
     {"data: &x d\n" LISTEN "peers: []\nlog: *x\n",
-     "etc/n1.yaml:1:7: anchors (&...) are not used here\n"
-     "etc/n1.yaml:4:6: aliases (*...) are not used here\n"},
+     "etc/n1.yaml:1:7: YAML anchors (&...) are not supported\n"
+     "etc/n1.yaml:4:6: YAML aliases (*...) are not supported\n"},
     {"data: !!str d\n" LISTEN "peers: []\n",
-     "etc/n1.yaml:1:7: tags (!...) are not used here\n"},
-    {PLAIN "lok: info\n", "etc/n1.yaml:4:1: unknown key 'lok'; known here: data, init, listen, "
+     "etc/n1.yaml:1:7: YAML tags (!...) are not supported\n"},
+    {PLAIN "lok: info\n", "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, listen, "
                           "advertise, peers, tls, "
                           "profile, future_ms, log, watch\n"},
-    {PLAIN "data: e\n", "etc/n1.yaml:4:1: key 'data' is there twice\n"},
+    {PLAIN "data: e\n", "etc/n1.yaml:4:1: key 'data' appears twice\n"},
     {PLAIN "log: loud\n",
      "etc/n1.yaml:4:6: 'log' must be one of debug, info, warning, error, not 'loud'\n"},
-    {PLAIN "log: [info]\n", "etc/n1.yaml:4:6: 'log' must be a text\n"},
-    {PLAIN "log:\n", "etc/n1.yaml:4:5: 'log' must be a text\n"},
-    {PLAIN "watch: localhost:7600\n",
-     "etc/n1.yaml:4:8: 'localhost:7600' is not address:port, such as 127.0.0.1:7600\n"},
-    {PLAIN "advertise: ~\n", "etc/n1.yaml:4:12: 'advertise' must be a text\n"},
+    {PLAIN "log: [info]\n", "etc/n1.yaml:4:6: 'log' must be a string\n"},
+    {PLAIN "log:\n", "etc/n1.yaml:4:5: 'log' must be a string\n"},
+    {PLAIN "watch: localhost:7600\n", "etc/n1.yaml:4:8: 'localhost:7600' is not of the form "
+                                      "address:port, such as 127.0.0.1:7600\n"},
+    {PLAIN "advertise: ~\n", "etc/n1.yaml:4:12: 'advertise' must be a string\n"},
     {PLAIN "advertise: \"tcp://a\\0:1\"\n",
      "etc/n1.yaml:4:12: 'advertise' contains a NUL character\n"},
     {"data: d\n" LISTEN "peers: {}\n", "etc/n1.yaml:3:8: 'peers' must be a list of mappings\n"},
     {"data: d\n" LISTEN "peers: [x]\n",
      "etc/n1.yaml:3:9: 'peers' must be a list of mappings\n"},
     {"data: d\nlisten: {peers: http://a:1, clients: tcp://a}\npeers: []\n",
-     "etc/n1.yaml:2:17: 'http://a:1' is not tls+tcp://host:port (or tcp://host:port)\n"
-     "etc/n1.yaml:2:38: 'tcp://a' is not tls+tcp://host:port (or tcp://host:port)\n"},
+     "etc/n1.yaml:2:17: 'http://a:1' is not a URL of the form tls+tcp://host:port or "
+     "tcp://host:port\n"
+     "etc/n1.yaml:2:38: 'tcp://a' is not a URL of the form tls+tcp://host:port or "
+     "tcp://host:port\n"},
     {PLAIN "tls: {peers: {cert: c, key: k, ca: a}}\n",
-     "etc/n1.yaml:4:14: tls.peers is of no use: listen.peers is without TLS\n"},
+     "etc/n1.yaml:4:14: tls.peers has no effect, because listen.peers does not use TLS\n"},
     {"data: d\n" LISTEN "peers:\n  - {name: a, peer: tls+tcp://b:1, client: tcp://b:2}\n"
      "  - {name: a, peer: tcp://b:1, client: tcp://b:3}\n",
-     "etc/n1.yaml:4:21: 'tcp://a:1' and 'tls+tcp://b:1': both with TLS or both without\n"
-     "etc/n1.yaml:5:12: 'a' is there twice\n"},
+     "etc/n1.yaml:4:21: 'tcp://a:1' and 'tls+tcp://b:1' must either both use TLS or both not "
+     "use it\n"
+     "etc/n1.yaml:5:12: 'a' appears twice\n"},
     {"data: d\n" LISTEN "peers: [{name: a, peer: tcp://b:1, client: tcp://b:2, id: 4}]\n",
-     "etc/n1.yaml:3:9: id and key go together\n"},
+     "etc/n1.yaml:3:9: a peer must have both 'id' and 'key', or neither\n"},
     {PLAIN "init: {genesis: g}\n", "etc/n1.yaml:4:7: key 'key' is missing\n"},
     {"lok: 1\npeers: 3\ndata: ''\n",
-     "etc/n1.yaml:1:1: unknown key 'lok'; known here: data, init, listen, advertise, peers, "
+     "etc/n1.yaml:1:1: unknown key 'lok'; valid keys: data, init, listen, advertise, peers, "
      "tls, "
      "profile, future_ms, log, watch\n"
      "etc/n1.yaml:1:1: key 'listen' is missing\n"
@@ -239,27 +243,27 @@ END_TEST
 
 static const struct row genesis_rows[] = {
     {"name: a\n" MEMBERS PEOPLE "root: {threshold: 2, keys: [r.pub]}\n",
-     "g.yaml:4:19: threshold 2 of 1 root keys cannot be reached\n"},
+     "g.yaml:4:19: the threshold 2 exceeds the number of root keys (1)\n"},
     {"name: a\n" MEMBERS PEOPLE "root: {threshold: '1', keys: [r.pub]}\n",
      "g.yaml:4:19: 'threshold' must be a whole number\n"},
     {"name: a\n" MEMBERS PEOPLE "root: {threshold: 01, keys: [r.pub]}\n",
      "g.yaml:4:19: 'threshold' must be a whole number\n"},
     {"name: a\n" MEMBERS PEOPLE "root: {threshold: 0, keys: [r.pub, r.pub]}\n",
-     "g.yaml:4:19: 'threshold' must be 1 to 4, not 0\n"
-     "g.yaml:4:36: 'r.pub' is there twice\n"},
+     "g.yaml:4:19: 'threshold' must be between 1 and 4, not 0\n"
+     "g.yaml:4:36: 'r.pub' appears twice\n"},
     {"name: a\n" ROOT PEOPLE, "g.yaml:1:1: key 'members' is missing\n"},
     {"name: a\n" ROOT PEOPLE MEMBERS "nodes: [x]\n",
-     "g.yaml:5:8: either 'members' or 'nodes', not both\n"},
+     "g.yaml:5:8: 'members' and 'nodes' cannot be used together; remove one of them\n"},
     {"name: a\n" ROOT PEOPLE "members: []\n",
      "g.yaml:4:10: 'members' must have 1 to 7 entries, not 0\n"},
     {"name: a\n" ROOT PEOPLE
      "members: [{name: n, site: s, key: k}, {name: n, site: s, key: k}]\n",
-     "g.yaml:4:46: 'n' is there twice\n"
-     "g.yaml:4:63: 'k' is there twice\n"},
+     "g.yaml:4:46: 'n' appears twice\n"
+     "g.yaml:4:63: 'k' appears twice\n"},
     {"name: a\n" MEMBERS ROOT "principals: [{id: a, kind: dog, keys: [], roles: [[]]}]\n",
      "g.yaml:4:28: 'kind' must be one of human, service, robot, not 'dog'\n"
      "g.yaml:4:39: 'keys' must have 1 to 8 entries, not 0\n"
-     "g.yaml:4:51: 'roles' must be a list of texts\n"},
+     "g.yaml:4:51: 'roles' must be a list of strings\n"},
 };
 
 START_TEST(genesis_faults)
@@ -278,7 +282,7 @@ START_TEST(many_faults)
     for (int i = 0; i < 100; i++)
         at += (size_t)snprintf(text + at, sizeof text - at, "x%d: 1\n", i);
     ck_assert_int_eq(read_node(text), TALLY_E_MALFORMED);
-    ck_assert_ptr_nonnull(strstr(config_faults(config), "and 36 more faults"));
+    ck_assert_ptr_nonnull(strstr(config_faults(config), "36 more errors are not shown"));
     config_close(config);
 }
 END_TEST
@@ -291,7 +295,8 @@ START_TEST(many_keys)
     for (int i = 0; i < 300; i++)
         at += (size_t)snprintf(text + at, sizeof text - at, "x%d: 1\n", i);
     ck_assert_int_eq(read_node(text), TALLY_E_MALFORMED);
-    ck_assert_str_eq(config_faults(config), "etc/n1.yaml:1:1: more than 256 keys\n");
+    ck_assert_str_eq(config_faults(config),
+                     "etc/n1.yaml:1:1: the mapping has more than 256 keys\n");
     config_close(config);
 }
 END_TEST
@@ -304,7 +309,7 @@ START_TEST(nested_too_deeply)
     memset(text, '[', sizeof text);
     ck_assert_int_eq(config_open_text("x", bytes_of(text, sizeof text), &config, NULL),
                      TALLY_OK);
-    ck_assert_str_eq(config_faults(config), "x:1:17: nested too deeply\n");
+    ck_assert_str_eq(config_faults(config), "x:1:17: the YAML is nested too deeply\n");
     config_close(config);
 }
 END_TEST
@@ -352,7 +357,7 @@ START_TEST(other_types)
         {"flag: 'true'\n", "x:1:7: 'flag' must be true or false\n", 0, 0},
         {"flag: yes\n", "x:1:7: 'flag' must be true or false\n", 0, 0},
         {"flag: []\n", "x:1:7: 'flag' must be true or false\n", 0, 0},
-        {"number: 10\n", "x:1:9: 'number' must be 2 to 9, not 10\n", 0, 0},
+        {"number: 10\n", "x:1:9: 'number' must be between 2 and 9, not 10\n", 0, 0},
         {"number: -3\n", "x:1:9: 'number' must be a whole number\n", 0, 0},
         {"number: 99999999999999999999\n", "x:1:9: 'number' must be a whole number\n", 0, 0},
     };

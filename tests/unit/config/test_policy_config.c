@@ -155,56 +155,59 @@ static const struct {
     const char *text, *report;
 } faults[] = {
     {"name: A\nroles: [x, x]\nrules: []\n",
-     "p.yaml:1:7: 'A': use a-z 0-9 . _ -, 64 characters at most\n"
-     "p.yaml:2:12: 'x' is there twice\n"},
-    {HEAD "  - {id: 1, permit: a}\n", "p.yaml:5:10: 'id' must be 1024 to 65535, not 1\n"},
-    {HEAD "  - {id: 1100}\n",
-     "p.yaml:5:5: the rule needs permit:, require: or forbid: with its name\n"},
+     "p.yaml:1:7: 'A': a name must consist of at most 64 characters from a-z 0-9 . _ -\n"
+     "p.yaml:2:12: 'x' appears twice\n"},
+    {HEAD "  - {id: 1, permit: a}\n",
+     "p.yaml:5:10: 'id' must be between 1024 and 65535, not 1\n"},
+    {HEAD "  - {id: 1100}\n", "p.yaml:5:5: the rule needs 'permit', 'require' or 'forbid', "
+                              "with the rule's name as the value\n"},
     {HEAD "  - {id: 1100, permit: a, forbid: b}\n",
-     "p.yaml:5:35: one rule does one thing: permit, require or forbid\n"},
-    {HEAD "  - {id: 1100, require: a}\n",
-     "p.yaml:5:5: a require without clauses asks for nothing; add clauses: or drop it\n"},
+     "p.yaml:5:35: a rule must have only one of permit, require and forbid\n"},
+    {HEAD "  - {id: 1100, require: a}\n", "p.yaml:5:5: a require rule without clauses has no "
+                                          "effect; add 'clauses' or remove the rule\n"},
     {HEAD "  - {id: 1100, permit: a}\n  - {id: 1100, permit: a}\n",
-     "p.yaml:6:5: the name 'a' is taken by the rule at line 5\n"
-     "p.yaml:6:10: id 1100 is taken by the rule at line 5; an id belongs to one rule\n"},
+     "p.yaml:6:5: the name 'a' is already used by the rule at line 5\n"
+     "p.yaml:6:10: id 1100 is already used by the rule at line 5; each rule needs its own "
+     "id\n"},
     {HEAD "  - {id: 1100, permit: a, events: [stage.transition, blue.moon, audit.exported, "
           "audit.exported]}\n",
-     "p.yaml:5:36: no event type 'stage.transition'; did you mean 'stage.transitioned'?\n"
-     "p.yaml:5:54: no event type 'blue.moon'; 'tally events' lists them\n"
-     "p.yaml:5:81: 'audit.exported' is there twice\n"},
+     "p.yaml:5:36: unknown event type 'stage.transition'; did you mean 'stage.transitioned'?\n"
+     "p.yaml:5:54: unknown event type 'blue.moon'; 'tally events' lists the types\n"
+     "p.yaml:5:81: 'audit.exported' appears twice\n"},
     {HEAD "  - {id: 1100, permit: a, environments: [productoin], tiers: [low, high]}\n",
-     "p.yaml:5:42: no environment 'productoin' is declared; did you mean 'production'?\n"
-     "p.yaml:5:62: tiers are a range: add 'medium', or write two rules\n"},
+     "p.yaml:5:42: the environment 'productoin' is not declared; did you mean 'production'?\n"
+     "p.yaml:5:62: the tiers must form a contiguous range; add 'medium', or write two rules\n"},
     {HEAD "  - {id: 1100, permit: a, kinds: [lora], subjects: [Model/x], actors: []}\n",
-     "p.yaml:5:35: unknown word 'lora'; known here: adapter, full, merge, quantised\n"
-     "p.yaml:5:53: 'Model/x': write the first segments of a subject, as in "
+     "p.yaml:5:35: unknown value 'lora'; valid values: adapter, full, merge, quantised\n"
+     "p.yaml:5:53: 'Model/x': expected a subject or its leading segments, such as "
      "model/credit-scorer\n"
-     "p.yaml:5:71: an empty list; leave it out to mean any\n"},
+     "p.yaml:5:71: the list is empty; omit the key to match any value\n"},
     {HEAD "  - id: 1100\n    forbid: a\n    clauses:\n      - delay: 1d\n"
           "      - {approvals: {role: [author], count: 1}}\n",
-     "p.yaml:8:9: a forbid may have actor_role, field, state and open only; write a require "
-     "that asks for the opposite\n"
-     "p.yaml:9:9: a forbid may have actor_role, field, state and open only; write a require "
-     "that asks for the opposite\n"},
+     "p.yaml:8:9: a forbid rule may have only actor_role, field, state and open clauses; write "
+     "a require rule with the opposite condition\n"
+     "p.yaml:9:9: a forbid rule may have only actor_role, field, state and open clauses; write "
+     "a require rule with the opposite condition\n"},
     {HEAD "  - id: 1100\n    permit: a\n    clauses:\n      - {}\n      - {delay: 1d, base_ok: "
           "needed}\n      - delay: 1 day\n      - actor_role: [boss]\n",
-     "p.yaml:8:9: a clause that says nothing\n"
-     "p.yaml:9:30: a second clause in one entry; begin a new one with '-'\n"
-     "p.yaml:10:16: '1 day' is no span of time; write 30d, 24h, 90m, 2s or 1h30m\n"
-     "p.yaml:11:22: no role 'boss' is declared; add it to 'roles' at the top\n"},
+     "p.yaml:8:9: the clause is empty\n"
+     "p.yaml:9:30: this list entry contains a second clause; start a new entry with '-'\n"
+     "p.yaml:10:16: '1 day' is not a duration; examples are 30d, 24h, 90m, 2s and 1h30m\n"
+     "p.yaml:11:22: the role 'boss' is not declared; add it to the top-level list 'roles'\n"},
     {HEAD
      "  - id: 1100\n    permit: a\n    clauses:\n      - approvals: {role: [author], count: "
      "17, distinct: unit, max_age: 0s}\n      - evidence: {kind: quality, suite: a, count: "
      "2}\n      - field: {name: x, is: 1, is_not: 2}\n      - open: {}\n",
-     "p.yaml:8:44: 'count' must be 1 to 16, not 17\n"
+     "p.yaml:8:44: 'count' must be between 1 and 16, not 17\n"
      "p.yaml:8:58: 'distinct' must be one of person, org_unit, site, not 'unit'\n"
-     "p.yaml:8:73: an age of nothing; leave it out to mean any\n"
-     "p.yaml:9:52: one suite cannot count 2 times; leave out 'suite' or 'count'\n"
-     "p.yaml:10:16: a field needs exactly one of is, is_not, at_least, at_most (a number), "
-     "one_of, none_of (texts)\n"
-     "p.yaml:11:15: needs exactly one of incident: <severity> and breakglass: unreviewed\n"},
+     "p.yaml:8:73: max_age must be greater than zero; omit it to allow any age\n"
+     "p.yaml:9:52: a single suite counts once, not 2 times; remove 'suite' or 'count'\n"
+     "p.yaml:10:16: a field clause needs exactly one of is, is_not, at_least, at_most (for "
+     "numbers), one_of and none_of (for strings)\n"
+     "p.yaml:11:15: the clause needs exactly one of 'incident: <severity>' and 'breakglass: "
+     "unreviewed'\n"},
     {HEAD "  - {id: 1100, permit: a, clauses: [{delay: 0s}]}\n",
-     "p.yaml:1:1: rule 1100: a delay of nothing\n"},
+     "p.yaml:1:1: rule 1100: a delay must not be zero\n"},
 };
 
 START_TEST(file_faults)
@@ -231,7 +234,7 @@ START_TEST(limits)
     }
     ck_assert_int_eq(read_policy(text), TALLY_E_MALFORMED);
     ck_assert_str_eq(config_faults(config),
-                     "p.yaml:37:40: more than 256 approvals clauses in one policy\n");
+                     "p.yaml:37:40: the policy has more than 256 approvals clauses\n");
     at = (size_t)snprintf(text, sizeof text, HEAD);
     for (int i = 0; i < 256; i++) {
         at += (size_t)snprintf(text + at, sizeof text - at,
@@ -243,7 +246,7 @@ START_TEST(limits)
         at += (size_t)snprintf(text + at, sizeof text - at, "]}\n");
     }
     ck_assert_int_eq(read_policy(text), TALLY_E_MALFORMED);
-    ck_assert_ptr_nonnull(strstr(config_faults(config), "join rules or shorten names"));
+    ck_assert_ptr_nonnull(strstr(config_faults(config), "merge rules or shorten names"));
 }
 END_TEST
 
@@ -318,21 +321,23 @@ START_TEST(case_faults)
         TALLY_E_MALFORMED);
     ck_assert_str_eq(
         config_faults(cases_config),
-        "c.yaml:1:27: 'ann' is there twice; a person is one entry, whatever keys it has\n"
-        "c.yaml:1:40: no role 'boss' is declared; add it to 'roles' at the top\n"
-        "c.yaml:3:5: the case needs 'event', or 'from' with one\n"
-        "c.yaml:3:5: the case needs 'actor', or 'from' with one\n"
-        "c.yaml:3:5: the case needs 'subject', or 'from' with one\n"
-        "c.yaml:3:21: no template 't' before it\n"
-        "c.yaml:4:12: the name 'a' is taken by line 3\n"
-        "c.yaml:4:22: no event type 'x.y'; 'tally events' lists them\n"
-        "c.yaml:4:36: 'model' is no subject: it needs a name behind its kind, as in "
+        "c.yaml:1:27: 'ann' appears twice; list each person once, even one with several keys\n"
+        "c.yaml:1:40: the role 'boss' is not declared; add it to the top-level list 'roles'\n"
+        "c.yaml:3:5: the case needs 'event', directly or from the template that 'from' names\n"
+        "c.yaml:3:5: the case needs 'actor', directly or from the template that 'from' names\n"
+        "c.yaml:3:5: the case needs 'subject', directly or from the template that 'from' "
+        "names\n"
+        "c.yaml:3:21: the template 't' is not defined before this entry\n"
+        "c.yaml:4:12: the name 'a' is already used at line 3\n"
+        "c.yaml:4:22: unknown event type 'x.y'; 'tally events' lists the types\n"
+        "c.yaml:4:36: 'model' is not a valid subject: it needs a name after its kind, as in "
         "model/credit-scorer\n"
-        "c.yaml:4:50: no person 'zoe'; add it to 'persons'\n"
-        "c.yaml:4:67: no person 'zoe'; add it to 'persons'\n"
-        "c.yaml:6:15: a field has a number or a text\n"
+        "c.yaml:4:50: unknown person 'zoe'; add an entry to 'persons'\n"
+        "c.yaml:4:67: unknown person 'zoe'; add an entry to 'persons'\n"
+        "c.yaml:6:15: a field must have either 'number' or 'text'\n"
         "c.yaml:6:37: 'moon' must be one of environment, tier, kind, data_class, actor_kind\n"
-        "c.yaml:6:69: nothing fails when it is allowed; drop 'failed'\n"
+        "c.yaml:6:69: a case that is expected to be allowed has no failed rules; remove "
+        "'failed'\n"
         "c.yaml:6:70: the policy has no rule 'c'\n");
 }
 END_TEST
@@ -347,9 +352,10 @@ START_TEST(template_faults)
                    "  - {template: t, event: root.rotate, subject: ledger/l, actor: zoe}\n"
                    "cases: [{case: a, from: t, expect: allowed}, {case: b, from: t}]\n"),
         TALLY_E_MALFORMED);
-    ck_assert_str_eq(config_faults(cases_config),
-                     "c.yaml:3:26: no event type 'root.rotate'; did you mean 'root.rotated'?\n"
-                     "c.yaml:3:65: no person 'zoe'; add it to 'persons'\n");
+    ck_assert_str_eq(
+        config_faults(cases_config),
+        "c.yaml:3:26: unknown event type 'root.rotate'; did you mean 'root.rotated'?\n"
+        "c.yaml:3:65: unknown person 'zoe'; add an entry to 'persons'\n");
 }
 END_TEST
 

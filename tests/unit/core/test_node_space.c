@@ -106,7 +106,7 @@ START_TEST(leader_without_space_refuses_and_hands_over)
     lone_node_append(&lone, 3, lone_node_batch(&lone, "model/c"), lone.now_ms + 1000);
     ck_assert_int_eq(lone_node_answer(&lone, 3)->answer_append.code, TALLY_E_BUSY);
     ck_assert_ptr_nonnull(
-        strstr(lone_node_answer(&lone, 3)->answer_append.why, "no space on the disk"));
+        strstr(lone_node_answer(&lone, 3)->answer_append.why, "out of disk space"));
     lone_node_settle(&lone);
     lone_node_acknowledge(&lone, 2, raft_last_index(node_raft(lone.node)));
     lone_node_settle(&lone);
@@ -202,7 +202,7 @@ START_TEST(read_only_node_only_answers)
     lone_node_append(&lone, 1, lone_node_batch(&lone, "model/a"), lone.now_ms + 1000);
     ck_assert_int_eq(lone_node_answer(&lone, 1)->answer_append.code, TALLY_E_BUSY);
     ck_assert_ptr_nonnull(
-        strstr(lone_node_answer(&lone, 1)->answer_append.why, "no space on the disk"));
+        strstr(lone_node_answer(&lone, 1)->answer_append.why, "out of disk space"));
     wait.wait.handle = 2;
     wait.wait.kind = NODE_WAIT_RECORDS;
     wait.wait.index = 0; /* genesis is there */

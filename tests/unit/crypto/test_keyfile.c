@@ -154,7 +154,7 @@ START_TEST(refuses_files_open_to_others)
     ck_assert_int_eq(keyfile_user_load(path, &key, NULL), TALLY_OK);
     /* A public key is for others to read. */
     ck_assert_int_eq(keyfile_user_load(public_path, &key, &diag), TALLY_E_INVALID);
-    ck_assert_ptr_nonnull(strstr(diag.text, "k.pub: a public key"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "k.pub: this is a public key"));
 }
 END_TEST
 
@@ -184,7 +184,7 @@ START_TEST(a_group_may_read_a_file_of_root)
         const enum tally_err got = keyfile_user_load(path, &key, &diag);
         ck_assert_int_eq(seteuid(0) | setegid(group), 0);
         ck_assert_msg(got == rows[i].want, "%03o: %s", (unsigned)rows[i].mode, diag.text);
-        ck_assert(got == TALLY_OK || strstr(diag.text, "as root, chmod 440 /") != NULL);
+        ck_assert(got == TALLY_OK || strstr(diag.text, "as root: chmod 440 /") != NULL);
     }
     /* Many containers run as root. */
     ck_assert_int_eq(chmod(path, 0440), 0);

@@ -55,7 +55,7 @@ START_TEST(the_first_end_counts)
     ck_assert_uint_eq(end_s, 1700000000);
     write_file(ends_s, 0);
     ck_assert_int_eq(pem_file_end(path, &end_s, &diag), TALLY_E_MALFORMED);
-    ck_assert_ptr_nonnull(strstr(diag.text, "no certificate in it"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "contains no certificate"));
 }
 END_TEST
 

@@ -127,7 +127,7 @@ START_TEST(faults_are_named)
         {"unknown field", {0x80, 0x7d, 0x01}, 3},
         {"subject", {0x22, 0x02, 'a', 0xff}, 4},
         {"retention", {0x70, 0x7f}, 2},
-        {"canonical form", {0x08, 0x81, 0x00}, 3},
+        {"not a canonically encoded", {0x08, 0x81, 0x00}, 3},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -182,8 +182,7 @@ START_TEST(files_taken_for_text)
         ck_assert_int_eq(
             canon_unpack(&tally__genesis_file__descriptor, bytes, arena, &message, &diag),
             TALLY_E_MALFORMED);
-        ck_assert_msg((strstr(diag.text, "copy the file again, as binary") != NULL) ==
-                          (how < 4),
+        ck_assert_msg((strstr(diag.text, "copy it again in binary mode") != NULL) == (how < 4),
                       "%d: %s", how, diag.text);
     }
     free(changed);

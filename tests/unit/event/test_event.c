@@ -92,7 +92,7 @@ static const struct {
                                                           "\"" HASH("b") "\", \"meaning\": "
                                                                          "\"MEANING_APPROVE\"}]"
                                                                          ", " MODEL "}",
-     "ascending"},
+     "sorted by key id, without duplicates"},
     {"subject of another kind",
      "{" HEAD ", \"subject\": \"base/m\", " ACTOR ", " SIGNERS ", " MODEL "}", "subject"},
     {"no owner",
@@ -109,7 +109,7 @@ static const struct {
      ", \"artifacts\": [{\"role\": \"adapter\", \"manifest_root\": \"" HASH(
          "c") "\"}, {\"role\": \"adapter\", \"manifest_root\": \"" HASH("d") "\"}], " BASE_REF
                                                                              ", " VERSION "}",
-     "twice"},
+     "duplicate value"},
     {"ref without relation",
      "{" VERSION_ENVELOPE ", " ADAPTER
      ", \"refs\": [{\"event_hash\": \"" HASH("d") "\"}], " VERSION "}",

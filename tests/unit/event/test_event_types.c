@@ -213,13 +213,14 @@ static void wrong_values(const struct event_type_info *info, const struct event_
     case FORM_KEY:
         if (row->form == FORM_HASH)
             refused(info, path, in_place(field, json_string(zeros)), "placeholder");
-        refused(info, path, in_place(field, json_string("abcdef")), "32 bytes");
+        refused(info, path, in_place(field, json_string("abcdef")),
+                row->form == FORM_KEY ? "32-byte Ed25519 key" : "32 bytes");
         return;
     case FORM_BYTES:
         if (row->max < 100) refused(info, path, in_place(field, long_text(200)), name);
         return;
     case FORM_ENUM:
-        refused(info, path, in_place(field, json_string("NO_SUCH_NAME")), "must be a name of");
+        refused(info, path, in_place(field, json_string("NO_SUCH_NAME")), "must be a value of");
         return;
     case FORM_SEGMENT:
         refused(info, path, in_place(field, json_string("Capital")), name);
@@ -348,7 +349,7 @@ static const struct {
     {EVENT_LEDGER_GENESIS, "ledger_genesis.principals",
      "[{\"id\": \"b\", \"kind\": \"PRINCIPAL_KIND_HUMAN\"},"
      " {\"id\": \"a\", \"kind\": \"PRINCIPAL_KIND_HUMAN\"}]",
-     "ascending by id"},
+     "sorted by id"},
     {EVENT_LEDGER_MEMBER_CHANGED, "ledger_member_changed.config_version", "1", "2 or more"},
     {EVENT_LEDGER_MEMBER_CHANGED, "ledger_member_changed.member.cosign_key",
      "\"" OTHER_HASH "\"", NULL},
@@ -376,7 +377,8 @@ static const struct {
     {EVENT_CODE_REGISTERED, "artifacts", NULL, "role code"},
     {EVENT_MODEL_UPDATED, "model_updated.owner", NULL, "owner or a risk_tier"},
     {EVENT_MODEL_UPDATED, "model_updated", "{\"risk_tier\": \"RISK_TIER_HIGH\"}", NULL},
-    {EVENT_MODEL_ARCHIVED, "model_archived.successor", "\"model/credit-scorer\"", "another"},
+    {EVENT_MODEL_ARCHIVED, "model_archived.successor", "\"model/credit-scorer\"",
+     "a different model"},
     {EVENT_MODEL_ARCHIVED, "model_archived.successor", "\"model/credit-scorer-2\"", NULL},
     {EVENT_RUN_STARTED, "refs", NULL, "REL_BASE"},
     {EVENT_RUN_STARTED, "subject", "\"model/credit-scorer/version/1\"",
@@ -400,12 +402,12 @@ static const struct {
     {EVENT_EVALUATION_RETRACTED, "refs",
      "[{\"rel\": \"REL_CORRECTS\", \"event_hash\": \"" OTHER_HASH "\"}, "
      "{\"rel\": \"REL_CORRECTS\", \"event_hash\": \"" OTHER_HASH "\"}]",
-     "must not have two"},
+     "must contain only one"},
     {EVENT_APPROVAL_REQUESTED, "approval_requested.to_stage", "\"registered\"",
-     "another stage"},
+     "must differ from from_stage"},
     {EVENT_APPROVAL_GRANTED, "approval_granted.to_stage", "\"staging\"", NULL},
     {EVENT_STAGE_TRANSITIONED, "stage_transitioned.to_stage", "\"registered\"",
-     "another stage"},
+     "must differ from from_stage"},
     {EVENT_STAGE_TRANSITIONED, "expected_head", NULL, "expected_head"},
     {EVENT_ALIAS_SET, "alias_set.version", "\"model/credit-scorer-2/version/7\"", "subject"},
     {EVENT_ALIAS_SET, "expected_head", NULL, "expected_head"},
@@ -421,7 +423,7 @@ static const struct {
     {EVENT_OPLOG_ANCHORED, "oplog_anchored.to_ms", "1790000000000", "after from_ms"},
     {EVENT_INCIDENT_OPENED, "incident_opened.about", "\"model/m/run/r\"", NULL},
     {EVENT_VERSION_DEPRECATED, "version_deprecated.successor",
-     "\"model/credit-scorer/version/7\"", "another version"},
+     "\"model/credit-scorer/version/7\"", "a different version"},
     {EVENT_CORRECTION_RECORDED, "refs", NULL, "REL_CORRECTS"},
     {EVENT_ANNOTATION_ADDED, "subject", "\"organisation/o/site/s\"", NULL},
     {EVENT_HOLD_PLACED, "hold_placed.scope", "\"model\"", NULL},

@@ -252,8 +252,8 @@ static const struct {
     {"8 voters", eight_voters, "voters"},
     {"17 learners", seventeen_learners, "learners"},
     {"id 0", id_zero, "id"},
-    {"an id twice", id_twice, "ascending"},
-    {"ids descend", ids_descend, "ascending"},
+    {"an id twice", id_twice, "not sorted by id"},
+    {"ids descend", ids_descend, "not sorted by id"},
     {"a name twice", name_twice, "share"},
     {"no name", no_name, "name"},
     {"name of two segments", name_of_two_segments, "name"},
@@ -264,7 +264,7 @@ static const struct {
     {"a cosignature key twice", same_cosign_key, "share"},
     {"a peer key twice", same_peer_key, "share"},
     {"another one's log key", another_ones_key, "share"},
-    {"one key for two uses", one_key_for_two_uses, "different keys"},
+    {"one key for two uses", one_key_for_two_uses, "keys must all be different"},
 };
 
 START_TEST(one_thing_changed)
@@ -353,19 +353,22 @@ START_TEST(changes_at_the_limits)
     ck_assert_int_eq(ledger_config_change(&config, before, &change, LIMIT_MEMBERS + 1, 7, arena,
                                           &next, &diag),
                      TALLY_E_INVALID);
-    ck_assert_str_eq(diag.text, "the Config's voters must be 1 to 7");
+    ck_assert_str_eq(diag.text,
+                     "the membership configuration is invalid: it must have 1 to 7 voters");
     change.action = MEMBER_ADD;
     change.member.voter = false;
     change.member.id = LIMIT_MEMBERS + 1;
     ck_assert_int_eq(ledger_config_change(&config, before, &change, LIMIT_MEMBERS + 1, 7, arena,
                                           &next, &diag),
                      TALLY_E_INVALID);
-    ck_assert_str_eq(diag.text, "there are as many members as there can be");
+    ck_assert_str_eq(diag.text, "the ledger already has the maximum number of members");
     change.config_version++;
     ck_assert_int_eq(ledger_config_change(&config, before, &change, LIMIT_MEMBERS + 1, 7, arena,
                                           &next, &diag),
                      TALLY_E_INVALID);
-    ck_assert_str_eq(diag.text, "the change was made for another version of the Config");
+    ck_assert_str_eq(
+        diag.text,
+        "the change was prepared for a different version of the membership configuration");
 }
 END_TEST
 

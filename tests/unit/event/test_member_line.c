@@ -55,7 +55,7 @@ START_TEST(copied_wrong)
         wrong[i] = '\0';
         ck_assert_int_eq(member_line_take(wrong, &read, &diag), TALLY_E_MALFORMED);
     }
-    ck_assert_ptr_nonnull(strstr(diag.text, "copy it again"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "copy the line again"));
 }
 END_TEST
 

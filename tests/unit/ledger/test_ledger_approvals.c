@@ -130,7 +130,8 @@ START_TEST(a_vote_is_lost)
     (void)approve(&asked);
     policy_run_expect(&run.run, revoke, both, NULL);
     ck_assert_uint_eq(ask("principal/everyone"), 1);
-    ck_assert_ptr_nonnull(strstr(found.approvals[0].votes[0].lost, "has no such role now"));
+    ck_assert_ptr_nonnull(
+        strstr(found.approvals[0].votes[0].lost, "does not have the required role"));
     ck_assert_uint_eq(found.approvals[0].votes_missing, 1);
     ck_assert(found.approvals[0].waits);
 }
@@ -181,8 +182,8 @@ START_TEST(it_expired)
     ck_assert_uint_eq(stage_run_request(&run, step, NULL), 0);
     ck_assert_uint_eq(ask_at((struct tally_approvals_query){.version = NULL}, end_ms - 1), 1);
     ck_assert_str_eq(found.approvals[0].stuck, "");
-    must_be_stuck(ask_at((struct tally_approvals_query){.version = NULL}, end_ms), "it expired",
-                  true);
+    must_be_stuck(ask_at((struct tally_approvals_query){.version = NULL}, end_ms),
+                  "the request expired", true);
     (void)request(); /* anew: the old one is of no interest any more */
     ck_assert_uint_eq(ask_at((struct tally_approvals_query){.version = NULL}, end_ms), 1);
     ck_assert_str_eq(found.approvals[0].stuck, "");
@@ -198,7 +199,8 @@ START_TEST(another_policy)
 
     (void)request();
     policy_run_publish(&run.run, 2, next, &run.policy);
-    must_be_stuck(ask("principal/approver"), "another policy is in force", true);
+    must_be_stuck(ask("principal/approver"), "the policy changed after the request was made",
+                  true);
 }
 END_TEST
 
@@ -218,7 +220,7 @@ START_TEST(revoked_bytes)
 
     (void)request();
     policy_run_expect(&run.run, revoke, both, NULL);
-    must_be_stuck(ask("principal/approver"), "the bytes are revoked", false);
+    must_be_stuck(ask("principal/approver"), "the artifact is revoked", false);
 }
 END_TEST
 
@@ -235,7 +237,7 @@ START_TEST(a_result_fell)
     test.failed = true;
     ck_assert(ledger_run_event(&run.run, &test, NULL)->allowed);
     must_be_stuck(ask("principal/everyone"),
-                  "a result that it lists failed since, or was taken back", true);
+                  "a result that the request lists has since failed or been retracted", true);
 }
 END_TEST
 

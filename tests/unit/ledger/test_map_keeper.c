@@ -205,7 +205,7 @@ START_TEST(space_ends_while_it_is_written)
     lacking = 1;
     keeper_renew(keeper, map);
     ck_assert(keeper_failed(keeper, &why));
-    ck_assert_ptr_nonnull(strstr(why.text, "for want of space"));
+    ck_assert_ptr_nonnull(strstr(why.text, "because disk space is low"));
     snprintf(begun, sizeof begun, "%s.new", path);
     ck_assert(access(path, F_OK) != 0 && access(begun, F_OK) != 0);
 }

@@ -110,9 +110,9 @@ static const struct {
      HEAD2 "log $L2\nlog $L3\nlog $L4\nwitness n2 $W2\nwitness n3 $W3\nwitness n4 $W4\n"
            "group a 1 n2\nquorum a\n"},
     {"a group that needs who left", HEAD1 LOGS THREE "group a all n1 n2\nquorum a\n", REPLACED,
-     0, false, "line 9: the group a needs members who left"},
+     0, false, "line 9: the group a needs members that have left"},
     {"a quorum of who left", HEAD1 LOGS THREE "quorum n1\n", REPLACED, 0, false,
-     "the quorum is n1, who left"},
+     "the quorum is the member n1, which has left"},
     {"without witnesses", HEAD1 LOGS "quorum none\n", REPLACED, 0, false,
      HEAD2 "log $L2\nlog $L3\nlog $L4\nquorum none\n"},
     {"only witnesses from outside", HEAD1 LOGS "witness oslo $X\nquorum oslo\n", REPLACED, 0,

@@ -213,7 +213,7 @@ static const struct {
     {"batch of 4097", huge_batch, "signer"},
     {"event over its limit", large_event, "too large"},
     {"event hash of 31 bytes", short_event_hash, "event hash"},
-    {"cut, and yet allowed", cut_and_allowed, "cut"},
+    {"cut, and yet allowed", cut_and_allowed, "truncated"},
     {"no decision", no_decision, "decision"},
     {"no verdict", no_verdict, "decision"},
     {"denied by nothing", denied_by_nothing, "contradict"},
@@ -222,7 +222,7 @@ static const struct {
     {"a rule twice", rule_twice, "ascending"},
     {"rules descend", rules_descend, "ascending"},
     {"rule 65536", rule_too_high, "ascending"},
-    {"1025 rules", many_rules, "too many"},
+    {"1025 rules", many_rules, "failed rules is too long"},
     {"policy digest of 31 bytes", short_policy_digest, "policy digest"},
 };
 
@@ -265,8 +265,8 @@ START_TEST(one_thing_changed_in_others)
     } rows[] = {
         {"state", 32, 0, 0, 0, NULL},
         {"state, no map root", 0, 0, 0, 0, "body"},
-        {"state, root of 31 bytes", 31, 0, 0, 0, "map root"},
-        {"state, root of 33 bytes", 33, 0, 0, 0, "map root"},
+        {"state, root of 31 bytes", 31, 0, 0, 0, "state tree root"},
+        {"state, root of 33 bytes", 33, 0, 0, 0, "state tree root"},
         {"void", 0, 32, 64, 1, NULL},
         {"void without head", 0, 32, 0, 6, NULL},
         {"void, head of 65 bytes", 0, 32, 65, 1, "void"},

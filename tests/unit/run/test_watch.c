@@ -143,11 +143,11 @@ START_TEST(who_starts_is_not_ready_before_it_has_what_the_leader_has)
     ck_assert_ptr_nonnull(strstr(why(), "just started"));
     status.trouble = TALLY_TROUBLE_READS;
     look();
-    ck_assert_str_eq(why(), "it still reads its ledger\n");
+    ck_assert_str_eq(why(), "the node is still loading the ledger's state\n");
     status.trouble = TALLY_TROUBLE_NONE;
     status.leader_size = 500;
     look_for(WATCH_SETTLE_MS + LOOK_MS);
-    ck_assert_ptr_nonnull(strstr(why(), "it has 10 records, the leader at least 500"));
+    ck_assert_ptr_nonnull(strstr(why(), "it has 10 records and the leader has at least 500"));
     status.size = 499;
     look_for(WATCH_BEHIND_MS);
     ck_assert_str_ne(why(), "");
@@ -179,7 +179,7 @@ START_TEST(a_leader_is_ready_at_once_and_nobody_without_one)
     status.role = RAFT_CANDIDATE;
     status.leader = RAFT_NOBODY;
     look();
-    ck_assert_str_eq(why(), "no leader is known\n");
+    ck_assert_str_eq(why(), "the node has no leader\n");
     status.leader = 2;
     status.term++;
     look();
@@ -196,9 +196,9 @@ START_TEST(a_loop_that_hangs_is_seen)
     ck_assert(watch_lives(&watch, now_ms + WATCH_DEAD_MS - 1, &text));
     text = text_begin(room, sizeof room);
     ck_assert(!watch_lives(&watch, now_ms + WATCH_DEAD_MS, &text));
-    ck_assert_str_eq(room, "its loop has not answered for 5 s\n");
+    ck_assert_str_eq(room, "the node's event loop has not responded for 5 s\n");
     now_ms += WATCH_DEAD_MS;
-    ck_assert_str_eq(why(), "its loop has not answered for 5 s\n");
+    ck_assert_str_eq(why(), "the node's event loop has not responded for 5 s\n");
 }
 END_TEST
 

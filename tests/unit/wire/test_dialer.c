@@ -172,7 +172,7 @@ START_TEST(connected_to_nobody)
         do {
             ck_assert_uint_lt(clock_monotonic_ms(), until_ms);
             dialer_trouble(askers[i].dialer, trouble);
-        } while (strcmp(trouble, "no connection: nothing listens there") != 0);
+        } while (strcmp(trouble, "no connection: nothing is listening at that address") != 0);
         ck_assert(!dialer_ready(askers[i].dialer, SIZE_MAX));
         asker_close(&askers[i]);
     }

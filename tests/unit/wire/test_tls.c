@@ -73,11 +73,11 @@ static const struct {
     const char *client, *server;
 } refusals[] = {
     {true, false, false, "its certificate /CN=tally expired on 2025-01-01 00:00:00 UTC",
-     "it refuses our certificate: expired; our certificate expired on 2025-01-01"},
+     "it rejected our certificate as expired; our certificate expired on 2025-01-01"},
     {true, false, true, "its certificate /CN=tally expired on 2025-01-01 00:00:00 UTC",
-     "it refuses our certificate: expired"},
-    {false, true, false, "which is not among those that are believed",
-     "it refuses our certificate: it does not believe who issued it"},
+     "it rejected our certificate as expired"},
+    {false, true, false, "which is not trusted",
+     "it rejected our certificate because it trusts neither the issuer"},
 };
 
 START_TEST(both_hear_why)
@@ -191,7 +191,8 @@ START_TEST(keys_are_believed)
     ck_assert(!is_heard(url, &parties[CLIENT], keys[OTHER]));
     ck_assert(!is_heard(url, &parties[OTHER], keys[SERVER]));
     must_hear(&heard, "its certificate /CN=n1 has the key ");
-    must_hear(&heard, "it refuses our certificate: it does not believe who issued it, nor its");
+    must_hear(&heard,
+              "it rejected our certificate because it trusts neither the issuer nor the key");
     listener_believe(echo.listener, strdup(keys[OTHER]));
     ck_assert(!is_heard(url, &parties[CLIENT], keys[SERVER]));
     ck_assert(is_heard(url, &parties[OTHER], keys[SERVER]));
@@ -231,7 +232,7 @@ START_TEST(saved_in_another_way)
     } ways[] = {
         {"sed -i 's/$/ \\t/'", NULL},
         {"truncate -s -1", NULL},
-        {"sed -i '1s/^/\\xff\\xfe/'", "UTF-16: save it as UTF-8"},
+        {"sed -i '1s/^/\\xff\\xfe/'", "UTF-16; save it as UTF-8"},
     };
     char url[64], line[512];
 
