@@ -125,7 +125,7 @@ def lists_of_nodes(cluster):
     """As an env file has them; of a node that is silent it is said why."""
     urls = '"%s, tls+tcp://127.0.0.1:1,"' % ", ".join(cluster.urls)
     status = run("tally", "cluster", "status", "--timeout=3", "--ca=" + cluster.env["TALLY_CA"], "--cluster=" + urls)
-    expect("a list with quotes and spaces", status, 0, "nothing listens there")
+    expect("a list with quotes and spaces", status, 0, "nothing is listening at that address")
     silent = [line for line in status.text.splitlines() if line.startswith("?")]
     check(len(silent) == 1, "nodes that are up look down:\n" + status.text)
 

@@ -57,7 +57,7 @@ def without_space(cluster, acknowledged):
     fault_file(cluster, errno.ENOSPC)
     result = cluster.append("author", model("during"), "--json", "--timeout=3")
     check(result.status in (9, 10), "the append that met the full disk: exit %d %s" % (result.status, result.text))
-    until(lambda: "only answers" in (trouble(cluster) or ""), "the node answers, and writes no more")
+    until(lambda: "serves only reads" in (trouble(cluster) or ""), "the node answers, and writes no more")
     check(not os.path.exists(saved), "db.map takes space that the database lacks")
     checked(cluster, acknowledged)
     fault_file(cluster, 0)

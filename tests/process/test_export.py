@@ -128,7 +128,7 @@ def check_refusals(cluster, log, old):
     origin, size, root, signatures = checkpoint(log)
     with open(os.path.join(longer, "checkpoint"), "w", encoding="utf-8") as file:
         file.write("%s\n%d\n%s\n\n%s" % (origin, size + 1000, base64.b64encode(root).decode(), signatures))
-    check("ask another node" in export(cluster, longer, expect=17).text, "a longer directory")
+    check("try another node" in export(cluster, longer, expect=17).text, "a longer directory")
     damaged, seen = cluster.path("damaged"), cluster.path("seen.trust")
     shutil.copytree(old, damaged)
     name = os.path.join(damaged, "tile/0/000.p", os.listdir(os.path.join(damaged, "tile/0/000.p"))[0])
@@ -186,7 +186,7 @@ def check_snapshot(cluster: Cluster, trust: str) -> None:
     os.remove(os.path.join(snapshot, "checkpoint"))
     for tile in ("tile/entries/", "tile/0/"):
         shutil.copyfile(os.path.join(snapshot, tile + "001"), os.path.join(snapshot, tile + "000"))
-    check("take an empty directory" in save(6).text, "files of another log")
+    check("export to an empty directory" in save(6).text, "files of another log")
 
 
 def main():

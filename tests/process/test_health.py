@@ -25,9 +25,9 @@ def on_terminal(cluster: Cluster) -> None:
     watch = subprocess.Popen(["tally", "cluster", "watch", "--cluster=" + cluster.env["TALLY_CLUSTER"],
                               "--ca=" + cluster.env["TALLY_CA"]], stdin=theirs, stdout=theirs, stderr=theirs)
     shown = b""
-    while b"q ends" not in shown:
+    while b"press q to quit" not in shown:
         shown += os.read(mine, 65536)
-    check(b"taken: n" in shown and b"\033[H" in shown, "the picture: %r" % shown)
+    check(b"accepted: n" in shown and b"\033[H" in shown, "the picture: %r" % shown)
     os.write(mine, b"q")
     while b"\033[?25h" not in shown:
         shown += os.read(mine, 65536)
@@ -45,20 +45,20 @@ def main() -> None:
         assert watch.stdout is not None
         try:
             check(json.loads(watch.stdout.readline())["takes_events"], "events are taken at first")
-            status(cluster, 0, "taken: ", "")
+            status(cluster, 0, "accepted: ", "")
             cluster.local("kill", "--node=n3")
-            status(cluster, 0, "taken: ", "do         start n3\n")
+            status(cluster, 0, "accepted: ", "do         start n3\n")
             cluster.local("kill", "--node=n2")
-            status(cluster, 14, "not taken: 1 of 3 voters works, and it takes 2", "do         start n2, n3\n")
+            status(cluster, 14, "not accepted: 1 of 3 voters is available, but a quorum needs 2", "do         start n2, n3\n")
             said = json.loads(watch.stdout.readline())
             while said["do"] != "start n2, n3":
                 said = json.loads(watch.stdout.readline())
             check(not said["takes_events"], "the watch: %s" % said)
             cluster.local("kill", "--node=n1")
-            status(cluster, 10, "not taken, as far as can be seen: no node answers", "start the nodes")
+            status(cluster, 10, "probably not accepted: no node responds", "start the nodes")
             for name in "n1", "n2", "n3":
                 cluster.local("restart", "--node=" + name)
-            status(cluster, 0, "taken: ", "")
+            status(cluster, 0, "accepted: ", "")
             while not said["takes_events"]:
                 said = json.loads(watch.stdout.readline())
         finally:

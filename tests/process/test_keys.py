@@ -27,9 +27,9 @@ def refuse_another_key(cluster):
         cluster.local("kill", "--node=n3")
         other.local("restart", "--node=n3")
         # Who dials looks first; a node tells one of its connections in ten seconds.
-        why = re.compile("its certificate /CN=n[123] has the key|it refuses our certificate")
+        why = re.compile("its certificate /CN=n[123] has the key|it rejected our certificate")
         until(lambda: re.search(why, log_of(other, "n3")), "n3 says why")
-        until(lambda: re.search("tls_failed .*" + net + ".3 port 7400: its certificate /CN=n3 has the key|tls_failed .*it refuses",
+        until(lambda: re.search("tls_failed .*" + net + ".3 port 7400: its certificate /CN=n3 has the key|tls_failed .*it rejected",
                                 log_of(cluster, "n1")), "n1 says why")
         status = run("tally", "cluster", "status", "--cluster=" + cluster.urls[2], "--ca=" + cluster.env["TALLY_TRUST"], "--timeout=2")
         check("has the key" in status.text, "a client does not say why it refuses n3: " + status.text)

@@ -88,7 +88,7 @@ def gated(cluster):
 
     load(ABSENT)
     version = ["model=m", "version=1", "base=base/b"]
-    by("author", "register", *version, folder=adapter, status=NOT_FOUND, says="'tally base register' does it")
+    by("author", "register", *version, folder=adapter, status=NOT_FOUND, says="register it with 'tally base register'")
     by("author", "base register", "base=b", folder=os.path.dirname(weights))
     by("author", "register", *version, folder=adapter, says="calls")
     by("author", "register", *version, folder=adapter, status=DENIED)

@@ -144,7 +144,7 @@ def update_trust(cluster, url):
     write(lambda text: text + "# tally expires 1700000000\n")
     update(expect=17)
     write(lambda text: text.replace("group members 2", "group members 3"))
-    check("--believe-admins" in update("--timeout=3", expect=14), "who else can be believed is not named")
+    check("--trust-admins" in update("--timeout=3", expect=14), "who else can be believed is not named")
     update("--believe-admins", "--stolen-keys=0")
 
 

@@ -39,7 +39,7 @@ run 0 keygen --name=root --out=root
 run 0 keygen --name=second --out=second
 # A line feed at the end, from `echo` or a secret, is no part of a value.
 "$bin/tallyd" keygen --name=$'n9\n' --out=$'n9.key\r\n' >out
-has out "n9.key.pub: for the genesis"
+has out "n9.key.pub: public key, needed to create the ledger's genesis"
 
 # A node's public file, as `tallyd keygen` writes it; nobody signs with it here.
 node() {

@@ -43,7 +43,7 @@ def lost_records():
         os.rename(cluster.path("old"), cluster.path("n1.data"))
         cluster.local("restart", "--node=n1")
         result = run(*recorder(cluster, outbox, 1, 3, "c"))
-        check("failed c-0-0" in result.out and ("lost some" in result.text or "do not begin with" in result.text),
+        check("failed c-0-0" in result.out and ("has lost records" in result.text or "does not extend the tree" in result.text),
               "a ledger without its last records: %s" % result.text)
         check(run("tally", "outbox", "--accept-loss", outbox).status == 0, "somebody decides that this is right")
         result = run(*recorder(cluster, outbox, 1, 1, "d"))
@@ -72,7 +72,7 @@ def one_refused(cluster):
     lines = run(*recorder(cluster, outbox, 1, 1, "last")).out.splitlines()
     check(len([line for line in lines if line.startswith("left recorded")]) == 60, "one refused event of an earlier process: %s" % lines)
     again = cluster.tally("outbox", "--send", "--trust=" + cluster.env["TALLY_TRUST"], outbox + ".refused")
-    check(again.status == 25 and "0 events were recorded, 1 refused" in again.out, "what is refused again: %s" % again.text)
+    check(again.status == 25 and "0 events were recorded and 1 were refused" in again.out, "what is refused again: %s" % again.text)
     check(run("tally", "outbox", "--json", outbox + ".refused").json()["events"] == 1, "more than the refused event is kept")
 
 

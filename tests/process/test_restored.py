@@ -48,7 +48,7 @@ class Restored(Cluster):
         self.write()
         for name in names:  # a leader may be quicker than the question: then nothing is missed
             said = [line for line in self.log(name).splitlines() if " log_lost " in line]
-            check(all("an old copy of its data was brought back" in line for line in said), "%s does not say it in words: %s" % (name, said))
+            check(all("an old copy of its data was restored" in line for line in said), "%s does not say it in words: %s" % (name, said))
 
 
 def main():

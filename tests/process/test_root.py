@@ -24,7 +24,7 @@ def main():
         root("principal", "register", "--principal=eve", "--kind=human", expect=25)
         upgrade = ["cluster", "upgrade", "--key=" + cluster.key("admin")]
         lonely = say(*upgrade, urls=cluster.urls[0], expect=26)
-        check("n2 does not say" in lonely.err and "n3 does not say" in lonely.err, lonely.err)
+        check("n2 has not confirmed" in lonely.err and "n3 has not confirmed" in lonely.err, lonely.err)
         check("feature level 2" in say(*upgrade).out, "upgrade")
         while "newest" not in say(*upgrade).out:
             pass

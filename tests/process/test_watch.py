@@ -29,7 +29,7 @@ class Watched(Cluster):
         return {series: float(value) for series, value in re.findall(r"^([a-z].*) ([0-9.]+)$", text, re.M)}
 
     def ready(self, names):
-        return all(self.get(name, "/readyz") == (200, "it is ready\n") for name in names)
+        return all(self.get(name, "/readyz") == (200, "the node is ready\n") for name in names)
 
 
 def all_is_well(cluster, names):
@@ -39,7 +39,7 @@ def all_is_well(cluster, names):
     cluster.wait()
     figures = {name: cluster.figures(name) for name in names}
     for name, found in figures.items():
-        check(cluster.get(name, "/livez") == (200, "it works\n"), name + " does not live")
+        check(cluster.get(name, "/livez") == (200, "the node is alive\n"), name + " does not live")
         check(found["tally_server_has_leader"] == 1, name + " knows no leader")
         check(all(found['tally_network_member_reachable{member="%s"}' % other] == 1 for other in names), name + " misses a member")
         check(found["tally_disk_wal_fsync_duration_seconds_count"] > 0, name + " has synced nothing")

@@ -150,7 +150,7 @@ def test_a_refused_alias_is_a_403_with_the_reason(server, source, cluster):
 
 def test_a_version_without_a_base_says_what_mends_it(server, source):
     server.client.create_registered_model("baseless")
-    with pytest.raises(MlflowException, match=r"the base is the tag tally\.base"):
+    with pytest.raises(MlflowException, match=r"the model's tag tally\.base"):
         server.client.create_model_version("baseless", source.uri, source.run)
     server.client.set_model_version_tag("baseless", "1", "tally.base", "tiny-llama")
     assert server.client.get_model_version("baseless", "1").status == "READY"
@@ -236,7 +236,7 @@ def test_aliases_that_nobody_would_guard(monkeypatch):
     assert environments() == {"champion": "production"}
     for wrong in ("champion", "champion:production", "champion="):
         monkeypatch.setenv("TALLY_ALIASES", wrong)
-        with pytest.raises(MlflowException, match="TALLY_ALIASES is ALIAS=ENVIRONMENT"):
+        with pytest.raises(MlflowException, match="TALLY_ALIASES must have the form"):
             environments()
 
 

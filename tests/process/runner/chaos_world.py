@@ -336,7 +336,7 @@ class Clients:
             operation.outcome, operation.ended = chaos_history.FAILED, ended
             return True
         # The trust file is of the first members: a checkpoint that a guest signed is not for it. Another has one, too.
-        if result.status == 4 and self.world.guests and "no log key of the trust file" in result.text:
+        if result.status == 4 and self.world.guests and "no log key in the trust file" in result.text:
             return False
         if result.status not in (9, 10, 14):
             self.history.problem("%s: exit %d: %s" % (operation.name(), result.status, result.text))
