@@ -98,7 +98,7 @@ def beside_etcd(rounds: int, seconds: int) -> tuple[dict[Mode, Turns], list[Afte
     """etcd is the first side. Each round has new nodes."""
     turns, ledgers = {mode: Turns() for mode in MODES}, []
     for number in range(1, rounds + 1):
-        say(f"beside etcd: round {number} of {rounds}")
+        say(f"comparing with etcd: round {number} of {rounds}")
         with etcd_cluster() as etcd, Cluster() as cluster:
             for mode in MODES:
                 turns[mode].take(partial(load_etcd, etcd, mode, seconds), partial(load_tally, cluster, mode, seconds))
@@ -109,7 +109,7 @@ def beside_etcd(rounds: int, seconds: int) -> tuple[dict[Mode, Turns], list[Afte
 def fill(cluster: Cluster, count: int) -> None:
     while (there := records(cluster)) < count:
         if count > SMALL:
-            say(f"a large ledger: {there:,} of {count:,} records")
+            say(f"filling the large ledger: {there:,} of {count:,} records")
         load_tally(cluster, (32, 64), min(60, 1 + (count - there) // 50_000), size=FILLER_SIZE)
 
 
@@ -165,6 +165,6 @@ def lose_leader(cluster: Cluster, answers: pathlib.Path) -> float:
 
 def lost_leaders(kills: int) -> list[float]:
     """Seconds from each kill until four clients that append all the time have the next answer."""
-    say(f"the leader is killed {kills} times")
+    say(f"killing the leader {kills} times")
     with Cluster() as cluster, cluster.steady(4) as answers:
         return [lose_leader(cluster, answers) for _ in range(kills)]

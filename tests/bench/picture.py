@@ -27,7 +27,7 @@ def draw_panel(panel: Panel, top: int) -> list[str]:
     lines = [text(10, top + 12, panel.title, "bold")]
     lines += [bar(LEFT + COLUMN + 150 * side, top, 14, COLORS[side], panel.sides[side]) for side in (0, 1)]
     lines += [text(10, top + 66 + ROW * place, label) for place, label in enumerate(panel.rows)]
-    for column, title in enumerate(("events a second", "milliseconds to commit, p50")):
+    for column, title in enumerate(("Events per second", "Commit latency in ms, p50")):
         x, longest = LEFT + COLUMN * column, max(max(row[column]) for row in panel.rows.values())
         lines.append(text(x, top + 38, title))
         for place, row in enumerate(panel.rows.values()):
