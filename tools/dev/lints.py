@@ -11,7 +11,6 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 TOP = {"CMakeLists.txt", "README.md", "cluster", "docs", "lib", "node", "proto", "tests", "tools"}
 FILE_LINES_MAX, FUNCTION_LINES_MAX, LINE_MAX = 500, 70, 96
 PROSE_MAX = 120  # columns of a page, but for tables and blocks of code, which cannot always be wrapped
-PROSE_WIDE = {"docs/internals/testing.md"}  # has longer lines; a page that is wrapped leaves this list
 
 LATER = re.compile(r"\b(TO" r"DO|FIX" r"ME|XX" r"X|HA" r"CK)\b")
 MACHINE = re.compile(r"(?<![\w.])/(work|root|home)/\w")
@@ -136,8 +135,7 @@ def main():
             check_shape(path, text)
         if path.suffix == ".md":
             check_links(path, text)
-            if path.as_posix() not in PROSE_WIDE:
-                check_prose(path, text)
+            check_prose(path, text)
     check_errors()
     print("\n".join(faults), end="\n" if faults else "")
     return 1 if faults else 0
