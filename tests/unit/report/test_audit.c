@@ -25,9 +25,9 @@ static void teardown(void)
 START_TEST(honest_log)
 {
     ck_assert_msg(audit_rows_audit() == 0, "%s", cli_run_err);
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "signed as the trust file asks for"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "its signatures satisfy the trust file"));
     ck_assert_int_eq(cli_run("audit --from-log=log"), 0);
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "nobody's signatures were asked for"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "signatures not checked (no --trust)"));
     ck_assert_int_eq(cli_run("audit --from-log=log --json"), 0);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "\"ok\": true"));
     ck_assert_ptr_nonnull(strstr(cli_run_out, "\"checkpoint_checked\": false"));
@@ -45,7 +45,7 @@ START_TEST(changed_byte)
     ((uint8_t *)event.data)[2 + 34 + 2 + 15] ^= 1; /* the last byte of the event id */
     record.event.event = event;
     log_dir_put(&audit_rows.log, index, &record);
-    audit_rows_expect(TALLY_E_SIGNATURE, index, "does not verify");
+    audit_rows_expect(TALLY_E_SIGNATURE, index, "is invalid");
 }
 END_TEST
 
@@ -56,7 +56,7 @@ START_TEST(forged_signature)
 
     record.event.signers[0].signature[5] ^= 1;
     log_dir_put(&audit_rows.log, index, &record);
-    audit_rows_expect(TALLY_E_SIGNATURE, index, "does not verify");
+    audit_rows_expect(TALLY_E_SIGNATURE, index, "is invalid");
 }
 END_TEST
 
@@ -96,7 +96,7 @@ START_TEST(another_number)
 
     record.index = 4;
     log_dir_put(&audit_rows.log, 3, &record);
-    audit_rows_expect(TALLY_E_MISMATCH, 3, "number 4");
+    audit_rows_expect(TALLY_E_MISMATCH, 3, "the wrong index 4");
 }
 END_TEST
 
@@ -105,7 +105,8 @@ START_TEST(removed_from_a_batch)
     const uint64_t index = audit_rows_event(EVENT_VERSION_REGISTERED, true);
 
     log_dir_remove(&audit_rows.log, index);
-    audit_rows_expect(TALLY_E_MISMATCH, index, "it should be event 1 of the batch of 3");
+    audit_rows_expect(TALLY_E_MISMATCH, index,
+                      "the record should be event 1 of the batch of 3");
 }
 END_TEST
 
@@ -135,7 +136,7 @@ END_TEST
 START_TEST(removed_genesis)
 {
     log_dir_remove(&audit_rows.log, 0);
-    audit_rows_expect(TALLY_E_MISMATCH, 0, "begins with its ledger.genesis");
+    audit_rows_expect(TALLY_E_MISMATCH, 0, "the first record is not a ledger.genesis");
 }
 END_TEST
 
@@ -156,7 +157,7 @@ START_TEST(genesis_of_a_batch)
 
     record.event.signers[0].batch_size = 3;
     log_dir_put(&audit_rows.log, 0, &record);
-    audit_rows_expect(TALLY_E_MISMATCH, 0, "its genesis file seals to");
+    audit_rows_expect(TALLY_E_MISMATCH, 0, "does not match the genesis record computed");
 }
 END_TEST
 
@@ -181,7 +182,7 @@ START_TEST(time_goes_back)
 
     record.time_ms = log_dir_record(&audit_rows.log, index - 1).time_ms - 1;
     log_dir_put(&audit_rows.log, index, &record);
-    audit_rows_expect(TALLY_E_MISMATCH, index, "should not be before");
+    audit_rows_expect(TALLY_E_MISMATCH, index, "is earlier than the time");
 }
 END_TEST
 
@@ -190,7 +191,7 @@ START_TEST(event_twice)
     const uint64_t index = audit_rows_event(EVENT_BASE_MODEL_REGISTERED, true);
 
     log_dir_insert(&audit_rows.log, index + 1, log_dir_record(&audit_rows.log, index));
-    audit_rows_expect(TALLY_E_CONFLICT, index + 1, "used before");
+    audit_rows_expect(TALLY_E_CONFLICT, index + 1, "was already used");
 }
 END_TEST
 
@@ -232,7 +233,7 @@ START_TEST(another_policy)
     record.event.decision.has_policy_digest = true;
     record.event.decision.policy_digest = fixture_hash(77);
     log_dir_put(&audit_rows.log, index, &record);
-    audit_rows_expect(TALLY_E_MISMATCH, index, "its policy should be another");
+    audit_rows_expect(TALLY_E_MISMATCH, index, "the record names the wrong policy");
 }
 END_TEST
 
@@ -256,7 +257,7 @@ START_TEST(state_map_root)
 
     record.state.map_root = fixture_hash(5);
     log_dir_put(&audit_rows.log, index, &record);
-    audit_rows_expect(TALLY_E_MISMATCH, index, "without a map root");
+    audit_rows_expect(TALLY_E_MISMATCH, index, "whose contents match the replayed state");
 }
 END_TEST
 
@@ -268,7 +269,7 @@ START_TEST(term_does_not_rise)
 
     record.term.term = 1;
     log_dir_put(&audit_rows.log, index, &record);
-    audit_rows_expect(TALLY_E_MISMATCH, index, "should be above the one before");
+    audit_rows_expect(TALLY_E_MISMATCH, index, "should be greater than the previous term");
 }
 END_TEST
 
@@ -299,7 +300,8 @@ START_TEST(void_without_its_event)
 
     record.void_.head.size = 40;
     log_dir_put(&audit_rows.log, index, &record);
-    audit_rows_expect(TALLY_E_MISMATCH, index, "a Void for a signature or a key");
+    audit_rows_expect(TALLY_E_MISMATCH, index,
+                      "void because of a bad signature or an unknown key");
 }
 END_TEST
 
@@ -315,7 +317,7 @@ START_TEST(void_for_another_reason)
         record.void_.reason = 6; /* wrong ledger */
         log_dir_put(&audit_rows.log, i, &record);
     }
-    audit_rows_expect(TALLY_E_MISMATCH, index, "an event for another ledger");
+    audit_rows_expect(TALLY_E_MISMATCH, index, "an event for a different ledger");
 }
 END_TEST
 

@@ -127,13 +127,13 @@ START_TEST(many_windows)
     record.time_ms--;
     log_dir_put(&records, last, &record);
     log_dir_write(&records, "log");
-    (void)snprintf(text, sizeof text, "record %u: its time", (unsigned)last);
+    (void)snprintf(text, sizeof text, "record %u: the record's time", (unsigned)last);
     expect(TALLY_E_MISMATCH, text);
     record = log_dir_record(&records, 4 + 4200 + 500); /* and a fault in the batch before it */
     record.event.signers[0].signature[0] ^= 1;
     log_dir_put(&records, 4 + 4200 + 500, &record);
     log_dir_write(&records, "log");
-    expect(TALLY_E_MISMATCH, "record 4704: it should be event 500");
+    expect(TALLY_E_MISMATCH, "record 4704: the record should be event 500");
 }
 END_TEST
 
@@ -157,28 +157,28 @@ START_TEST(large_batch_interrupted)
 
     log_dir_insert(&records, 400, record);
     log_dir_write(&records, "log");
-    expect(TALLY_E_MISMATCH, "record 400: it should be event 396 of the batch of 600");
+    expect(TALLY_E_MISMATCH, "record 400: the record should be event 396 of the batch of 600");
 }
 END_TEST
 
 START_TEST(changed_byte_of_a_bundle)
 {
     spoil("log/tile/entries/000", 2 + 40, -1);
-    expect(TALLY_E_PROOF, "record 0: its bytes do not have the hash");
+    expect(TALLY_E_PROOF, "record 0: the record's hash does not match the hash in its tile");
 }
 END_TEST
 
 START_TEST(changed_length_in_a_bundle)
 {
     spoil("log/tile/entries/001", 1, -1);
-    expect(TALLY_E_MALFORMED, "tile/entries/001: the bundle");
+    expect(TALLY_E_MALFORMED, "tile/entries/001: entry 4 of 256 in the bundle is truncated");
 }
 END_TEST
 
 START_TEST(changed_hash_of_a_tile)
 {
     spoil("log/tile/0/001", 7 * 32, -1);
-    expect(TALLY_E_PROOF, "record 263: its bytes do not have the hash");
+    expect(TALLY_E_PROOF, "record 263: the record's hash does not match the hash in its tile");
 }
 END_TEST
 
@@ -208,7 +208,7 @@ START_TEST(changed_record_and_tile)
     hash_leaf(records.leaves[3].data, records.leaves[3].size, &hash);
     tile = cli_run_read("log/tile/0/000");
     ck_assert_int_eq(memcmp(tile.data + 3L * 32, hash.bytes, 32), 0);
-    expect(TALLY_E_MISMATCH, "record 3: its decision should be 'allow'");
+    expect(TALLY_E_MISMATCH, "record 3: the recorded decision should be 'allow'");
 }
 END_TEST
 
@@ -234,7 +234,7 @@ START_TEST(truncated_bundle)
     const struct bytes bundle = cli_run_read("log/tile/entries/000");
 
     spoil("log/tile/entries/000", -1, (long)bundle.size - 1);
-    expect(TALLY_E_MALFORMED, "tile/entries/000: the bundle ends in entry 255 of 256");
+    expect(TALLY_E_MALFORMED, "tile/entries/000: entry 255 of 256 in the bundle is truncated");
 }
 END_TEST
 
@@ -248,11 +248,11 @@ END_TEST
 START_TEST(truncated_tiles)
 {
     spoil("log/tile/0/001", -1, 32 * 255);
-    expect(TALLY_E_MALFORMED, "tile/0/001: 8160 bytes");
+    expect(TALLY_E_MALFORMED, "tile/0/001 has 8160 bytes");
     spoil("log/tile/1/000.p/2", -1, 32 * 2 - 1);
     log_dir_write(&records, "log");
     spoil("log/tile/1/000.p/2", -1, 32 * 2 - 1);
-    expect(TALLY_E_MALFORMED, "tile/1/000.p/2: 63 bytes");
+    expect(TALLY_E_MALFORMED, "tile/1/000.p/2 has 63 bytes");
 }
 END_TEST
 
@@ -291,7 +291,7 @@ START_TEST(another_ledger)
     paper_open(&paper, 2);
     cli_run_write("log/checkpoint", paper_note(&paper.fixture, records.count, &root, 3), 0644);
     ck_assert_int_eq(cli_run("audit --from-log=log"), TALLY_E_WRONG_LEDGER);
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "record 0: the genesis of"));
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "record 0: the genesis belongs to ledger"));
     paper_close(&paper);
 }
 END_TEST
@@ -319,7 +319,7 @@ static void setup_members(void)
 START_TEST(change_of_members)
 {
     expect(TALLY_OK, "");
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "every record is"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "every record matches"));
 }
 END_TEST
 
@@ -329,14 +329,16 @@ START_TEST(another_config)
     const uint64_t index = log_dir_find(&records, 1, RECORD_CONFIG, 0, false);
     struct record record = log_dir_record(&records, index);
     struct ledger_config config = member_run_decoded(record.config);
-    char text[64];
+    char text[128];
 
     config.members[1].voter = true;
     record.config = ledger_config_encode(&config, run.fixture.arena);
     log_dir_put(&records, index, &record);
     log_dir_write(&records, "log");
-    (void)snprintf(text, sizeof text, "record %u: it should be the Config that record %u",
-                   (unsigned)index, (unsigned)(index - 1));
+    (void)snprintf(
+        text, sizeof text,
+        "record %u: the record should contain the cluster configuration that record %u",
+        (unsigned)index, (unsigned)(index - 1));
     expect(TALLY_E_MISMATCH, text);
 }
 END_TEST
@@ -347,7 +349,7 @@ START_TEST(config_twice)
 
     log_dir_insert(&records, index + 1, log_dir_record(&records, index));
     log_dir_write(&records, "log");
-    expect(TALLY_E_MISMATCH, "no event authorised a new Config here");
+    expect(TALLY_E_MISMATCH, "no event authorised a change of the cluster configuration");
 }
 END_TEST
 

@@ -72,7 +72,7 @@ START_TEST(another_ledger)
     const struct fixture_spec spec = {
         .type = EVENT_ANNOTATION_ADDED, .who = FIXTURE_AUTHOR, .ledger_id = &other};
 
-    audit_rows_expect(TALLY_E_WRONG_LEDGER, put_event(&spec, true, 0), "another ledger");
+    audit_rows_expect(TALLY_E_WRONG_LEDGER, put_event(&spec, true, 0), "a different ledger");
 }
 END_TEST
 
@@ -146,7 +146,8 @@ START_TEST(denied_and_not_cut)
     record->event->decision->n_failed_rules = 0;
     record->event->decision->failed_rules = NULL;
     tally__record__free_unpacked(record, NULL);
-    audit_rows_expect(TALLY_E_MISMATCH, index, "its event cut to 4096 bytes");
+    audit_rows_expect(TALLY_E_MISMATCH, index,
+                      "its event should have been truncated to 4096 bytes");
 }
 END_TEST
 
@@ -166,7 +167,7 @@ START_TEST(cut_with_another_event)
 
     record.event.event_hash.bytes[0] ^= 1;
     log_dir_put(&audit_rows.log, index, &record);
-    audit_rows_expect(TALLY_E_SIGNATURE, index, "does not verify");
+    audit_rows_expect(TALLY_E_SIGNATURE, index, "is invalid");
 }
 END_TEST
 
@@ -197,7 +198,7 @@ START_TEST(tree_that_the_trust_file_has_not_seen)
 
     (void)snprintf(text, trust.size + sizeof lines, "%s%s", lines, (const char *)trust.data);
     cli_run_write_text("trust", text);
-    audit_rows_expect(TALLY_E_SPLIT_VIEW, 4, "two trees of 5 records");
+    audit_rows_expect(TALLY_E_SPLIT_VIEW, 4, "root hash at size 5 differs from the checkpoint");
 }
 END_TEST
 

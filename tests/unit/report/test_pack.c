@@ -105,10 +105,11 @@ START_TEST(honest)
     ck_assert_ptr_nonnull(strstr(cli_run_out, "model/m/version/1  "));
     ck_assert_ptr_nonnull(
         strstr(page(), "<bdi>everyone</bdi> moved <b><bdi>model/m/version/1"));
-    ck_assert_ptr_nonnull(strstr(page(), "every record about this version is here"));
+    ck_assert_ptr_nonnull(strstr(page(), "the pack contains every record about this version"));
     ck_assert_ptr_nonnull(strstr(page(), "<bdi>model/m/version/1</bdi>: "));
     ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "every record about this version is here"));
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_out, "the pack contains every record about this version"));
     ck_assert_int_eq(cli_run("verify --trust=trust --json pack"), 0);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "\"faults\": []"));
 }
@@ -117,7 +118,7 @@ END_TEST
 START_TEST(environment)
 {
     make("--environment=production");
-    ck_assert_ptr_nonnull(strstr(page(), "live at <b><bdi>endpoint/e"));
+    ck_assert_ptr_nonnull(strstr(page(), "activated deployment d at <b><bdi>endpoint/e"));
     /* What it rests on, and the test that nobody named. */
     ck_assert_ptr_nonnull(strstr(page(), "registered the base model <b><bdi>base/b"));
     ck_assert_ptr_nonnull(strstr(page(), "<bdi>evaluator</bdi> tested <b>"));
@@ -187,10 +188,10 @@ START_TEST(other_files)
     expect(TALLY_E_MISMATCH, "notes.txt");
     ck_assert_int_eq(unlink("pack/notes.txt"), 0);
     ck_assert_int_eq(rename("pack/receipts/5.tlog-proof", "pack/receipts/6.tlog-proof"), 0);
-    expect(TALLY_E_MISMATCH, "receipts/5.tlog-proof: it is missing");
+    expect(TALLY_E_MISMATCH, "receipts/5.tlog-proof: the file is missing");
     ck_assert_ptr_nonnull(strstr(cli_run_err, "receipts/6.tlog-proof: "));
     ck_assert_int_eq(unlink("pack/receipts/6.tlog-proof"), 0);
-    expect(TALLY_E_NOT_FOUND, "receipts/5.tlog-proof: it is missing");
+    expect(TALLY_E_NOT_FOUND, "receipts/5.tlog-proof: the file is missing");
     ck_assert_int_eq(unlink("pack/evidence.html"), 0);
     expect(TALLY_E_NOT_FOUND, "evidence.html");
 }
@@ -207,7 +208,7 @@ START_TEST(false_page)
     memcpy(word, " loved", strlen(" loved"));
     cli_run_write_text("pack/evidence.html", text);
     free(text);
-    expect(TALLY_E_MISMATCH, "is not what the records say: 'loved <b>");
+    expect(TALLY_E_MISMATCH, "does not match the records: 'loved <b>");
 }
 END_TEST
 
@@ -241,7 +242,7 @@ START_TEST(newer_edition)
     strstr(text, "tally-pack v2")[strlen("tally-pack v")] = '9';
     cli_run_write_text("pack/evidence.html", text);
     free(text);
-    expect(TALLY_E_LEVEL, "a newer tally wrote it");
+    expect(TALLY_E_LEVEL, "verify it with a newer tally");
 }
 END_TEST
 
@@ -253,7 +254,7 @@ START_TEST(refused)
     ck_assert_int_eq(cli_run(PACK), TALLY_E_INVALID);
     ck_assert_int_eq(cli_run("report pack --from-log=log --out=pack " VERSION),
                      TALLY_E_INVALID);
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "--trust=FILE is missing"));
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "give --trust=FILE"));
     ck_assert_int_eq(cli_run(PACK "--subject=model/m/version/9"), TALLY_E_NOT_FOUND);
     ck_assert_int_eq(cli_run(PACK "--environment=moon"), TALLY_E_NOT_FOUND);
     ck_assert_int_eq(cli_run(PACK VERSION " --from=2030-01-01"), TALLY_E_NOT_FOUND);
@@ -280,7 +281,8 @@ START_TEST(too_many)
     }
     export_log();
     ck_assert_int_eq(cli_run(PACK "--environment=production"), TALLY_E_TOO_LARGE);
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "Ask for a shorter time with --from and --to"));
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_err, "choose a shorter interval with --from and --to"));
     ck_assert(!cli_run_exists("pack"));
     make("--environment=production --to=2023-11-14T22:13:22");
     ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
@@ -312,7 +314,7 @@ START_TEST(old_level)
     setup_level(LEVEL_ROOT_KEYS);
     export_log();
     make(VERSION);
-    ck_assert_ptr_nonnull(strstr(page(), "Of nothing here is it proven"));
+    ck_assert_ptr_nonnull(strstr(page(), "This pack does not prove for any subject"));
     ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
     teardown();
 }

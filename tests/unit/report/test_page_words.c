@@ -1,6 +1,6 @@
 /* Goal: every type of event has a sentence, and it names what it promises to name. Method: an
- * event of each type, as fixtures make them, allowed and denied; a field that is misspelt
- * leaves a gap. */
+ * event of each type, as fixtures make them, allowed and denied, in each edition; a field that
+ * is misspelt leaves a gap. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,13 +78,17 @@ START_TEST(sentence)
     char *text;
 
     if (types[_i] == EVENT_LEDGER_GENESIS) return; /* fixtures make it as a file */
-    for (int allowed = 0; allowed < 2; allowed++) {
-        text = tell(types[_i], allowed != 0);
+    for (uint32_t i = 0; i < 2 * PACK_EDITION; i++) {
+        const bool allowed = i % 2 != 0;
+        const char *denied = i < 2 ? " wanted to " : " attempted to ";
+
+        page.edition = page_edition(i / 2 + 1);
+        text = tell(types[_i], allowed);
         ck_assert_msg(strncmp(text, "author ", 7) == 0 && text[strlen(text) - 1] == '.', "%s",
                       text);
-        ck_assert_msg(allowed != (strstr(text, " wanted to ") != NULL), "%s", text);
-        for (size_t i = 0; i < sizeof gaps / sizeof gaps[0]; i++)
-            ck_assert_msg(strstr(text, gaps[i]) == NULL, "%s: '%s' in: %s", info->name, gaps[i],
+        ck_assert_msg(allowed != (strstr(text, denied) != NULL), "%s", text);
+        for (size_t k = 0; k < sizeof gaps / sizeof gaps[0]; k++)
+            ck_assert_msg(strstr(text, gaps[k]) == NULL, "%s: '%s' in: %s", info->name, gaps[k],
                           text);
         free(text);
     }

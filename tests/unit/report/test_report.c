@@ -230,7 +230,7 @@ START_TEST(access)
     ck_assert_str_eq(cell(key, "note"), "revoked; compromised since record 20");
     const size_t first = row_of("principal/stranger", "role", 0);
     ck_assert_str_eq(cell(first, "expires"), "2023-11-14T23:13:20.000Z");
-    ck_assert_str_eq(cell(first, "note"), "granted anew");
+    ck_assert_str_eq(cell(first, "note"), "granted again");
     const size_t second = row_of("principal/stranger", "role", 1);
     ck_assert_str_eq(cell(second, "until"), "2023-11-14T22:13:43.000Z");
     ck_assert_str_eq(cell(second, "until_by"), "principal/admin");
@@ -278,7 +278,7 @@ START_TEST(compromised_through_others)
     ck_assert_str_eq(cell(2, "key"), "");
     ask("access", NULL, 0);
     ck_assert_str_eq(cell(row_of("principal/nobody", "role", 0), "note"),
-                     "rests on a stolen key");
+                     "depends on a compromised key");
     ck_assert_str_eq(cell(row_of("principal/everyone", "role", 0), "note"), "");
 }
 END_TEST
@@ -305,10 +305,10 @@ START_TEST(covers)
 {
     ck_assert_int_eq(cli_run("report denied --from-log=log --trust=trust"), 0);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "from size 0 to size 25"));
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "signed as trust asks for; cosigned by "));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "signed as trust requires; cosigned by "));
     ck_assert_ptr_nonnull(strstr(cli_run_out,
                                  "complete   every record until 2023-11-14T22:13:44."
-                                 "000Z: all 25 lead to the root that was signed"));
+                                 "000Z is covered: all 25 records hash to the signed root"));
     /* The word stands nowhere else. */
     ck_assert_int_eq(cli_run("report denied --from-log=log"), 0);
     ck_assert_ptr_nonnull(strstr(cli_run_out, "unproven   no trust file"));
@@ -335,8 +335,10 @@ START_TEST(fault)
     log_dir_write(&report_story.log, "log");
     ck_assert_int_eq(cli_run("report changes --from-log=log --trust=trust"), TALLY_E_MISMATCH);
     ck_assert_str_eq(cli_run_out, "");
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "record 14: its decision should be"));
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "there is no report of a log with a fault"));
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_err, "failed the audit at record 14: the recorded decision should be"));
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_err, "cannot produce a report because the log failed"));
     ck_assert_int_eq(cli_run("report changes --from-log=log --json --to=2023-11-14"),
                      TALLY_E_MISMATCH);
     report = json_loads(cli_run_out, 0, NULL);

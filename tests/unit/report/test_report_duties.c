@@ -311,7 +311,7 @@ START_TEST(live)
     ck_assert_str_eq(cell(1, "state"), "only observed");
     ck_assert(has_root(1, "observed_root", &other));
     ck_assert_str_eq(cell(1, "may_run"), "no");
-    ck_assert_str_eq(cell(1, "why"), "these bytes were never registered as a version");
+    ck_assert_str_eq(cell(1, "why"), "this artifact was never registered as a version");
 }
 END_TEST
 
@@ -345,13 +345,14 @@ START_TEST(overdue_evaluations)
     ck_assert_uint_eq(ask("overdue --max-age=1d", 2), 2);
     ck_assert_str_eq(cell(0, "what"), "evaluation");
     ck_assert_str_eq(cell(0, "subject"), VERSION);
-    ck_assert_str_eq(cell(0, "note"), "the newest one is too old");
+    ck_assert_str_eq(cell(0, "note"), "the newest evaluation is too old");
     ck_assert_str_eq(cell(1, "what"), "monitoring");
     ck_assert_str_eq(cell(1, "subject"), "endpoint/e");
     ck_assert_uint_eq(ask("overdue", 3), 1);
-    ck_assert_str_eq(cell(0, "note"), "these bytes have none");
+    ck_assert_str_eq(cell(0, "note"), "this artifact has no evaluation");
     ck_assert_uint_eq(ask("overdue", 4), 3);
-    ck_assert_str_eq(cell(0, "note"), "the newest one of the suite 'suite' did not pass");
+    ck_assert_str_eq(cell(0, "note"),
+                     "the newest evaluation of the suite 'suite' did not pass");
     ck_assert_str_eq(cell(1, "note"), "the newest report found a breach (FAIRNESS)");
     ck_assert(has_root(2, "manifest_root", &other)); /* only observed, and never evaluated */
     ck_assert_int_eq(cli_run("report overdue --from-log=log --max-age=old"), TALLY_E_INVALID);
@@ -366,29 +367,28 @@ START_TEST(overdue_duties)
     ck_assert_str_eq(cell(1, "subject"), INCIDENT);
     ck_assert_str_eq(cell(1, "late_by"), "1h46m");
     ck_assert_str_eq(cell(2, "what"), "erasure");
-    ck_assert_str_eq(cell(2, "note"), "1 of 1 are not destroyed");
+    ck_assert_str_eq(cell(2, "note"), "1 of 1 files have not been destroyed");
 }
 END_TEST
 
 START_TEST(breakglass)
 {
-    const json_t *done;
-    uint64_t index;
-
     ck_assert_uint_eq(ask("breakglass", 0), 2);
     ck_assert_str_eq(cell(0, "by"), "principal/approver");
     ck_assert_str_eq(cell(0, "review"), "reviewed in time");
     ck_assert_str_eq(cell(0, "reviewed_by"), "principal/everyone");
     ck_assert_str_eq(cell(0, "finding"), "FINDING_JUSTIFIED");
-    done = json_object_get(json_array_get(json_object_get(report, "rows"), 0), "done");
+    const json_t *done =
+        json_object_get(json_array_get(json_object_get(report, "rows"), 0), "done");
     ck_assert_uint_eq(json_array_size(done), 1);
     ck_assert_ptr_nonnull(
         strstr(json_string_value(json_array_get(done, 0)), ":version.quarantined:" VERSION));
-    index = strtoull(json_string_value(json_array_get(done, 0)), NULL, 10);
+    const uint64_t index = strtoull(json_string_value(json_array_get(done, 0)), NULL, 10);
     ck_assert_str_eq(cell(1, "review"), "review overdue");
     ck_assert_int_eq(
         cli_run("policy explain --from-log=log --index=%llu", (unsigned long long)index), 0);
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "emergency  it was done under break-glass"));
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_out, "emergency  the action was taken in an emergency"));
     ck_assert_uint_eq(ask("breakglass --from=2023-11-22T22:00", 0), 1);
     ck_assert_str_eq(cell(0, "review"), "review overdue");
     ck_assert_int_eq(cli_run("report breakglass --from-log=log --csv"), 0);
@@ -474,7 +474,7 @@ START_TEST(of_a_model)
     ck_assert_uint_eq(ask("compute --model=m", 0), 0);
     /* A wrong name is no proof that nothing happened. */
     ck_assert_int_eq(cli_run("report changes --from-log=log --model=n"), TALLY_E_NOT_FOUND);
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "the log has no model/n"));
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "the log does not contain model/n"));
     ck_assert_int_eq(cli_run("report changes --from-log=log --model=base/b"), TALLY_E_INVALID);
 }
 END_TEST

@@ -210,7 +210,7 @@ START_TEST(pack_tells_what_records_mean)
     ck_assert(strstr(page, "renewed the approval of model/a/version/1 in production") <
               withdrawal);
     expect_text(page, "renewed the approval");
-    expect_text(page, "live at endpoint/e, beside what was live there");
+    expect_text(page, "at endpoint/e, in addition to the deployments already live there");
     expect_text(page,
                 "overrode the withdrawal of dataset/d for artifacts that had already served");
     expect_text(page, "overrode a record about dataset/d, only for model/a/version/1.");

@@ -1,4 +1,4 @@
-/* html - text of the ledger in a page: it stays text, and nothing in it is hidden.
+/* html - Escapes ledger text for HTML, and makes invisible characters visible.
  *
  * Thread-safe: no shared state. */
 #ifndef REPORT_HTML_H
@@ -7,13 +7,13 @@
 #include <stddef.h>
 #include <stdio.h>
 
-/* Write UTF-8 as the content of an element or of an attribute in quotes. Characters that cannot
- * be seen, or that turn the direction of others, are written as "[U+202E]". */
+/* Write UTF-8 as the content of an element or of an attribute in quotes. Invisible characters
+ * and bidirectional controls are written as "[U+202E]". */
 void html_text(FILE *to, const char *text);
-/* The same in an element of its own, whose direction does not reach the text around it. */
+/* Like html_text(), inside <bdi>, so that its direction cannot affect the surrounding text. */
 void html_word(FILE *to, const char *text);
-/* The first part of a text, for pictures: `max` characters at most, "..." counted as one, and
- * no part of one. */
+/* Like html_text(), truncated for diagrams to at most `max` whole characters, including the
+ * ellipsis. */
 void html_brief(FILE *to, const char *text, size_t max);
 
 #endif

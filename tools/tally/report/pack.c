@@ -19,6 +19,7 @@
 #include "note/tlogproof.h"
 #include "receipt/receipt.h"
 #include "record/record.h"
+#include "report/page_edition.h"
 
 enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8, PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
 
@@ -55,6 +56,7 @@ uint32_t pack_count_complete(const struct pack *pack)
 
 const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE])
 {
+    const struct page_texts *texts = &page_edition(pack->edition)->texts;
     const char *asked = pack->question.subject;
     bool complete = false;
 
@@ -62,13 +64,11 @@ const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE])
         complete |= pack->subjects[i].complete && strcmp(pack->subjects[i].name, asked) == 0;
     /* What happens in an environment is about its endpoints, and others can be missing. */
     if (event_subject_kind(asked, NULL) == SUBJECT_VERSION)
-        (void)snprintf(to, PACK_TEXT_SIZE,
-                       complete ? "every record about this version is here"
-                                : "not proven: records about this version may be missing");
+        (void)snprintf(to, PACK_TEXT_SIZE, "%s",
+                       complete ? texts->version_complete : texts->version_incomplete);
     else
-        (void)snprintf(to, PACK_TEXT_SIZE,
-                       "not as a whole; every record about %u of %u subjects is here",
-                       pack_count_complete(pack), pack->subjects_count);
+        (void)snprintf(to, PACK_TEXT_SIZE, "%s %u of %u %s", texts->partly_before,
+                       pack_count_complete(pack), pack->subjects_count, texts->partly_after);
     return to;
 }
 

@@ -35,7 +35,7 @@ uint32_t page_find(const struct page *page, const struct tally_hash *event)
     return place == NULL ? UINT32_MAX : (uint32_t)json_integer_value(place);
 }
 
-/* What others name by a hash. */
+/* Index the hashes by which other records refer to this one. */
 static int learn_hashes(struct page *page, uint32_t place, const struct replay_item *item)
 {
     const struct event *event = &item->event;
@@ -79,7 +79,7 @@ static enum tally_err learn(struct page *page, uint32_t place)
             .index = item->record.index,
             .time_ms = item->record.time_ms,
             .type = item->event.type,
-            .group = page_group_of(&item->event),
+            .group = page_group_of(page, &item->event),
             .allowed = item->record.event.decision.allowed,
             .stolen_since = item->event.type == EVENT_KEY_REVOKED
                                 ? item->event.key_revoked.compromised_since
@@ -111,6 +111,7 @@ static enum tally_err page_open(struct cli *cli, const struct pack *pack, FILE *
 {
     *page = (struct page){.to = to,
                           .pack = pack,
+                          .edition = page_edition(pack->edition),
                           .hashes = json_object(),
                           .roots = json_object(),
                           .policies = json_object(),
@@ -137,7 +138,7 @@ static void put_limit(FILE *to, bool has, uint64_t time_ms)
         (void)fputs(" -", to);
 }
 
-/* The second line is for programs: pack_verify() reads it. */
+/* pack_verify() parses the second line. */
 static void put_head(struct page *page)
 {
     const struct pack_question *question = &page->pack->question;
@@ -163,17 +164,18 @@ static void put_fact(FILE *to, const char *name)
     (void)fprintf(to, "<dt>%s</dt><dd>", name);
 }
 
-static void put_interval(FILE *to, const struct pack_question *question)
+static void put_interval(const struct page *page)
 {
+    const struct pack_question *question = &page->pack->question;
+    FILE *to = page->to;
     char time[OUT_TIME_SIZE];
 
     if (!question->has_from && !question->has_to) return;
-    put_fact(to, "Asked for");
+    put_fact(to, page->edition->texts.period);
     (void)fputs("records", to);
     if (question->has_from) (void)fprintf(to, " from %s", page_time(question->from_ms, time));
     if (question->has_to) (void)fprintf(to, " to before %s", page_time(question->to_ms, time));
-    (void)fputs(
-        " UTC; with them comes what they rest on, and what was said of that since</dd>\n", to);
+    (void)fprintf(to, " UTC; %s</dd>\n", page->edition->texts.period_note);
 }
 
 static uint32_t count_denied(const struct page *page)
@@ -193,28 +195,22 @@ static void put_summary(struct page *page)
 
     (void)fputs("<header>\n<p class=kind>Evidence</p>\n<h1>", page->to);
     html_word(page->to, pack->question.subject);
-    (void)fputs("</h1>\n<p class=lead>What was decided, by whom, and on what grounds. Each "
-                "sentence has the number of its record. The receipt of record 12 is the file "
-                "<code>" PACK_RECEIPTS "/12.tlog-proof</code> beside this page.</p>\n<dl>\n",
-                page->to);
+    (void)fprintf(page->to, "</h1>\n<p class=lead>%s</p>\n<dl>\n", page->edition->texts.lead);
     put_fact(page->to, "Ledger");
     (void)fprintf(page->to, "<code>%.*s</code></dd>\n", (int)strcspn(origin, "\n"), origin);
     put_fact(page->to, "As of");
-    (void)fprintf(page->to, "%s UTC, when it had %llu records</dd>\n",
-                  page_time(pack->time_ms, time), (unsigned long long)pack->size);
-    put_interval(page->to, &pack->question);
-    put_fact(page->to, "Here");
-    (void)fprintf(page->to, "%u record%s, and among them %u denied attempt%s</dd>\n",
-                  pack->count, pack->count == 1 ? "" : "s", denied, denied == 1 ? "" : "s");
-    put_fact(page->to, "Complete");
-    (void)fprintf(page->to, "%s (<a href=\"#complete\">what is proven</a>)</dd>\n",
-                  pack_tell_complete(pack, complete));
-    (void)fputs("</dl>\n<p class=check>Do not believe this page: check it. "
-                "<code>tally verify --trust=FILE FOLDER</code> needs no network. It makes the "
-                "page again from the receipts, and names what was changed. The trust file says "
-                "whose signatures count: get it from somebody you trust, not with this "
-                "folder.</p>\n</header>\n",
-                page->to);
+    (void)fprintf(page->to, "%s UTC, %s %llu records</dd>\n", page_time(pack->time_ms, time),
+                  page->edition->texts.size, (unsigned long long)pack->size);
+    put_interval(page);
+    put_fact(page->to, page->edition->texts.contents);
+    (void)fprintf(page->to, "%u record%s, %s %u denied attempt%s</dd>\n", pack->count,
+                  pack->count == 1 ? "" : "s", page->edition->texts.including, denied,
+                  denied == 1 ? "" : "s");
+    put_fact(page->to, page->edition->texts.completeness);
+    (void)fprintf(page->to, "%s (<a href=\"#complete\">%s</a>)</dd>\n",
+                  pack_tell_complete(pack, complete), page->edition->texts.completeness_link);
+    (void)fprintf(page->to, "</dl>\n<p class=check>%s</p>\n</header>\n",
+                  page->edition->texts.verify_hint);
 }
 
 /* ---- the records ------------------------------------------------------------------------- */
@@ -238,7 +234,7 @@ void page_rules(struct page *page, const json_t *row)
         (void)fputs(*c == ' ' ? ", " : (const char[]){*c, '\0'}, page->to);
 }
 
-/* Was the key reported stolen since before this record? Then say where. */
+/* If the key was already compromised at this record, name the record that reports it. */
 static void put_theft(struct page *page, const struct tally_hash *key_id, uint64_t index)
 {
     char hex[OUT_HEX_SIZE];
@@ -249,7 +245,7 @@ static void put_theft(struct page *page, const struct tally_hash *key_id, uint64
     if (index < event->stolen_since || index >= event->index) return;
     (void)fputs(" <b class=denied>with a key that record ", page->to);
     page_number(page, event->index);
-    (void)fputs(" calls stolen</b>", page->to);
+    (void)fprintf(page->to, " %s</b>", page->edition->texts.compromised);
 }
 
 static void put_signers(struct page *page, const struct replay_item *item)
@@ -270,8 +266,8 @@ static void put_signers(struct page *page, const struct replay_item *item)
         put_theft(page, &signer->key_id, record->index);
     }
     if (policy > 0)
-        (void)fprintf(page->to, " \xc2\xb7 decided by version %llu of the policy",
-                      (unsigned long long)policy);
+        (void)fprintf(page->to, " \xc2\xb7 %s version %llu of the policy",
+                      page->edition->texts.decided, (unsigned long long)policy);
     (void)fputs("</p>\n", page->to);
 }
 
@@ -292,7 +288,7 @@ static enum tally_err put_record(struct page *page, uint32_t place, struct repla
     page_sentence(page, item);
     (void)fputs("</p>\n", page->to);
     if (!event->allowed) {
-        (void)fputs("<p class=denied>Denied by ", page->to);
+        (void)fprintf(page->to, "<p class=denied>%s ", page->edition->texts.denied_by);
         page_rules(page, row);
         (void)fputs("</p>\n", page->to);
     }
@@ -332,16 +328,16 @@ static void put_complete(struct page *page)
 {
     const struct pack *pack = page->pack;
 
-    (void)fputs("<section id=complete>\n<h2>What is complete</h2>\n", page->to);
+    (void)fprintf(page->to, "<section id=complete>\n<h2>%s</h2>\n",
+                  page->edition->texts.complete);
     if (pack_count_complete(pack) == 0) {
-        (void)fputs("<p>Of nothing here is it proven that no record is missing.</p>\n",
-                    page->to);
+        (void)fprintf(page->to, "<p>%s</p>\n", page->edition->texts.none_complete);
     } else {
         (void)fprintf(page->to,
-                      "<p>Of these the ledger had no other record, allowed or denied. Receipt "
-                      "<a href=\"" PACK_RECEIPTS "/%llu.tlog-proof\">%llu</a> proves it.</p>\n"
-                      "<ul class=complete>\n",
-                      (unsigned long long)pack->size - 1, (unsigned long long)pack->size - 1);
+                      "<p>%s Receipt <a href=\"" PACK_RECEIPTS
+                      "/%llu.tlog-proof\">%llu</a> %s</p>\n<ul class=complete>\n",
+                      page->edition->texts.listed_complete, (unsigned long long)pack->size - 1,
+                      (unsigned long long)pack->size - 1, page->edition->texts.proves);
         for (uint32_t i = 0; i < pack->subjects_count; i++) {
             if (!pack->subjects[i].complete) continue;
             (void)fputs("<li>", page->to);
@@ -351,29 +347,18 @@ static void put_complete(struct page *page)
         }
         (void)fputs("</ul>\n", page->to);
     }
-    if (pack->edition >= 2)
-        (void)fputs("<p>A finding follows weights and lineage, so it may have been recorded "
-                    "under another subject. "
-                    "The program that wrote this folder added the records on which the answer "
-                    "of <code>tally check</code> depended. "
-                    "The receipts cannot prove that none of those is missing.</p>\n",
-                    page->to);
-    (void)fputs("<p>Everything else is a selection. Whether it lacks something, this folder "
-                "cannot show: ask a copy of the log, with <code>tally report pack</code>. And "
-                "what nobody told the ledger is in no record.</p>\n</section>\n",
-                page->to);
+    if (page->edition->texts.findings != NULL)
+        (void)fprintf(page->to, "<p>%s</p>\n", page->edition->texts.findings);
+    (void)fprintf(page->to, "<p>%s</p>\n</section>\n", page->edition->texts.selection);
 }
 
-/* One line after the other: a page shows the character between them. */
+/* Escape each line separately, because html_text() would write a newline as [U+000A]. */
 static enum tally_err put_checkpoint(struct page *page)
 {
     const char *at = (const char *)page->pack->checkpoint.data;
 
-    (void)fputs("<section class=whole>\n<h2>What was signed</h2>\n<p>All receipts lead to this "
-                "checkpoint of "
-                "the ledger: its name, how many records it had, the root over all of them, and "
-                "the signatures of its members.</p>\n<pre>",
-                page->to);
+    (void)fprintf(page->to, "<section class=whole>\n<h2>%s</h2>\n<p>%s</p>\n<pre>",
+                  page->edition->texts.checkpoint, page->edition->texts.checkpoint_note);
     while (*at != '\0') {
         const size_t size = strcspn(at, "\n");
         char *line = strndup(at, size);
@@ -398,13 +383,11 @@ static enum tally_err write_page(struct page *page)
     if (err == TALLY_OK) err = page_lineage(page);
     if (err != TALLY_OK) return err;
     page_timeline(page);
-    (void)fputs(
-        "<section>\n<h2>What happened, in order</h2>\n<p>Times are those of the ledger, "
-        "in UTC.</p>\n",
-        page->to);
+    (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n<p>%s</p>\n", page->edition->texts.records,
+                  page->edition->texts.times);
     err = put_records(page, false);
-    (void)fputs("</section>\n<section>\n<h2>Who could sign, and by which rules</h2>\n",
-                page->to);
+    (void)fprintf(page->to, "</section>\n<section>\n<h2>%s</h2>\n",
+                  page->edition->texts.governance);
     if (err == TALLY_OK) err = put_records(page, true);
     (void)fputs("</section>\n", page->to);
     page_requirements(page);

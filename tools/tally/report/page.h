@@ -1,34 +1,15 @@
-/* page - what the records of a pack say, written as HTML: for the files page_*.c.
+/* page - Generates the HTML page of an evidence pack; internal to the page*.c files.
  *
- * Everything is made of struct pack alone, and the same each time. All that comes from the
- * ledger goes through html.h. What these files write is fixed by pack->edition. One thread. */
+ * The output depends only on struct pack, including its edition (page_edition.h). All text that
+ * comes from the ledger is escaped with html.h. One thread. */
 #ifndef REPORT_PAGE_H
 #define REPORT_PAGE_H
 
 #include "event/event.h"
 #include "report/pack.h"
+#include "report/page_edition.h"
 #include "report/report.h"
 #include "workflow/out_values.h"
-
-/* What a record is about, for people. */
-enum page_group {
-    PAGE_MADE,    /* inputs, runs, versions */
-    PAGE_JUDGED,  /* tests, assessments, documents */
-    PAGE_DECIDED, /* requests, approvals, stages */
-    PAGE_USED,    /* deployments, and what was seen of them */
-    PAGE_TROUBLE, /* incidents, emergencies, quarantines, corrections */
-    PAGE_PEOPLE,  /* who may do what, and the rules */
-    PAGE_GROUPS,
-};
-
-/* The sentence about a record: `did` of what was allowed, "wanted to `wanted`" of what was
- * denied. In `what`, {name} is a field of the payload, "subject" or "named"; a part in [] is
- * left out when its field is absent. */
-struct page_words {
-    enum event_type type;
-    enum page_group group;
-    const char *did, *wanted, *what;
-};
 
 struct page_event {
     uint64_t index, time_ms;
@@ -36,11 +17,11 @@ struct page_event {
     enum page_group group;
     bool allowed;
     const char *subject;
-    uint64_t stolen_since; /* of a key.revoked: the first record that a thief may have signed */
+    uint64_t stolen_since; /* of a key.revoked: the first compromised record */
 
     /* From edition 2 on; zeros before. */
     const struct page_words *words;        /* NULL: the sentence of its type */
-    const char *named;                     /* what `words` say for {named} */
+    const char *named;                     /* the value of {named} in `words` */
     const char *environment;               /* of a stage.transitioned */
     const struct event_artifact *artifact; /* of a version.registered that was allowed */
     bool withdrawn; /* of a stage.transitioned: a later record withdrew this approval */
@@ -50,24 +31,25 @@ struct page_event {
 struct page {
     FILE *to;
     const struct pack *pack;
-    struct report names;       /* whose keys are which, and what rules are called */
+    const struct page_edition *edition;
+    struct report names;       /* the owners of keys and the names of rules */
     struct arena *scratch;     /* for one record */
     struct page_event *events; /* pack->count */
-    struct json_t *hashes;     /* event hash -> place in `events` */
-    struct json_t *roots; /* manifest root -> the version, base or data set with these bytes */
-    struct json_t *policies; /* digest -> record that published it */
-    struct json_t *stolen;   /* key id -> place of the event that says so */
-    uint32_t level;          /* feature level of the record that is being learnt */
+    struct json_t *hashes;     /* event hash -> position in `events` */
+    struct json_t *roots;      /* manifest root -> its version, base model or data set */
+    struct json_t *policies;   /* digest -> record that published it */
+    struct json_t *stolen;     /* key id -> position of the event that reports it compromised */
+    uint32_t level;            /* feature level of the record that is being read */
 };
 
 /* ---- page_words.c ---- */
 
-enum page_group page_group_of(const struct event *event);
+enum page_group page_group_of(const struct page *page, const struct event *event);
 /* "author", without "principal/"; "the root keys" for "". */
 void page_actor(FILE *to, const char *actor);
 /* "author registered model/m/version/1, built on base/b." */
 void page_sentence(struct page *page, const struct replay_item *item);
-/* The rest of what it says: names and values, in a paragraph; nothing when there is no more. */
+/* Write the fields that the sentence omits as a paragraph, if there are any. */
 void page_details(struct page *page, const struct replay_item *item,
                   const struct json_t *details);
 
@@ -76,18 +58,18 @@ void page_details(struct page *page, const struct replay_item *item,
 /* Fill the fields of edition 2, for each record in order. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err page_learn_meaning(struct page *page, const struct event *event,
                                                   struct page_event *to);
-/* Is it another version, whose weights the version that the pack is about contains? */
+/* Return whether `subject` is another version whose weights the pack's version contains. */
 bool page_shares_weights(const struct page *page, const char *subject);
 
 /* ---- page.c ---- */
 
-/* The place of an event in page->events; UINT32_MAX: it is not here. */
+/* Return an event's position in page->events, or UINT32_MAX if the pack lacks it. */
 uint32_t page_find(const struct page *page, const struct tally_hash *event);
-/* The number of a record as a link to its row. */
+/* Write a record's number as a link to its row. */
 void page_number(struct page *page, uint64_t index);
-/* The same behind a sentence. */
+/* Write that link as a reference after a sentence. */
 void page_mark(struct page *page, uint64_t index);
-/* The names of the rules that denied it, of a row of report_event(). */
+/* Write the names of the rules that denied a record; `row` comes from report_event(). */
 void page_rules(struct page *page, const struct json_t *row);
 /* Decode a record into page->scratch, which is emptied first. */
 TALLY_NODISCARD enum tally_err page_item(struct page *page, uint32_t place,

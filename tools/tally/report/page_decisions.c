@@ -1,4 +1,4 @@
-/* What changed what may run, each with the grounds that its record names. */
+/* Lists the decisions that changed eligibility, each with the records that it refers to. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -83,10 +83,13 @@ static enum tally_err put_transition(struct page *page, struct replay_item *item
             err = copy(&item->event.transition, &evidence);
         }
     }
-    if (err == TALLY_OK) err = put_grounds(page, "Asked for", &transition.request, 1, item);
-    if (err == TALLY_OK) err = put_grounds(page, "Judged by", evidence, evidence_count, item);
     if (err == TALLY_OK)
-        err = put_grounds(page, "Approved", approvals, transition.named_count, item);
+        err = put_grounds(page, page->edition->texts.request, &transition.request, 1, item);
+    if (err == TALLY_OK)
+        err = put_grounds(page, page->edition->texts.evidence, evidence, evidence_count, item);
+    if (err == TALLY_OK)
+        err = put_grounds(page, page->edition->texts.approvals, approvals,
+                          transition.named_count, item);
     free(approvals);
     free(evidence);
     return err;
@@ -101,7 +104,7 @@ static enum tally_err put_ended(struct page *page, struct replay_item *item)
     if (!withdraws && ref == NULL) return TALLY_OK;
     const struct tally_hash ended =
         withdraws ? item->event.transition.request : ref->event_hash;
-    return put_grounds(page, "About", &ended, 1, item);
+    return put_grounds(page, "Refers to", &ended, 1, item);
 }
 
 static enum tally_err put_denial(struct page *page, const struct replay_item *item)
@@ -109,7 +112,7 @@ static enum tally_err put_denial(struct page *page, const struct replay_item *it
     json_t *row = report_event(&page->names, item);
 
     if (row == NULL) return TALLY_E_NO_MEMORY;
-    (void)fputs("<dt>Denied by</dt><dd class=denied>", page->to);
+    (void)fprintf(page->to, "<dt>%s</dt><dd class=denied>", page->edition->texts.denied_by);
     page_rules(page, row);
     (void)fputs("</dd>\n", page->to);
     json_decref(row);
@@ -147,20 +150,18 @@ enum tally_err page_decisions(struct page *page)
     enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
     uint32_t count = 0;
 
-    (void)fputs("<section>\n<h2>Decisions, and their grounds</h2>\n<ol class=decisions>\n",
-                page->to);
+    (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n<ol class=decisions>\n",
+                  page->edition->texts.decisions);
     for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++) {
         if (!decides(page->events[i].type) && !page->events[i].decides) continue;
         count++;
         err = put_decision(page, i, item);
     }
     if (count == 0)
-        (void)fputs("<li><p>None of these records changed what may run.</p></li>\n", page->to);
+        (void)fprintf(page->to, "<li><p>%s</p></li>\n", page->edition->texts.no_decisions);
     (void)fputs("</ol>\n", page->to);
     if (count > 0)
-        (void)fputs("<p class=hint>By which rules exactly: <code>tally policy explain "
-                    "--index=NUMBER</code>, with a copy of the log.</p>\n",
-                    page->to);
+        (void)fprintf(page->to, "<p class=hint>%s</p>\n", page->edition->texts.rules_hint);
     (void)fputs("</section>\n", page->to);
     free(item);
     return err;

@@ -1,4 +1,4 @@
-/* A picture: what versions are made of, and where they were live. */
+/* Draws the lineage diagram: the inputs of each version and the endpoints that served it. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "report/page.h"
 
 enum {
-    COLUMNS = 4, /* inputs, runs, versions, endpoints */
+    COLUMNS = PAGE_COLUMNS,
     ROWS_MAX = 16,
     EDGES_MAX = 512,
     NAME_MAX = 21, /* characters in a box */
@@ -233,8 +233,7 @@ static void put_node(struct page *page, const struct node *node)
 
 static void put_picture(struct picture *picture)
 {
-    static const char *const names[COLUMNS] = {"Made from", "Training", "Versions",
-                                               "Served at"};
+    const char *const *names = picture->page->edition->texts.columns;
     FILE *to = picture->page->to;
     uint32_t rows = 0;
 
@@ -285,7 +284,7 @@ enum tally_err page_lineage(struct page *page)
         if (err == TALLY_OK) add(picture, &item->event);
     }
     if (err == TALLY_OK && picture->nodes_count > 0) {
-        (void)fputs("<section>\n<h2>Where it comes from, and where it went</h2>\n", page->to);
+        (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n", page->edition->texts.lineage);
         put_picture(picture);
         (void)fputs("</section>\n", page->to);
     }

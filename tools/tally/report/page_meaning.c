@@ -1,5 +1,5 @@
-/* What a record means in the light of the records before it, from edition 2 on: an override,
- * a renewal, a withdrawn approval, a version that was added to others. */
+/* Interprets a record in the context of earlier records, from edition 2 on. It detects
+ * overrides, renewals, withdrawn approvals and deployments that were added to others. */
 #include <string.h>
 
 #include "crypto/hash.h"
@@ -20,10 +20,11 @@ enum meaning {
 };
 
 static const struct page_words sentences[ORDINARY] = {
-    [ADDED] = {EVENT_DEPLOYMENT_ACTIVATED, PAGE_USED, "made", "make",
-               "deployment {deployment} live at {subject}, beside what was live there"},
+    [ADDED] = {EVENT_DEPLOYMENT_ACTIVATED, PAGE_USED, "activated", "activate",
+               "deployment {deployment} at {subject}, in addition to the deployments already "
+               "live there"},
     [ALSO_OBSERVED] = {EVENT_DEPLOYMENT_OBSERVED, PAGE_USED, "observed", "observe",
-                       "one more artifact at {subject}, by its {method}"},
+                       "an additional artifact at {subject} (method: {method})"},
     [RENEWED] = {EVENT_STAGE_TRANSITIONED, PAGE_DECIDED, "renewed", "renew",
                  "the approval of {subject} in {environment}"},
     [APPROVAL_ENDED] = {EVENT_APPROVAL_WITHDRAWN, PAGE_DECIDED, "withdrew", "withdraw",

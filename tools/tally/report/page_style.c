@@ -1,4 +1,4 @@
-/* How the page looks: on screen, in the dark, and on paper. */
+/* The style sheet of the evidence page, for light and dark screens and for print. */
 #include "report/page.h"
 
 static const char style[] =

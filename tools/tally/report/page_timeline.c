@@ -1,5 +1,5 @@
-/* A picture: when what happened. Few records stand side by side, each with its number; of many
- * it shows how many there were in each part of the time. */
+/* Draws the timeline. Each record has its own numbered column if all of them fit; otherwise
+ * each column counts the records of one time interval. */
 #include <string.h>
 
 #include "report/page.h"
@@ -111,30 +111,27 @@ static void put_axis(FILE *to, const struct timeline *timeline)
 
 void page_timeline(struct page *page)
 {
-    static const char *const names[LANES] = {"Made", "Judged", "Decided", "In use", "Trouble"};
+    const struct page_texts *texts = &page->edition->texts;
     struct timeline timeline = {.count = 0};
     char first[OUT_TIME_SIZE], last[OUT_TIME_SIZE];
 
     survey(page, &timeline);
     if (timeline.count == 0) return;
     fill(page, &timeline);
-    (void)fprintf(
-        page->to,
-        "<section>\n<h2>When</h2>\n<p>From %s to %s UTC. %s Hollow: denied.</p>\n"
-        "<svg class=timeline role=group aria-label=\"Timeline\" viewBox=\"0 0 %d %d\">\n",
-        page_time(timeline.first_ms, first), page_time(timeline.last_ms, last),
-        timeline.single ? "Each column is one record, in order; the distance between "
-                          "them says nothing."
-                        : "Each column is the same span of time; larger dots are more "
-                          "records.",
-        WIDTH, TOP + LANES * LANE_HEIGHT + 44);
+    (void)fprintf(page->to,
+                  "<section>\n<h2>%s</h2>\n<p>From %s to %s UTC. %s %s</p>\n<svg "
+                  "class=timeline role=group aria-label=\"Timeline\" viewBox=\"0 0 %d %d\">\n",
+                  texts->timeline, page_time(timeline.first_ms, first),
+                  page_time(timeline.last_ms, last),
+                  timeline.single ? texts->single_columns : texts->span_columns, texts->hollow,
+                  WIDTH, TOP + LANES * LANE_HEIGHT + 44);
     for (uint32_t lane = 0; lane < LANES; lane++) {
         const uint32_t y = TOP + lane * LANE_HEIGHT;
 
         (void)fprintf(page->to,
                       "<path class=\"lane\" d=\"M%d %uH%d\"/><text class=\"small\" x=\"0\" "
                       "y=\"%u\">%s</text>\n",
-                      LEFT, y, WIDTH, y + 4, names[lane]);
+                      LEFT, y, WIDTH, y + 4, texts->lanes[lane]);
         for (uint32_t i = 0; i < timeline.columns; i++)
             put_cell(page->to, &timeline, &timeline.cells[lane][i], x_of(&timeline, i), y);
     }

@@ -1,4 +1,4 @@
-/* One sentence for each record. */
+/* Describes a record in one sentence, followed by its remaining fields. */
 #include <ctype.h>
 #include <jansson.h>
 #include <string.h>
@@ -10,124 +10,11 @@
 
 enum { VALUES_MAX = 32, NAME_SIZE = 64, TEXT_MAX = 512 };
 
-static const struct page_words table[] = {
-    {EVENT_BASE_MODEL_REGISTERED, PAGE_MADE, "registered", "register",
-     "the base model {subject}"},
-    {EVENT_DATASET_REGISTERED, PAGE_MADE, "registered", "register", "the data set {subject}"},
-    {EVENT_CODE_REGISTERED, PAGE_MADE, "registered", "register", "the code {subject}"},
-    {EVENT_MODEL_CREATED, PAGE_MADE, "created", "create",
-     "{subject}, with {risk_tier} risk, owned by {owner}"},
-    {EVENT_MODEL_UPDATED, PAGE_MADE, "changed", "change",
-     "{subject}[, now with {risk_tier} risk][, now owned by {owner}]"},
-    {EVENT_MODEL_ARCHIVED, PAGE_MADE, "archived", "archive", "{subject}"},
-    {EVENT_CHANGE_REQUESTED, PAGE_MADE, "asked", "ask", "for a change of {model}: {kind}"},
-    {EVENT_RUN_STARTED, PAGE_MADE, "started", "start", "the training {subject} ({method})"},
-    {EVENT_RUN_COMPLETED, PAGE_MADE, "completed", "complete", "the training {subject}"},
-    {EVENT_RUN_FAILED, PAGE_MADE, "ended", "end",
-     "the training {subject} without a result: {cause}"},
-    {EVENT_VERSION_REGISTERED, PAGE_MADE, "registered", "register",
-     "{subject}, built on {base_model}[, made by run {run}]"},
-    {EVENT_EVALUATION_RECORDED, PAGE_JUDGED, "tested", "test",
-     "{subject}: {category}, suite {suite}, {result}"},
-    {EVENT_EVALUATION_RETRACTED, PAGE_JUDGED, "took back", "take back",
-     "a test result of {subject}: {cause}"},
-    {EVENT_RISK_ASSESSED, PAGE_JUDGED, "assessed", "assess", "the risk of {subject}: {tier}"},
-    {EVENT_ATTESTATION_ATTACHED, PAGE_JUDGED, "attached", "attach",
-     "a document to {subject}: {kind}, {verdict}"},
-    {EVENT_ATTESTATION_RETRACTED, PAGE_JUDGED, "took back", "take back",
-     "a document about {subject}: {cause}"},
-    {EVENT_APPROVAL_REQUESTED, PAGE_DECIDED, "asked", "ask",
-     "for approval of {subject} in {environment}"},
-    {EVENT_APPROVAL_GRANTED, PAGE_DECIDED, "approved", "approve",
-     "{subject} for {environment}"},
-    {EVENT_APPROVAL_REJECTED, PAGE_DECIDED, "rejected", "reject",
-     "a request to approve {subject}: {cause}"},
-    {EVENT_APPROVAL_WITHDRAWN, PAGE_DECIDED, "took back", "take back",
-     "a request or an approval of {subject}"},
-    {EVENT_STAGE_TRANSITIONED, PAGE_DECIDED, "moved", "move",
-     "{subject} from {from_stage} to {to_stage} in {environment}"},
-    {EVENT_ALIAS_SET, PAGE_DECIDED, "pointed", "point",
-     "the name {alias} of {subject} to {version}"},
-    {EVENT_ALIAS_REMOVED, PAGE_DECIDED, "removed", "remove", "the name {alias} of {subject}"},
-    {EVENT_VERSION_DEPRECATED, PAGE_DECIDED, "deprecated", "deprecate", "{subject}: {cause}"},
-    {EVENT_VERSION_RETIRED, PAGE_DECIDED, "retired", "retire", "{subject}: {cause}"},
-    {EVENT_DEPLOYMENT_STARTED, PAGE_USED, "began to bring", "bring",
-     "{version} to {subject}, as deployment {deployment}"},
-    {EVENT_DEPLOYMENT_ACTIVATED, PAGE_USED, "made", "make",
-     "deployment {deployment} live at {subject}"},
-    {EVENT_DEPLOYMENT_FAILED, PAGE_USED, "ended", "end",
-     "deployment {deployment} at {subject} without a result: {cause}"},
-    {EVENT_DEPLOYMENT_ROLLED_BACK, PAGE_USED, "rolled back", "roll back",
-     "{subject} to earlier bytes: {cause}"},
-    {EVENT_DEPLOYMENT_RETIRED, PAGE_USED, "took down", "take down",
-     "deployment {deployment} at {subject}"},
-    {EVENT_DEPLOYMENT_OBSERVED, PAGE_USED, "looked", "look",
-     "at what {subject} serves, by its {method}"},
-    {EVENT_MONITORING_REPORTED, PAGE_USED, "reported", "report",
-     "on {kind} at {subject}: {outcome}"},
-    {EVENT_OPLOG_ANCHORED, PAGE_USED, "pinned", "pin",
-     "a part of the log {kind} of {subject} to its bytes"},
-    {EVENT_INCIDENT_OPENED, PAGE_TROUBLE, "opened", "open",
-     "{subject}: {kind}, {severity}[, about {about}]"},
-    {EVENT_INCIDENT_UPDATED, PAGE_TROUBLE, "updated", "update", "{subject}: {status}"},
-    {EVENT_INCIDENT_CLOSED, PAGE_TROUBLE, "closed", "close", "{subject}: {resolution}"},
-    {EVENT_BREAKGLASS_OPENED, PAGE_TROUBLE, "opened", "open",
-     "an emergency in {environment}, citing {subject}"},
-    {EVENT_BREAKGLASS_CLOSED, PAGE_TROUBLE, "closed", "close", "the emergency of {subject}"},
-    {EVENT_BREAKGLASS_REVIEWED, PAGE_TROUBLE, "reviewed", "review",
-     "the emergency of {subject}: {finding}"},
-    {EVENT_VERSION_QUARANTINED, PAGE_TROUBLE, "put", "put",
-     "{subject} into quarantine: {cause}"},
-    {EVENT_VERSION_RELEASED, PAGE_TROUBLE, "released", "release", "{subject} from quarantine"},
-    {EVENT_VERSION_REVOKED, PAGE_TROUBLE, "revoked", "revoke", "{subject}: {cause}"},
-    {EVENT_BASE_MODEL_STATUS, PAGE_TROUBLE, "marked", "mark", "{subject}: {status}"},
-    {EVENT_DATASET_QUARANTINED, PAGE_TROUBLE, "put", "put",
-     "{subject} into quarantine: {cause}"},
-    {EVENT_DATASET_RELEASED, PAGE_TROUBLE, "released", "release", "{subject} from quarantine"},
-    {EVENT_DATASET_CONSENT_WITHDRAWN, PAGE_TROUBLE, "recorded", "record",
-     "that people withdrew their consent to {scope} of {subject}"},
-    {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "corrected", "correct",
-     "an earlier record about {subject}: {field}"},
-    {EVENT_ERASURE_REQUESTED, PAGE_TROUBLE, "asked", "ask",
-     "for an erasure of what {subject} committed to: {ground}"},
-    {EVENT_ERASURE_EXECUTED, PAGE_TROUBLE, "reported", "report",
-     "an erasure of what {subject} committed to: {method}"},
-    {EVENT_HOLD_PLACED, PAGE_TROUBLE, "placed", "place", "{subject} on {scope}: {authority}"},
-    {EVENT_HOLD_RELEASED, PAGE_TROUBLE, "released", "release", "{subject}"},
-    {EVENT_ANNOTATION_ADDED, PAGE_JUDGED, "added", "add", "a note to {subject}: {kind}"},
-    {EVENT_ENVIRONMENT_REGISTERED, PAGE_PEOPLE, "registered", "register",
-     "{subject}, for {kind}"},
-    {EVENT_ENDPOINT_REGISTERED, PAGE_PEOPLE, "registered", "register",
-     "{subject} in {environment}"},
-    {EVENT_LEDGER_GENESIS, PAGE_PEOPLE, "began", "begin", "the ledger {name}"},
-    {EVENT_LEDGER_MEMBER_CHANGED, PAGE_PEOPLE, "changed", "change",
-     "the ledger's members: {action}"},
-    {EVENT_LEDGER_UPGRADED, PAGE_PEOPLE, "raised", "raise",
-     "the ledger to feature level {feature_level}"},
-    {EVENT_ROOT_ROTATED, PAGE_PEOPLE, "replaced", "replace", "the root keys"},
-    {EVENT_POLICY_PUBLISHED, PAGE_PEOPLE, "published", "publish",
-     "version {version} of the policy"},
-    {EVENT_AUDIT_EXPORTED, PAGE_PEOPLE, "took", "take",
-     "a copy of records {from_size} to before {to_size}[, for {recipient}]: "
-     "{purpose}"},
-    {EVENT_RETENTION_SET, PAGE_PEOPLE, "set", "set", "how long {subject} is kept: {retention}"},
-    {EVENT_ORGANISATION_REGISTERED, PAGE_PEOPLE, "registered", "register", "{subject}"},
-    {EVENT_PRINCIPAL_REGISTERED, PAGE_PEOPLE, "registered", "register", "{subject}, a {kind}"},
-    {EVENT_PRINCIPAL_UPDATED, PAGE_PEOPLE, "placed", "place",
-     "{subject}[ in {unit}][ at {site}]"},
-    {EVENT_PRINCIPAL_SUSPENDED, PAGE_PEOPLE, "suspended", "suspend", "{subject}: {cause}"},
-    {EVENT_PRINCIPAL_REINSTATED, PAGE_PEOPLE, "reinstated", "reinstate", "{subject}"},
-    {EVENT_KEY_ENROLLED, PAGE_PEOPLE, "enrolled", "enrol", "a key of {subject}"},
-    {EVENT_KEY_ROTATED, PAGE_PEOPLE, "replaced", "replace", "a key of {subject}"},
-    {EVENT_KEY_REVOKED, PAGE_PEOPLE, "revoked", "revoke", "a key of {subject}"},
-    {EVENT_ROLE_GRANTED, PAGE_PEOPLE, "gave", "give",
-     "{subject} the role {role}[ for {scope}]"},
-    {EVENT_ROLE_REVOKED, PAGE_PEOPLE, "took", "take", "the role {role} from {subject}"},
-};
-
-static const struct page_words *words_of(enum event_type type)
+static const struct page_words *words_of(const struct page *page, enum event_type type)
 {
-    for (size_t i = 0; i < CLI_COUNT(table); i++)
+    const struct page_words *table = page->edition->sentences;
+
+    for (size_t i = 0; i < page->edition->sentences_count; i++)
         if (table[i].type == type) return &table[i];
     return NULL;
 }
@@ -144,12 +31,12 @@ static const struct page_words *words_for(const struct page *page, const struct 
 {
     const struct page_event *known = learnt(page, event);
 
-    return known != NULL && known->words != NULL ? known->words : words_of(event->type);
+    return known != NULL && known->words != NULL ? known->words : words_of(page, event->type);
 }
 
-enum page_group page_group_of(const struct event *event)
+enum page_group page_group_of(const struct page *page, const struct event *event)
 {
-    const struct page_words *words = words_of(event->type);
+    const struct page_words *words = words_of(page, event->type);
 
     if (words != NULL) return words->group;
     return event->type == 0 ? PAGE_TROUBLE : PAGE_PEOPLE;
@@ -263,7 +150,7 @@ void page_sentence(struct page *page, const struct replay_item *item)
 
     read_values(page, event, &values);
     page_actor(page->to, event->actor);
-    (void)fputs(allowed ? " " : " wanted to ", page->to);
+    (void)fputs(allowed ? " " : page->edition->texts.attempted, page->to);
     if (words != NULL) {
         (void)fprintf(page->to, "%s ", allowed ? words->did : words->wanted);
         put_what(page->to, &values, words->what);
@@ -277,7 +164,7 @@ void page_sentence(struct page *page, const struct replay_item *item)
 
 /* ---- the rest ---- */
 
-/* Was the field told by the sentence? */
+/* Return whether the sentence already contains the field. */
 static bool is_told(const struct page_words *words, const char *name)
 {
     char field[NAME_SIZE];
@@ -286,7 +173,8 @@ static bool is_told(const struct page_words *words, const char *name)
     return words != NULL && strstr(words->what, field) != NULL;
 }
 
-/* A hash that stands for something on this page leads there. `about`: whose own it may be. */
+/* Write a hash, or the record or subject on this page that it identifies. The manifest root
+ * of the subject `about` is written in full. */
 static void put_hash(struct page *page, const char *hex, const char *about)
 {
     const json_t *place = json_object_get(page->hashes, hex);
@@ -297,10 +185,10 @@ static void put_hash(struct page *page, const char *hex, const char *about)
         (void)fputs("record ", page->to);
         page_number(page, page->events[json_integer_value(place)].index);
     } else if (policy != NULL) {
-        (void)fputs("that of record ", page->to);
+        (void)fputs(page->edition->texts.same_policy, page->to);
         page_number(page, (uint64_t)json_integer_value(policy));
     } else if (owner != NULL && strcmp(owner, about) != 0) {
-        (void)fputs("that of ", page->to);
+        (void)fputs(page->edition->texts.same_artifact, page->to);
         html_word(page->to, owner);
     } else {
         (void)fprintf(page->to, "<code>%s</code>", hex);
@@ -431,10 +319,9 @@ static void put_artifacts(struct page *page, const struct event *event)
 /* "alice (admin, author), bob": the members' keys and the like are in the receipt. */
 static void put_founders(struct page *page, const struct event_genesis *genesis)
 {
-    (void)fprintf(page->to,
-                  "<p class=details>%u root key%s, of which %u sign together; people ",
+    (void)fprintf(page->to, "<p class=details>%u root key%s, of which %u %s ",
                   genesis->root_keys_count, genesis->root_keys_count == 1 ? "" : "s",
-                  genesis->root_threshold);
+                  genesis->root_threshold, page->edition->texts.founders);
     for (uint32_t i = 0; i < genesis->principals_count; i++) {
         const struct event_principal *principal = &genesis->principals[i];
 
