@@ -128,7 +128,7 @@ def read_pages(reader: Reader) -> None:
     browser.wait("[...document.getElementById('me').options].some((option) => option.value === 'approver')")
     browser.ask("const me = document.getElementById('me'); me.value = 'approver'; me.dispatchEvent(new Event('change'))")
     browser.wait("document.querySelector('h1').textContent.includes('for approver')")
-    reader.open("live", "Everything that is serving may run", "north", "scorer 1")
+    reader.open("live", "All served models may run", "north", "scorer 1")
     browser.wait("document.querySelectorAll('main .mark.proven').length === 2")
     reader.open("", "scorer 2", "tally approve --key=approver --version=scorer/2 --environment=production", "accuracy 0.93", "0 of 1 found")
     reader.open("", "<i>x</i> 1", "ROUGE_L 0.0016243636028391095")
@@ -163,7 +163,7 @@ def without_record(answer: bytes) -> bytes:
 def bad_answers(reader: Reader) -> None:
     """A byte of a receipt is another one, or all of it; a node says something else than the record, or leaves one out: the page says so."""
     browser, reader.pictures = reader.browser, None
-    reader.open("record/1", "Proven.")
+    reader.open("record/1", "Verified.")
     with browser.spoilt("/api/receipt", other_byte):
         browser.call("Page.reload")
         browser.wait("document.querySelector('main .verdict.bad')")
@@ -171,7 +171,7 @@ def bad_answers(reader: Reader) -> None:
         browser.wait("document.querySelector('main .mark.bad')")
     with urllib.request.urlopen("http://%s/api/receipt?index=0" % reader.address) as answer:
         other = answer.read()
-    reader.open("record/1", "Proven.")
+    reader.open("record/1", "Verified.")
     with browser.spoilt("/api/receipt", lambda _: other):
         browser.call("Page.reload")
         browser.wait("document.body?.innerText.includes('the receipt of another record')")
@@ -180,10 +180,10 @@ def bad_answers(reader: Reader) -> None:
         reader.open("", "accuracy 0.99")
         browser.wait("document.querySelectorAll('main .mark.bad').length === 1")
     version = "subject/model%2Fscorer%2Fversion%2F1"
-    reader.open(version, "complete", "none is left out here")
+    reader.open(version, "complete", "all of them are listed here")
     with browser.spoilt("/api/log", without_record):
         browser.call("Page.reload")
-        browser.wait("document.body?.innerText.includes('Not complete.')")
+        browser.wait("document.body?.innerText.includes('This history is incomplete.')")
 
 
 def later_visit(browser: Browser, cluster: Cluster) -> None:
@@ -191,7 +191,7 @@ def later_visit(browser: Browser, cluster: Cluster) -> None:
     check(cluster.append("author", model("later")).status == 0, "append")
     cluster.wait()
     browser.call("Page.reload")
-    browser.wait("document.body?.innerText.includes('Nothing was changed or removed')")
+    browser.wait("document.body?.innerText.includes('No record has been changed or removed')")
     browser.ask("const seen = JSON.parse(localStorage['tally.seen']); seen.root = [...seen.root].reverse().join(''); "
                 "localStorage['tally.seen'] = JSON.stringify(seen)")
     browser.call("Page.reload")
@@ -210,11 +210,11 @@ def everything_serving(reader: Reader, cluster: Cluster) -> None:
     tally("deployer", "monitor", "--endpoint=north", "--kind=drift", "--outcome=breach", "--from=-1d", "--report=base")
     cluster.wait()
     reader.browser.call("Page.reload")
-    reader.open("live", "1 of 3 must not run", "alias champion", "never registered", "monitoring breach:")
+    reader.open("live", "1 of 3 served models must not run", "alias champion", "never registered", "monitoring breach:")
     reader.browser.wait("document.querySelectorAll('main .mark.proven').length === 5")
-    reader.open("", "asked for a renewal", "monitoring breach:", "rejected:", "for low risk")
+    reader.open("", "requested a renewal", "monitoring breach:", "rejected:", "for low risk")
     reader.open("model/scorer", "live at north, alias champion", "monitoring breach:")
-    reader.open("subject/endpoint%2Fnorth", "beside the others")
+    reader.open("subject/endpoint%2Fnorth", "in addition to existing deployments")
 
 
 def keep_verifier(browser: Browser, cluster: Cluster) -> None:
@@ -235,7 +235,7 @@ def keep_verifier(browser: Browser, cluster: Cluster) -> None:
             browser.call("DOM.setFileInputFiles", files=files, objectId=node)
         browser.wait("document.querySelector('.verdict.%s')" % verdict)
         if verdict == "good":
-            browser.wait("document.body?.innerText.includes('These are the recorded bytes')")
+            browser.wait("document.body?.innerText.includes('The folder matches the record')")
         asked = [url for url in browser.requests if not url.startswith(("file:", "blob:", "data:"))]
         check(not asked, "the saved page asks for %s" % asked)
         check(not browser.complaints, "the saved page complains: %s" % browser.complaints)

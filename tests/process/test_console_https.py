@@ -142,10 +142,10 @@ def links(site: Site, cluster: Cluster) -> None:
         check(answer.status == 403 and text in answer.text and "Ask admin for a link" in answer.text,
               "%s: %d %s" % (path, answer.status, answer.text))
 
-    refused("/", "is read by a link")
-    refused("/api/status", "is read by a link")
+    refused("/", "need an access link")
+    refused("/api/status", "need an access link")
     check(site.ask("/", Sec_Fetch_Site="cross-site").status == 200, "who comes from elsewhere cannot show the cookie")
-    refused("/api/status", "is read by a link", Sec_Fetch_Site="same-origin")
+    refused("/api/status", "need an access link", Sec_Fetch_Site="same-origin")
     right = link(site, cluster)
     answer = site.ask(right)
     check(answer.status == 303 and answer.headers["Location"] == "/", "the link stays in the address")
@@ -154,14 +154,14 @@ def links(site: Site, cluster: Cluster) -> None:
     for path in "/", "/api/status":
         check(site.ask(path, Cookie="a=b; " + cookie + "; c=d").status == 200, path)
     changed = right.replace("carol", "carla")
-    refused(changed, "is not valid here")
-    refused("/api/status", "is not valid here", Cookie=cookie.replace("carol", "carla"))
-    refused(right[:-1], "copy it to its last character")
-    refused(link(site, cluster, who="author"), "is not valid here")
-    refused(link(site, cluster, host="other.example"), "is not valid here")
+    refused(changed, "is not valid for this console")
+    refused("/api/status", "is not valid for this console", Cookie=cookie.replace("carol", "carla"))
+    refused(right[:-1], "check that you copied all of it")
+    refused(link(site, cluster, who="author"), "is not valid for this console")
+    refused(link(site, cluster, host="other.example"), "is not valid for this console")
     short = link(site, cluster, until="2s")
     until(lambda: site.ask(short).status == 403, "the link ends")
-    refused(short, "It was for carol, until 2")
+    refused(short, "It was issued to carol and was valid until 2")
 
 
 def page(site: Site, cluster: Cluster) -> None:
@@ -173,7 +173,7 @@ def page(site: Site, cluster: Cluster) -> None:
         browser.wait("document.getElementById('use-local')")
         check(browser.ask("location.href") == site.url, "the link stays in the address")
         browser.ask("document.getElementById('use-local').click()")
-        browser.wait("document.body?.innerText.includes('Checked by the trust file')")
+        browser.wait("document.body?.innerText.includes('Using the trust file')")
         check(not browser.complaints, "the browser complains: %s" % browser.complaints)
 
 

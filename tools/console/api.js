@@ -4,7 +4,8 @@
 async function ask(what, parameters = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== '');
   const response = await fetch(`/api/${what}?${new URLSearchParams(given)}`).catch(() => null);
-  if (response === null) throw new Error("the console does not answer: 'tally console' has to run");
+  if (response === null)
+    throw new Error("the console is not responding; ask its operator to check that 'tally console' is running");
   const text = await response.text();
   if (!response.ok)
     throw Object.assign(new Error(text.trim().replace(/^tally [a-z ]+: /, '')), { status: response.status });

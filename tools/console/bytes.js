@@ -70,7 +70,7 @@ export function number(value, size) {
 // lines at the end. `close`: its last line ends with a newline, whether or not that was lost.
 export function tidy(bytes, close) {
   const text = decode(bytes);
-  if (text === null) refuse('MALFORMED', 'the file is not a text in UTF-8');
+  if (text === null) refuse('MALFORMED', 'the file is not valid UTF-8 text');
   const lines = text.replace(/^\ufeff/, '').split('\n');
   const trimmed = lines.map((line) => line.replace(/[ \t\r]+$/, ''));
   let end = trimmed.length;

@@ -49,14 +49,14 @@ async function take(text) {
     await useTrust(text);
     await start();
   } catch (error) {
-    at('told').textContent = `This is no trust file: ${error.message}`;
+    at('told').textContent = `Cannot use this trust file: ${error.message}`;
   }
 }
 
 const choose = () =>
   h.label(
     { class: 'button' },
-    'choose a file ',
+    'Choose a trust file ',
     h.input({ type: 'file', id: 'trust', onchange: async (event) => take(await event.target.files[0].text()) }),
   );
 
@@ -66,11 +66,11 @@ async function showTrust() {
     at('trust-box').replaceChildren(
       h.p(
         h.span({ id: 'marks' }),
-        ' Checked by the trust file of ',
+        ' Using the trust file of ',
         h.code(trust.origin.slice(0, -24)),
         ' ',
-        hasExpired() && h.b({ class: 'no' }, 'which has expired '),
-        h.button({ type: 'button', class: 'link', onclick: () => take(null) }, 'forget it'),
+        hasExpired() && h.b({ class: 'no' }, '(expired) '),
+        h.button({ type: 'button', class: 'link', onclick: () => take(null) }, 'Stop using it'),
         ' ',
         h.span({ id: 'grown' }),
       ),
@@ -81,17 +81,14 @@ async function showTrust() {
   at('trust-box').replaceChildren(
     h.div(
       { class: 'verdict warn' },
-      h.h2('Nothing here is checked yet.'),
+      h.h2('The information on this page is not verified yet.'),
       h.p(
-        'Your browser can check it, and need not believe any node. For that it needs the trust file of your ledger, ',
-        'once. Take it from somebody whom you believe.',
+        'Your browser can verify the records without trusting any server of the ledger. It needs the trust file, which ',
+        'lists the public keys of the ledger. Get that file from a source that you trust; your browser will remember it.',
       ),
       h.p(
         local && [
-          h.button(
-            { type: 'button', id: 'use-local', onclick: () => take(LOCAL) },
-            'go by the one that this console has',
-          ),
+          h.button({ type: 'button', id: 'use-local', onclick: () => take(LOCAL) }, "Use this console's trust file"),
           ' ',
         ],
         choose(),
@@ -108,10 +105,10 @@ watchMarks(({ proven, bad }) => {
   if (bad > 0) place.setAttribute('role', 'alert');
   place.textContent =
     bad > 0
-      ? `${bad} of ${proven + bad} records do not hold.`
+      ? `${bad} of ${proven + bad} records failed verification.`
       : proven === 0
         ? ''
-        : `${proven} ${proven === 1 ? 'record' : 'records'} proven.`;
+        : `${proven} ${proven === 1 ? 'record' : 'records'} verified.`;
 });
 
 // ---- pages ----
@@ -121,7 +118,7 @@ async function showNumbers() {
   const bad = live.filter((row) => !row.may_run).length;
   at('ledger').textContent = ledger;
   at('open').textContent = open || '';
-  at('bad').textContent = bad ? `${bad} must not be` : '';
+  at('bad').textContent = bad ? `${bad} must not run` : '';
 }
 
 // Says when there is more than the page shows, and leaves the rest to the reader.
@@ -132,7 +129,7 @@ async function watch() {
   if (size > 0 && records > size) {
     const news = h.button(
       { type: 'button', onclick: () => show().then(showNumbers) },
-      `${records - size} new records: show them`,
+      `Show new records (${records - size})`,
     );
     at('news').replaceChildren(news);
   }
@@ -160,9 +157,9 @@ async function show() {
     content = await (pages[name] ?? pages[''])(...rest.filter(Boolean));
   } catch (error) {
     content = [
-      h.h1('There is no answer'),
+      h.h1('This page could not be loaded'),
       h.p(error.message),
-      h.button({ type: 'button', onclick: show }, 'ask again'),
+      h.button({ type: 'button', onclick: show }, 'Try again'),
     ];
   }
   if (number !== shown) return; // the reader went on
@@ -180,10 +177,11 @@ async function show() {
 async function showGrown() {
   try {
     const since = await checkGrown();
-    if (since) at('grown').replaceChildren('Nothing was changed or removed since your first visit, ', ago(since), '.');
+    if (since)
+      at('grown').replaceChildren('No record has been changed or removed since your first visit, ', ago(since), '.');
   } catch (error) {
     if (!(error instanceof Refused) || error.kind === 'STALE') return;
-    const text = `${error.message}. Keep this browser as it is, and tell an auditor.`;
+    const text = `Verification failed: ${error.message}. Inform an auditor, and do not clear this browser's data, which is evidence.`;
     at('trust-box').append(
       h.div({ class: 'verdict bad', role: 'alert' }, h.h2('The history of this ledger was changed.'), h.p(text)),
     );

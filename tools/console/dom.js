@@ -32,7 +32,7 @@ export const tableOf = (headings, rows, properties = {}) =>
 export function longTable(headings, items, line, size) {
   const table = tableOf(headings, items.slice(0, size).map(line));
   const { rows } = table.tBodies[0];
-  const more = h.button({ type: 'button', hidden: items.length <= size, onclick: go }, 'show more');
+  const more = h.button({ type: 'button', hidden: items.length <= size, onclick: go }, 'Show more');
   function go() {
     table.tBodies[0].append(...items.slice(rows.length, rows.length + size).map(line));
     more.hidden = rows.length === items.length;
@@ -59,11 +59,11 @@ export function save(name, text) {
 
 // A button that copies a text, and says so.
 export function copyButton(text) {
-  const button = h.button({ type: 'button', class: 'copy', onclick: copy }, 'copy');
+  const button = h.button({ type: 'button', class: 'copy', onclick: copy }, 'Copy');
   async function copy() {
     await navigator.clipboard.writeText(text);
-    button.textContent = 'copied';
-    setTimeout(() => (button.textContent = 'copy'), 2000);
+    button.textContent = 'Copied';
+    setTimeout(() => (button.textContent = 'Copy'), 2000);
   }
   return button;
 }

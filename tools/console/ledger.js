@@ -12,10 +12,10 @@ const node = (one, leader) =>
     h.th({ scope: 'row' }, one.name ?? one.url),
     h.td(
       !one.reachable
-        ? h.span({ class: 'no' }, 'no answer')
+        ? h.span({ class: 'no' }, 'unreachable')
         : one.trouble
           ? h.span({ class: 'no' }, one.trouble)
-          : h.span({ class: 'yes' }, one.name === leader ? 'leads' : 'follows'),
+          : h.span({ class: 'yes' }, one.name === leader ? 'leader' : 'follower'),
     ),
     h.td(one.records ?? ''),
     h.td(one.published ?? ''),
@@ -24,14 +24,14 @@ const node = (one, leader) =>
 
 // The newest checkpoint, by the receipt of its last record.
 async function checkpoint(size) {
-  if (!trustNow() || size === 0) return h.p({ class: 'quiet' }, 'Without a trust file nothing is checked.');
+  if (!trustNow() || size === 0) return h.p({ class: 'quiet' }, 'Choose a trust file to see the verified checkpoint.');
   try {
     const found = (await receiptOf({ index: size - 1 })).checkpoint;
     return h.dl(
       { class: 'fields' },
       h.dt('records'),
       h.dd(String(found.size), ' ', mark({ index: size - 1 })),
-      h.dt('root'),
+      h.dt('root hash'),
       h.dd(show(found.root)),
       h.dt('cosigned by'),
       h.dd(
@@ -48,16 +48,16 @@ async function checkpoint(size) {
 
 const KINDS = {
   all: { title: 'All records', keep: (row) => Boolean(row.event) },
-  denied: { title: 'Denied attempts', keep: (row) => row.allowed === false, empty: 'Nothing was denied.' },
-  emergencies: { title: 'Emergencies', filter: { subject: 'incident' }, empty: 'There was none.' },
+  denied: { title: 'Denied attempts', keep: (row) => row.allowed === false, empty: 'No attempt has been denied.' },
+  emergencies: { title: 'Emergencies', filter: { subject: 'incident' }, empty: 'No emergency has been recorded.' },
 };
 
 async function nodes() {
   const { origin, leader, nodes: all } = await askJson('nodes');
   const rows = all.map((one) => node(one, leader));
   return [
-    tableOf(['node', 'is', 'records', 'signed', 'disk read whole'], rows, { class: 'small' }),
-    h.p({ class: 'quiet' }, 'They sign as ', h.code({ class: 'whole' }, origin)),
+    tableOf(['Node', 'Status', 'Records', 'Signed records', 'Last full disk check'], rows, { class: 'small' }),
+    h.p({ class: 'quiet' }, "The ledger's name in signed checkpoints is ", h.code({ class: 'whole' }, origin)),
   ];
 }
 
@@ -70,7 +70,7 @@ export async function ledgerPage(kind = 'denied') {
     h.h1(ledger),
     h.h2('Nodes'),
     later(nodes()),
-    h.h2('What the members signed last'),
+    h.h2('Latest signed checkpoint'),
     later(checkpoint(records)),
     h.nav({ class: 'tabs', 'aria-label': 'records' }, Object.entries(KINDS).map(tab)),
     recordList(backwards(chosen.filter), chosen),
@@ -98,11 +98,13 @@ function decision(index) {
         h.div(h.b(word(name)), text && `: ${text}`, h.ul({ class: 'plain' }, [...missing, ...clauses].map(clause))),
       );
   async function ask() {
-    place.replaceChildren(h.p({ class: 'quiet' }, 'The log is read again up to this record \u2026'));
+    place.replaceChildren(h.p({ class: 'quiet' }, 'Replaying the log up to this record \u2026'));
     try {
       const { failed, held, policy } = await askJson('explain', { index });
       place.replaceChildren(
-        h.p(policy ? `By version ${policy.version} of the policy ${policy.name}.` : 'No policy was in force.'),
+        h.p(
+          policy ? `Decided under version ${policy.version} of the policy ${policy.name}.` : 'No policy was in force.',
+        ),
         h.ul({ class: 'checks' }, failed.map(rule('\u2715', 'against')), held.map(rule('\u2713', 'done'))),
       );
     } catch (error) {
@@ -110,8 +112,8 @@ function decision(index) {
     }
   }
   return [
-    h.h3('Why it was decided so'),
-    h.p(h.button({ type: 'button', id: 'why', onclick: ask }, 'show the rules that looked at it')),
+    h.h3('Reasons for the decision'),
+    h.p(h.button({ type: 'button', id: 'why', onclick: ask }, 'Show the rules that were applied')),
     place,
   ];
 }
@@ -121,9 +123,9 @@ export async function recordPage(key) {
   const row = rowOf(await askJson('record', key));
   const title = h.h1(`Record ${row.index}`);
   const others = h.p(
-    row.index > 0 && h.a({ href: `#/record/${row.index - 1}` }, 'the one before'),
+    row.index > 0 && h.a({ href: `#/record/${row.index - 1}` }, 'Previous record'),
     ' \u00b7 ',
-    h.a({ href: `#/record/${row.index + 1}` }, 'the next one'),
+    h.a({ href: `#/record/${row.index + 1}` }, 'Next record'),
   );
   if (!trustNow())
     return [
@@ -131,8 +133,8 @@ export async function recordPage(key) {
       others,
       h.div(
         { class: 'verdict warn' },
-        h.h2('Not checked.'),
-        h.p('This is what a node says. Give this page a trust file, and it checks.'),
+        h.h2('Not verified.'),
+        h.p('This is an unverified response from a node. Choose a trust file to verify it.'),
       ),
       h.p(moment(row.time)),
       row.event && show(row.event),
@@ -145,25 +147,25 @@ export async function recordPage(key) {
       others,
       h.div(
         { class: `verdict ${kind}` },
-        h.h2(kind === 'good' ? 'Proven.' : 'Proven, and denied.'),
-        h.p('Your browser checked the receipt. All below is read from the bytes that were signed.'),
+        h.h2(kind === 'good' ? 'Verified.' : 'Verified: this attempt was denied.'),
+        h.p('Your browser verified the receipt. The details below come from the signed record.'),
       ),
       showProof(result),
       result.event && decision(row.index),
       h.p(
         h.button(
           { type: 'button', onclick: () => save(`record-${row.index}.tlog-proof`, result.text) },
-          'save the receipt',
+          'Save the receipt',
         ),
         ' ',
         h.span(
           { class: 'quiet' },
-          'It proves the same without this ledger, for ever: ',
-          h.a({ href: 'verify.html' }, 'check a receipt'),
+          'A saved receipt can be verified at any time, without access to the ledger: ',
+          h.a({ href: 'verify.html' }, 'Verify a receipt'),
         ),
       ),
     ];
   } catch (error) {
-    return [title, others, h.div({ class: 'verdict bad' }, h.h2('Not proven.'), h.p(error.message))];
+    return [title, others, h.div({ class: 'verdict bad' }, h.h2('Verification failed.'), h.p(error.message))];
   }
 }

@@ -70,7 +70,7 @@ function picture(made, serving) {
 }
 
 export function lineage(model, versions, serving) {
-  const place = h.section(h.h2('Made of'), h.p({ class: 'quiet' }, 'Looking \u2026'));
+  const place = h.section(h.h2('Lineage'), h.p({ class: 'quiet' }, 'Loading \u2026'));
   every({ subject: model, type: 'run.started' })
     .then((runs) => Promise.all(versions.map(async (row) => ({ row, inputs: await inputsOf(row, runs) }))))
     .then((made) =>

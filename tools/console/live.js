@@ -83,19 +83,19 @@ const line = (row) =>
 
 function environment(name, rows) {
   const bad = rows.filter((row) => !row.may_run).length;
-  const count = `${rows.length} serving${bad > 0 ? `, ${bad} of them must not run` : ''}`;
+  const count = `${rows.length} served${bad > 0 ? `, of which ${bad} must not run` : ''}`;
   return h.section(
     h.h2(name, ' ', h.span({ class: 'quiet' }, count)),
-    longTable(['answer', 'where', 'how', 'version', 'why', 'checked'], rows, line, PAGE),
+    longTable(['Status', 'Location', 'Type', 'Version', 'Details', 'Verification'], rows, line, PAGE),
   );
 }
 
 function headline(serving) {
   const bad = serving.filter((row) => !row.may_run).length;
   const warned = serving.filter((row) => row.warnings.length > 0).length;
-  if (serving.length === 0) return 'Nothing is serving';
-  if (bad > 0) return `${bad} of ${serving.length} must not run`;
-  return `Everything that is serving may run${warned > 0 ? `, ${warned} with warnings` : ''}`;
+  if (serving.length === 0) return 'No model is being served';
+  if (bad > 0) return `${bad} of ${serving.length} served models must not run`;
+  return `All served models may run${warned > 0 ? `, ${warned} with warnings` : ''}`;
 }
 
 const due = (duty) =>
@@ -103,13 +103,13 @@ const due = (duty) =>
     { class: duty.late ? 'no' : null },
     word(duty.event),
     ` of ${duty.subject}: `,
-    duty.late ? 'late since ' : 'due ',
+    duty.late ? 'overdue, was due ' : 'due ',
     ago(duty.due),
   );
 
 function newer(policy) {
   return h.details(
-    h.summary(`A newer edition of ${policy.policy} is there`),
+    h.summary(`A newer edition of ${policy.policy} is available`),
     h.ul(policy.rules.map((rule) => h.li(h.b(rule.rule), ` is ${rule.change}`))),
   );
 }
@@ -121,8 +121,14 @@ export async function livePage() {
     h.h1(headline(serving)),
     serving.some((row) => !row.may_run) &&
       h.p(
-        ['A deployer ends it with ', h.code('tally deploy rollback'), ' or ', h.code('tally deploy retire'), '. '],
-        ['An alias is changed with ', h.code('tally alias set'), '.'],
+        [
+          'A deployer can stop a deployment with ',
+          h.code('tally deploy rollback'),
+          ' or ',
+          h.code('tally deploy retire'),
+          '. ',
+        ],
+        ['To change an alias, use ', h.code('tally alias set'), '.'],
       ),
     names.map((name) =>
       environment(
@@ -130,8 +136,12 @@ export async function livePage() {
         serving.filter((row) => row.environment === name),
       ),
     ),
-    duties.length > 0 && [h.h2('Due'), h.ul(duties.map(due))],
+    duties.length > 0 && [h.h2('Deadlines'), h.ul(duties.map(due))],
     policy && newer(policy),
-    h.p({ class: 'quiet' }, 'This is what the leader of the ledger says of now. The receipts prove how it came to be.'),
+    h.p(
+      { class: 'quiet' },
+      "The current status is an unverified response from the ledger's leader node. The receipts prove the records " +
+        'that led to it.',
+    ),
   ];
 }

@@ -53,7 +53,10 @@ const compare = (a, b) => {
 
 async function leafOf({ path, name, file }) {
   if (file.size > FILE_SIZE_MAX)
-    refuse('TOO_LARGE', `${path} is too large for a browser: 'tally adapter root' prints the hash of the folder`);
+    refuse(
+      'TOO_LARGE',
+      `${path} is larger than 1 GiB, the limit in a browser; use 'tally adapter root' to hash the folder`,
+    );
   const content = await sha256(new Uint8Array(await file.arrayBuffer()));
   const head = join(encode('tally/file/v1'), new Uint8Array(1), number(name.length, 4), name, number(file.size, 8));
   return sha256(Uint8Array.of(0), head, content);
@@ -72,9 +75,9 @@ export async function manifestRoot(entries, tell = () => {}) {
     tell((done += entry.file.size));
   }
   const kept = all.filter(({ path, file }) => !isLeftover(path, file.size));
-  if (kept.length === 0) refuse('MALFORMED', 'there is no file in this folder');
+  if (kept.length === 0) refuse('MALFORMED', 'the folder contains no model files');
   if (new Set(kept.map(({ path }) => path.replace(/[A-Z]/g, (letter) => letter.toLowerCase()))).size < kept.length)
-    refuse('MALFORMED', 'two names differ only in the case of letters: on some systems they are one file');
+    refuse('MALFORMED', 'two file names differ only in case, so some systems would treat them as one file; rename one');
   const rootOf = async (list) => hex(await treeRoot(list.map(({ leaf }) => leaf)));
   return {
     root: await rootOf(kept),

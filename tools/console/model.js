@@ -21,8 +21,8 @@ export async function modelsPage() {
     );
   const allowed = models.filter((row) => row.allowed);
   return [
-    h.h1(allowed.length === 1 ? 'One model' : `${allowed.length} models`),
-    longTable(['name', 'owner', 'risk', 'since', 'checked'], allowed, line, MODELS),
+    h.h1(allowed.length === 1 ? '1 model' : `${allowed.length} models`),
+    longTable(['Name', 'Owner', 'Risk tier', 'Created', 'Verification'], allowed, line, MODELS),
   ];
 }
 
@@ -39,10 +39,10 @@ export function stand(version, environment, serving) {
       const answer = await askJson('check', { version, environment });
       const state =
         places.length > 0
-          ? `${places.join(', ')}${answer.approved ? '' : ', and must not run'}`
+          ? `${places.join(', ')}${answer.approved ? '' : ', but must not run'}`
           : answer.approved
             ? 'approved'
-            : 'may not run';
+            : 'must not run';
       cell.replaceChildren(
         h.span({ class: answer.approved ? 'yes' : places.length > 0 ? 'no' : 'quiet' }, state),
         h.div({ class: 'quiet' }, answerDetails(answer.approved, answer)),
@@ -62,7 +62,7 @@ function versionTable(rows, environments, serving) {
       h.td(moment(row.time), ' by ', person(row.actor)),
       h.td({ class: 'proof' }, rowMark(row)),
     );
-  return longTable(['version', ...environments, 'bytes', 'registered', 'checked'], rows, line, VERSIONS);
+  return longTable(['Version', ...environments, 'Artifact hash', 'Registered', 'Verification'], rows, line, VERSIONS);
 }
 
 export async function modelPage(name) {
@@ -75,15 +75,15 @@ export async function modelPage(name) {
   ]);
   const allowed = versions.filter((row) => row.allowed);
   const [model] = created.filter((row) => row.allowed);
-  if (!model) return [h.h1(name), h.p('The ledger has no model of this name.')];
+  if (!model) return [h.h1(name), h.p('The ledger has no model with this name.')];
   const names = environments.filter((row) => row.allowed).map((row) => row.subject.replace('environment/', ''));
   return [
     h.h1(name),
     h.p(`${word(model.payload.risk_tier ?? '')} risk, owned by ${person(model.payload.owner)}`),
     h.h2('Versions'),
-    allowed.length === 0 ? h.p('None yet.') : versionTable(allowed, names, serving),
+    allowed.length === 0 ? h.p('No version has been registered.') : versionTable(allowed, names, serving),
     allowed.length > 0 && lineage(subject, allowed.slice(0, 8), serving),
-    h.h2('What happened'),
+    h.h2('History'),
     recordList(backwards({ subject })),
   ];
 }

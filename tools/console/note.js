@@ -15,56 +15,63 @@ const isKeyName = (text) =>
 async function readKey(text, place) {
   const parts = text.match(/^([^+]+)\+([0-9a-f]{8})\+(.+)$/);
   const key = parts && isKeyName(parts[1]) ? fromBase64(parts[3]) : null;
-  if (!key || key.length < 2) malformed(`${place}: no key`);
+  if (!key || key.length < 2) malformed(`${place}: expected a key of the form <name>+<key id>+<base64>`);
   const [, name, id] = parts;
   const found = { name, id, type: key[0], key: key.subarray(1) };
   if (found.type !== LOG && found.type !== WITNESS) return found; // of others: it never counts as having signed
-  if (key.length !== 33) malformed(`${place}: a key has 32 bytes`);
+  if (key.length !== 33) malformed(`${place}: the key is not 32 bytes long`);
   const whole = await sha256(encode(`${name}\n`), key);
-  return hex(whole.subarray(0, 4)) === id ? found : malformed(`${place}: the key id does not fit its key`);
+  return hex(whole.subarray(0, 4)) === id ? found : malformed(`${place}: the key id does not match the key`);
 }
 
 function readComment(trust, words, place) {
   const [, , word, first, second] = words;
-  const once = (name) => (name in trust ? malformed(`${place}: a second '# tally ${word}'`) : name);
+  const once = (name) => (name in trust ? malformed(`${place}: '# tally ${word}' appears twice`) : name);
   const positive = () => {
     const value = words.length === 4 ? decimal(first) : null;
-    return value ? Number(value) : malformed(`${place}: '# tally ${word}' takes a number above 0`);
+    return value ? Number(value) : malformed(`${place}: expected '# tally ${word} <number above 0>'`);
   };
   if (word === 'ledger') {
-    trust[once('ledger')] = (words.length === 4 && unhex(first, 32)) || malformed(`${place}: no ledger id`);
+    trust[once('ledger')] =
+      (words.length === 4 && unhex(first, 32)) || malformed(`${place}: expected '# tally ledger <64 hex digits>'`);
   } else if (word === 'config' || word === 'expires') {
     trust[once(word)] = positive();
   } else if (word === 'checkpoint') {
     const size = words.length === 5 ? decimal(first) : null;
     const root = size === null ? null : fromBase64(second);
-    if (root?.length !== 32) malformed(`${place}: no checkpoint`);
+    if (root?.length !== 32) malformed(`${place}: expected '# tally checkpoint <size> <base64 root>'`);
     trust[once('checkpoint')] = { size, root };
   } else if (word === 'root') {
     const ids = words.slice(4);
     const threshold = decimal(first ?? '', BigInt(ids.length));
     const good = threshold && ids.length <= 16 && new Set(ids).size === ids.length && ids.every((id) => unhex(id, 32));
-    trust[once('root')] = good ? { threshold: Number(threshold), ids } : malformed(`${place}: no root keys`);
+    trust[once('root')] = good
+      ? { threshold: Number(threshold), ids }
+      : malformed(`${place}: expected '# tally root <threshold> <hex key ids...>'`);
   } else if (/^[0-9]/.test(first ?? '')) {
-    malformed(`${place}: '# tally ${word}' is a rule that this page does not know`);
+    malformed(`${place}: unknown directive '# tally ${word}'`);
   }
 }
 
 function readGroup(trust, words, place) {
   const [, name, wanted, ...names] = words;
-  const members = names.map((member) => trust.members.get(member) ?? malformed(`${place}: nobody is ${member}`));
+  const members = names.map(
+    (member) => trust.members.get(member) ?? malformed(`${place}: ${member} is not a defined witness or group`),
+  );
   const threshold =
     wanted === 'all' ? members.length : wanted === 'any' ? 1 : Number(decimal(wanted ?? '', BigInt(members.length)));
-  if (!(threshold > 0) || members.length === 0) malformed(`${place}: no group`);
+  if (!(threshold > 0) || members.length === 0)
+    malformed(`${place}: the threshold must be all, any or 1 to ${members.length}`);
   for (const member of members) {
-    if (member.used) malformed(`${place}: ${member.name} is in two groups`);
+    if (member.used) malformed(`${place}: ${member.name} is already a member of a group`);
     member.used = true;
   }
   define(trust, name, { name, threshold, members }, place);
 }
 
 function define(trust, name, member, place) {
-  if (name === 'none' || trust.members.has(name)) malformed(`${place}: the name ${name} is taken`);
+  if (name === 'none' || trust.members.has(name))
+    malformed(`${place}: the name ${name} is reserved or already defined`);
   trust.members.set(name, member);
 }
 
@@ -80,21 +87,25 @@ async function readLine(trust, line, place) {
   const [what, name, key] = words;
   if (what === 'log' && (words.length === 2 || words.length === 3)) {
     const found = await readKey(name, place);
-    if (found.type === WITNESS) malformed(`${place}: the key of a witness`);
-    if (trust.origin && trust.origin !== found.name) malformed(`${place}: another log than ${trust.origin}`);
+    if (found.type === WITNESS) malformed(`${place}: this line needs a log key, but has a witness key`);
+    if (trust.origin && trust.origin !== found.name)
+      malformed(`${place}: the key belongs to a log other than ${trust.origin}`);
     trust.origin = found.name;
     if (found.type === LOG) trust.logs.push(found);
   } else if (what === 'witness' && (words.length === 3 || words.length === 4)) {
     const found = await readKey(key, place);
-    if (found.type === LOG) malformed(`${place}: the key of a log`);
+    if (found.type === LOG) malformed(`${place}: this line needs a witness key, but has a log key`);
     define(trust, name, { name, witness: found }, place);
     trust.witnesses.push(trust.members.get(name));
   } else if (what === 'group' && words.length >= 4) {
     readGroup(trust, words, place);
   } else if (what === 'quorum' && words.length === 2 && trust.quorum === undefined) {
-    trust.quorum = name === 'none' ? null : (trust.members.get(name) ?? malformed(`${place}: nobody is ${name}`));
+    trust.quorum =
+      name === 'none'
+        ? null
+        : (trust.members.get(name) ?? malformed(`${place}: ${name} is not a defined witness or group`));
   } else {
-    malformed(`${place}: '${what}' is not understood here`);
+    malformed(`${place}: the '${what}' line is unknown, malformed or repeated`);
   }
 }
 
@@ -102,20 +113,21 @@ async function readLine(trust, line, place) {
 export async function readTrust(bytes) {
   if (bytes.length > 262144) malformed('the trust file is too large');
   const text = tidy(bytes, false);
-  if (/[\u0000-\u0008\u000b-\u001f\u007f]/.test(text)) malformed('the trust file has a control character');
-  if (!text.endsWith('\n')) malformed('the trust file has no newline at its end: is it cut off?');
+  if (/[\u0000-\u0008\u000b-\u001f\u007f]/.test(text)) malformed('the trust file contains a control character');
+  if (!text.endsWith('\n')) malformed('the final newline of the trust file is missing, so the file may be truncated');
   const trust = { members: new Map(), logs: [], witnesses: [] };
   for (const [i, line] of text.split('\n').entries()) await readLine(trust, line, `line ${i + 1} of the trust file`);
-  if (trust.quorum === undefined || trust.logs.length === 0) malformed('the trust file has no quorum, or no log');
+  if (trust.quorum === undefined || trust.logs.length === 0)
+    malformed("the trust file has no 'quorum' line, or no valid 'log' line");
   const keys = [...trust.logs, ...trust.witnesses.map((member) => member.witness)];
   if (
     new Set(keys.map((key) => hex(key.key))).size < keys.length ||
     new Set(keys.map((key) => key.name + key.id)).size < keys.length
   )
-    malformed('the trust file has the same key twice');
-  if (!trust.ledger) malformed("the trust file has no line '# tally ledger ID'");
+    malformed('a key appears twice in the trust file');
+  if (!trust.ledger) malformed("the trust file has no '# tally ledger' line");
   if (trust.origin.split('/').at(-1) !== hex(trust.ledger).slice(0, 32))
-    refuse('WRONG_LEDGER', "the trust file's origin is not that of its ledger");
+    refuse('WRONG_LEDGER', "the trust file's origin does not match its ledger id");
   return trust;
 }
 
@@ -124,17 +136,18 @@ export async function readTrust(bytes) {
 function readNote(text) {
   const split = text.lastIndexOf('\n\n');
   if (split < 1 || !text.endsWith('\n') || /[\u0000-\u0009\u000b-\u001f]/.test(text))
-    malformed('the checkpoint is no signed note');
+    malformed('the checkpoint is not a valid signed note');
   const lines = text
     .slice(split + 2, -1)
     .split('\n')
     .map((line) => {
-      const [, name, base64] = line.match(/^\u2014 ([^ ]+) ([^ ]+)$/) ?? malformed('a signature line has another form');
+      const [, name, base64] =
+        line.match(/^\u2014 ([^ ]+) ([^ ]+)$/) ?? malformed('a signature line of the checkpoint is malformed');
       const blob = fromBase64(base64);
-      if (!isKeyName(name) || !blob || blob.length < 5) malformed('a signature line has another form');
+      if (!isKeyName(name) || !blob || blob.length < 5) malformed('a signature line of the checkpoint is malformed');
       return { name, id: hex(blob.subarray(0, 4)), signature: blob.subarray(4) };
     });
-  if (lines.length > 64) malformed('the checkpoint has too many signatures');
+  if (lines.length > 64) malformed('the checkpoint has more than 64 signature lines');
   return { text: text.slice(0, split + 1), lines };
 }
 
@@ -144,9 +157,9 @@ function readCheckpoint(text, origin) {
   const size = decimal(count ?? '');
   const root = fromBase64(base64 ?? '');
   if (lines.length > 3 && name !== origin && size !== null && root?.length === 32)
-    refuse('WRONG_LEDGER', `the checkpoint is of another ledger: ${name}`);
+    refuse('WRONG_LEDGER', `the checkpoint belongs to another ledger: ${name}`);
   if (lines.length !== 4 || !isKeyName(name) || size === null || root?.length !== 32)
-    malformed('the checkpoint has another form');
+    malformed('the checkpoint is malformed');
   return { origin: name, size, root };
 }
 
@@ -161,7 +174,7 @@ async function signedBy(note, key) {
       line.signature.length === (time === null ? 64 : 72) &&
       (time === null || time < 2n ** 63n) &&
       (await verify(key.key, encode(head + note.text), line.signature.subarray(-64)));
-    if (!good) refuse('SIGNATURE', `the signature of ${key.name} on the checkpoint is bad`);
+    if (!good) refuse('SIGNATURE', `the checkpoint's signature by ${key.name} is invalid`);
     found = time === null ? true : Math.max(Number(time), found ?? 0);
   }
   return found;
@@ -178,7 +191,11 @@ export async function checkCheckpoint(trust, text) {
   const checkpoint = readCheckpoint(note.text, trust.origin);
   let logs = 0;
   for (const key of trust.logs) logs += (await signedBy(note, key)) ? 1 : 0;
-  if (logs === 0) refuse('SIGNATURE', 'no key of the ledger signed the checkpoint; a newer trust file may know it');
+  if (logs === 0)
+    refuse(
+      'SIGNATURE',
+      "no log key in the trust file signed the checkpoint; if the ledger's members have changed, use the trust file from the time of the receipt",
+    );
   const signers = new Map();
   for (const member of trust.witnesses) {
     const time = member.witness.type === WITNESS ? await signedBy(note, member.witness) : null;
@@ -187,9 +204,9 @@ export async function checkCheckpoint(trust, text) {
   if (trust.quorum !== null && !satisfied(trust.quorum, signers))
     refuse(
       'QUORUM',
-      `${signers.size} of the ${trust.witnesses.length} members in the trust file cosigned the checkpoint: too few`,
+      `no quorum: only ${signers.size} of the trust file's ${trust.witnesses.length} witnesses cosigned the checkpoint`,
     );
   if (trust.checkpoint?.size === checkpoint.size && !equal(trust.checkpoint.root, checkpoint.root))
-    refuse('SPLIT_VIEW', `there are two trees of ${checkpoint.size} records: keep both files as evidence`);
+    refuse('SPLIT_VIEW', `two different trees of ${checkpoint.size} records were signed; keep both files as evidence`);
   return { ...checkpoint, cosigners: [...signers].map(([member, time]) => ({ name: member.name, time })) };
 }

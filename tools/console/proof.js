@@ -15,40 +15,40 @@ function steps({ record, event, checkpoint, index, leaf }) {
   return h.ol(
     { class: 'steps' },
     step(
-      'These bytes are record ' + index + '.',
-      'Their hash is ',
+      'This is record ' + index + ' of the ledger.',
+      'Its hash is ',
       hash(hex(leaf)),
-      ', and it leads to the root of the tree.',
+      ', and the receipt links that hash to the root hash of a checkpoint.',
     ),
     step(
-      'The members signed that tree.',
-      `It has ${checkpoint.size} records`,
-      members && `, cosigned by ${members}`,
+      "The ledger's members signed that checkpoint.",
+      `It covers ${checkpoint.size} records`,
+      members && ` and was cosigned by ${members}`,
       '.',
     ),
     event &&
       step(
-        `${record.event.signers.length === 1 ? 'The signature' : 'All signatures'} of the event verified.`,
+        `${record.event.signers.length === 1 ? 'The signature on the event is' : 'All signatures on the event are'} valid.`,
         record.event.signers.map((signer, i) => [
-          i > 0 && ', ',
-          'As ',
+          i > 0 && '; ',
+          'Meaning: ',
           word(signer.meaning),
-          ', by the key ',
+          ', key: ',
           hash(hex(signer.key_id)),
         ]),
       ),
     event &&
       event.actor &&
       step(
-        `The ledger took the key for that of ${person(event.actor)}.`,
-        'Its members checked that before they signed.',
+        `The ledger identified the signer as ${person(event.actor)}.`,
+        'Its members checked who owns the key before they signed the checkpoint.',
       ),
   );
 }
 
 function decision({ decision = {} }) {
   if (decision.verdict === 'VERDICT_ALLOW') return h.span({ class: 'yes' }, 'allowed');
-  return h.span({ class: 'no' }, `denied, by the rules ${(decision.failed_rules ?? []).join(', ')}`);
+  return h.span({ class: 'no' }, `denied by rule ${(decision.failed_rules ?? []).join(', ')}`);
 }
 
 // What is told of every event, or matters to the check alone.
@@ -72,16 +72,16 @@ export function showProof(result) {
   const { record, event } = result;
   if (!event) {
     const { index, time_ms: time, ...body } = record;
-    return [h.p('A record of the ledger itself, of ', moment(time), '.'), steps(result), table(body)];
+    return [h.p('The ledger itself wrote this record at ', moment(time), '.'), steps(result), table(body)];
   }
   const more = Object.entries(event).filter(([name]) => !ENVELOPE.includes(name) && name !== event.chosen);
   const facts = [
-    ['what', word(typeOf(event))],
-    ['about', versionName(event.subject)],
-    ['by', person(event.actor) + (event.on_behalf_of ? ` on behalf of ${person(event.on_behalf_of)}` : '')],
-    ['when', moment(record.time_ms)],
+    ['event', word(typeOf(event))],
+    ['subject', versionName(event.subject)],
+    ['actor', person(event.actor) + (event.on_behalf_of ? ` on behalf of ${person(event.on_behalf_of)}` : '')],
+    ['time (UTC)', moment(record.time_ms)],
     ['decision', decision(record.event)],
-    ...(event.artifacts ?? []).map((artifact) => [`bytes (${artifact.role})`, show(artifact.manifest_root)]),
+    ...(event.artifacts ?? []).map((artifact) => [`artifact hash (${artifact.role})`, show(artifact.manifest_root)]),
     event.reason && ['reason', event.reason],
   ].filter(Boolean);
   return [
@@ -89,8 +89,8 @@ export function showProof(result) {
       { class: 'fields' },
       facts.map(([name, value]) => [h.dt(name), h.dd(value)]),
     ),
-    [h.h3('It says'), table({ ...event[event.chosen], ...Object.fromEntries(more) })],
-    h.h3('Why you can believe it'),
+    [h.h3('Details'), table({ ...event[event.chosen], ...Object.fromEntries(more) })],
+    h.h3('How this record was verified'),
     steps(result),
   ];
 }

@@ -34,16 +34,17 @@ export async function pathRoot(leaf, index, size, path) {
 }
 
 function readProof(bytes) {
-  if (bytes.length > 1048576) malformed('the file is too large for a receipt');
+  if (bytes.length > 1048576) malformed('the file is too large to be a receipt');
   const text = tidy(bytes, true);
   const empty = text.indexOf('\n\n');
   const lines = text.slice(0, Math.max(0, empty)).split('\n');
-  if (lines.shift() !== 'c2sp.org/tlog-proof@v1') malformed('this is no receipt: its first line is another one');
+  if (lines.shift() !== 'c2sp.org/tlog-proof@v1')
+    malformed("the file is not a receipt: its first line is not 'c2sp.org/tlog-proof@v1'");
   const extra = lines[0]?.startsWith('extra ') ? fromBase64(lines.shift().slice(6)) : new Uint8Array();
   const index = lines[0]?.startsWith('index ') ? decimal(lines.shift().slice(6), 2n ** 63n - 2n) : null;
   const path = lines.map(fromBase64);
   if (extra === null || index === null || path.length > 64 || path.some((hash) => hash?.length !== 32))
-    malformed('the receipt is damaged: a line has another form');
+    malformed('the receipt is damaged: a line is malformed');
   return { extra, index, path, checkpoint: text.slice(empty + 2) };
 }
 
@@ -53,14 +54,15 @@ async function checkSigners(record, event, eventHash, extra) {
   const keys = extra.public_keys ?? [];
   const bad = (i, text) => refuse('SIGNATURE', `signature ${i + 1} of the event: ${text}`);
   if (signers.length === 0 || signers.length !== keys.length || signers.length !== required.length)
-    refuse('SIGNATURE', `the event has ${signers.length} signatures and requires ${required.length}`);
+    refuse('SIGNATURE', `the event has ${signers.length} signatures, but requires ${required.length}`);
   for (const [i, signer] of signers.entries()) {
-    if (!equal(await tagged('tally/key/v1', keys[i]), signer.key_id)) bad(i, 'the public key is another one');
+    if (!equal(await tagged('tally/key/v1', keys[i]), signer.key_id))
+      bad(i, 'the public key does not match its key id');
     if (!equal(required[i].key_id, signer.key_id) || required[i].meaning !== signer.meaning)
-      bad(i, 'the event does not require it');
+      bad(i, 'the event does not require this signer');
     const size = signer.batch_size ?? 0;
     const root = size > 4096 ? null : await pathRoot(eventHash, signer.batch_index ?? 0, size, extra.batch_path ?? []);
-    if (root === null) bad(i, 'the path to its batch does not fit');
+    if (root === null) bad(i, "the batch's inclusion path is invalid");
     const meaning = MEANINGS.indexOf(signer.meaning.replace('MEANING_', ''));
     const message = join(
       encode('tally/sign/v1\n'),
@@ -69,7 +71,7 @@ async function checkSigners(record, event, eventHash, extra) {
       number(size, 8),
       root,
     );
-    if (!(await verify(keys[i], message, signer.signature))) bad(i, 'it does not verify');
+    if (!(await verify(keys[i], message, signer.signature))) bad(i, 'verification failed');
   }
 }
 
@@ -78,23 +80,24 @@ async function checkSigners(record, event, eventHash, extra) {
 export async function checkReceipt(types, trust, bytes) {
   const proof = readProof(bytes);
   const checkpoint = await checkCheckpoint(trust, proof.checkpoint);
-  if (proof.extra.length === 0 || proof.extra.length > 73727) malformed('the record is not in the receipt');
+  if (proof.extra.length === 0 || proof.extra.length > 73727)
+    malformed('the record in the receipt is missing or too large');
   const extra = readMessage(types, 'ProofExtra', proof.extra);
   if (!extra.record || [...(extra.public_keys ?? []), ...(extra.batch_path ?? [])].some((one) => one.length !== 32))
-    malformed('the receipt is damaged: it has no record, or keys of another size');
+    malformed('the receipt is damaged: it has no record, or a key or hash has the wrong size');
   const leaf = await leafHash(extra.record);
   const root = await pathRoot(leaf, proof.index, checkpoint.size, proof.path);
   if (root === null || !equal(root, checkpoint.root))
-    refuse('PROOF', `the record is not number ${proof.index} of the ${checkpoint.size} that the members signed`);
+    refuse('PROOF', `the inclusion proof fails for record ${proof.index} of ${checkpoint.size}`);
   const record = readMessage(types, 'Record', extra.record);
   if (BigInt(record.index ?? 0) !== proof.index)
-    refuse('PROOF', `the record says that it is number ${record.index ?? 0}`);
+    refuse('PROOF', `the record has index ${record.index ?? 0}, but the proof has ${proof.index}`);
   const found = { record, leaf, checkpoint, index: Number(proof.index), extra };
   if (!record.event) return found;
   const event = readMessage(types, 'Event', record.event.event);
   const eventHash = record.event.event_hash ?? (await leafHash(record.event.event));
   if (!equal(event.ledger_genesis ? leaf : event.ledger_id, trust.ledger))
-    refuse('WRONG_LEDGER', 'the event was made for another ledger');
+    refuse('WRONG_LEDGER', 'the event was signed for another ledger');
   await checkSigners(record, event, eventHash, extra);
   return { ...found, event, eventHash, allowed: record.event.decision?.verdict === 'VERDICT_ALLOW' };
 }

@@ -47,8 +47,9 @@ export const hasExpired = () => Boolean(trust?.expires) && trust.expires <= Date
 // A node may give a good receipt of another record.
 function checkAsked({ event, index }, found) {
   if (event ? hex(found.eventHash ?? []) !== event : found.index !== Number(index))
-    throw new Refused('MISMATCH', 'a node gave the receipt of another record');
-  if (hasExpired()) throw new Refused('STALE', 'the trust file has expired: ask for a new one');
+    throw new Refused('MISMATCH', 'the node returned the receipt of another record');
+  if (hasExpired())
+    throw new Refused('STALE', 'the trust file has expired; ask the operator of the ledger for a new one');
 }
 
 // A checkpoint may lack cosignatures that a strict trust file asks for: then more of them are waited for.
@@ -84,7 +85,10 @@ export async function checkComplete(subject, rows) {
   const { records, chain, time } = await checkStory(types, trust, encode(proof), subject);
   const told = rows.slice(0, records); // newer ones may have come since
   if (told.length < records || !equal(await chainOf(told.map((row) => unhex(row.leaf, 32))), chain))
-    throw new Refused('PROOF', `the ledger has ${records} records about it, and these are not all of them`);
+    throw new Refused(
+      'PROOF',
+      `the ledger has ${records} records about this subject, but some are missing from this list`,
+    );
   return { records, time };
 }
 
@@ -109,7 +113,10 @@ export async function checkGrown() {
       path.map((line) => unhex(line, 32)),
     ))
   )
-    throw new Refused('SPLIT_VIEW', `it does not have the ${seen.size} records that your browser saw before`);
+    throw new Refused(
+      'SPLIT_VIEW',
+      `the ledger does not contain the ${seen.size} records that your browser verified earlier`,
+    );
   const since = seen?.since ?? Date.now();
   const { origin, size, root } = checkpoint;
   localStorage.setItem(SEEN, JSON.stringify({ origin, size: String(size), root: hex(root), since }));
@@ -167,14 +174,15 @@ function difference(result, { event: told, payload = {}, mentions, ...said }) {
     const [type, root] = [typeOf(event), artifactRoot(event)];
     Object.assign(found, { type, subject: event.subject, actor: event.actor ?? '', allowed: result.allowed, root });
   }
-  if (told && !agrees(event, told)) return 'a node said something else than the record';
+  if (told && !agrees(event, told)) return "the node's response differs from the signed record";
   if (mentions && !Object.values(values).some((value) => plain(value) === mentions))
-    return `the record is not about ${mentions}`;
+    return `the signed record does not refer to ${mentions}`;
   for (const [name, value] of Object.entries(payload))
-    if (!sameValue(name, values[name], value)) return `a node said ${name} ${value}, and the record does not`;
+    if (!sameValue(name, values[name], value))
+      return `the node reported ${name} ${value}, which differs from the signed record`;
   for (const [name, value] of Object.entries(said))
     if (value !== undefined && found[name] !== value)
-      return `a node said ${name} ${value}, and the record says ${found[name]}`;
+      return `the node reported ${name} ${value}, but the signed record has ${found[name]}`;
   return null;
 }
 
@@ -205,23 +213,27 @@ export function mark(key, said = {}) {
     link.title = title;
   };
   if (trust === null) {
-    set('said', "a node's word", 'Not checked: this page has no trust file.');
+    set('said', 'unverified', 'Choose a trust file to verify this record.');
     return link;
   }
-  set('checking', 'checking', 'Your browser checks the receipt.');
+  set('checking', 'verifying', 'Your browser is verifying the receipt.');
   return whenSeen(link, async () => {
     try {
       const result = await receiptOf(key);
       const wrong = difference(result, said);
       if (wrong !== null) throw new Refused('MISMATCH', wrong);
-      set('proven', 'proven', `Record ${result.index}: your browser checked its signatures, and those of the members.`);
+      set(
+        'proven',
+        'verified',
+        `Your browser verified the signatures on record ${result.index} and on its checkpoint.`,
+      );
       count('proven');
     } catch (error) {
       if (error instanceof Refused && error.kind !== 'STALE') {
-        set('bad', 'does not hold', error.message);
+        set('bad', 'verification failed', error.message);
         count('bad');
       } else {
-        set('said', 'not checked', error.message);
+        set('said', 'unverified', error.message);
       }
     }
   });

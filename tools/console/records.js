@@ -5,8 +5,8 @@ import { moment, person, versionName, word } from './words.js';
 
 const OVERRIDES = new Map([
   ['set_aside', 'override'],
-  ['set_aside_entirely', 'override, entirely'],
-  ['set_aside_for_version', 'override, for one version'],
+  ['set_aside_entirely', 'full override'],
+  ['set_aside_for_version', 'override for one version'],
 ]);
 
 // What a record adds to its type, in a few words.
@@ -18,7 +18,7 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
     payload.role,
     payload.status && word(payload.status),
     payload.tier && `${word(payload.tier)} risk`,
-    payload.mode === 'SERVING_MODE_ADD' && 'beside the others',
+    payload.mode === 'SERVING_MODE_ADD' && 'in addition to existing deployments',
     OVERRIDES.get(payload.field),
     payload.environment && `for ${payload.environment}`,
     reason,
@@ -54,10 +54,10 @@ const PARTS = 20; // looked through before the reader is asked to go on
 
 // Records from the newest on, and a button for earlier ones. `source`: backwards(), or a list like what it yields.
 // `keep`: which ones to show. `wanted`: so many at once.
-export function recordList(source, { keep = () => true, wanted = 40, empty = 'Nothing.' } = {}) {
-  const body = tableOf(['when', 'what', 'more', 'by', 'checked'], [], { class: 'records' });
-  const where = h.p({ class: 'quiet', role: 'status' }, 'Looking \u2026');
-  const more = h.button({ type: 'button', onclick: go, hidden: true }, 'show earlier ones');
+export function recordList(source, { keep = () => true, wanted = 40, empty = 'There are no records.' } = {}) {
+  const body = tableOf(['Time (UTC)', 'Event', 'Details', 'Actor', 'Verification'], [], { class: 'records' });
+  const where = h.p({ class: 'quiet', role: 'status' }, 'Loading \u2026');
+  const more = h.button({ type: 'button', onclick: go, hidden: true }, 'Show earlier records');
   const parts = source[Symbol.asyncIterator]?.() ?? source[Symbol.iterator]();
   const left = []; // found, and not shown yet
   let shown = 0;
@@ -81,7 +81,7 @@ export function recordList(source, { keep = () => true, wanted = 40, empty = 'No
         if (done) break;
         left.push(...value.rows.filter(keep));
         missing -= put(missing);
-        where.textContent = ended ? '' : `Looked at all records from number ${value.from} on.`;
+        where.textContent = ended ? '' : `Searched back to record ${value.from}.`;
       }
     } catch (error) {
       where.textContent = error.message;

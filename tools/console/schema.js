@@ -42,7 +42,7 @@ function reader(bytes) {
         if (shift === 63n && byte > 1) malformed('a number has more than 64 bits');
         value |= BigInt(byte & 0x7f) << shift;
         if (byte >= 0x80) continue;
-        if (byte === 0 && shift > 0n) malformed('a number is longer than it must be');
+        if (byte === 0 && shift > 0n) malformed('a number is not in its shortest encoding');
         return value;
       }
     },
@@ -59,14 +59,16 @@ function integer(types, type, from) {
     const name = known.rows.get(Number(value));
     return name ?? malformed(`${type} has no value ${value}`);
   }
-  if (!(type in LIMITS) || value >= LIMITS[type]) malformed(`${value} is no ${type}`);
+  if (!(type in LIMITS) || value >= LIMITS[type]) malformed(`${value} is not a valid ${type}`);
   if (type === 'bool') return value === 1n;
   return plain(type.startsWith('s') ? (value >> 1n) ^ -(value & 1n) : value);
 }
 
 function text(bytes) {
   const found = decode(bytes);
-  return found === null || found.includes('\0') ? malformed('a text is not UTF-8') : found;
+  return found === null || found.includes('\0')
+    ? malformed('a string is not valid UTF-8 or contains a NUL character')
+    : found;
 }
 
 const isNumber = (types, type) => type in LIMITS || types.get(type)?.kind === 'enum';
@@ -75,7 +77,7 @@ const isNumber = (types, type) => type in LIMITS || types.get(type)?.kind === 'e
 function value(types, field, wire, from) {
   const { type } = field;
   const wanted = type === 'fixed64' ? 1 : isNumber(types, type) && !field.repeated ? 0 : 2;
-  if (wire !== wanted) malformed(`${field.name} has another form`);
+  if (wire !== wanted) malformed(`the field ${field.name} has the wrong wire type`);
   if (wire === 0) return integer(types, type, from);
   if (wire === 1) return plain(from.take(8).reduceRight((all, byte) => (all << 8n) | BigInt(byte), 0n));
   const bytes = from.take(Number(from.varint()));
@@ -113,10 +115,10 @@ export function readMessage(types, name, bytes) {
       continue;
     }
     if (field.chosen) {
-      if (message.chosen) malformed(`${name} has two of ${message.chosen} and ${field.name}`);
+      if (message.chosen) malformed(`${name} has both ${message.chosen} and ${field.name}, but only one is allowed`);
       message.chosen = field.name;
     } else if (isDefault(types, field.type, found)) {
-      malformed(`${field.name} is there, and says nothing`);
+      malformed(`the field ${field.name} has its default value, so it must be omitted`);
     }
     message[field.name] = found;
   }

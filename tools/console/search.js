@@ -30,7 +30,7 @@ const list = (subjects) =>
 async function byName(text) {
   const [persons, others] = await Promise.all([people(), registered(NAMED, text)]);
   const found = [...others, ...persons.map((name) => `principal/${name}`)].filter((subject) => subject.includes(text));
-  return found.length > 0 && [h.h2('Names'), list(found)];
+  return found.length > 0 && [h.h2('Matching names'), list(found)];
 }
 
 // Whose hash is it, and may these bytes run? An answer for each environment that knows them.
@@ -46,10 +46,14 @@ async function byHash(text) {
     );
   const known = answers.filter(({ status }) => status !== ABSENT);
   return [
-    known.length > 0 && [h.h2('May these bytes run?'), h.ul({ class: 'checks' }, known.map(answer))],
+    known.length > 0 && [h.h2('May this artifact run?'), h.ul({ class: 'checks' }, known.map(answer))],
     subjects.length > 0
-      ? [h.h2('Registered with it'), list(subjects)]
-      : h.div({ class: 'verdict warn' }, h.h2('Not known.'), h.p('Nothing was ever registered with this hash.')),
+      ? [h.h2('Registered with this hash'), list(subjects)]
+      : h.div(
+          { class: 'verdict warn' },
+          h.h2('Not registered.'),
+          h.p('No artifact with this hash has been registered in the ledger.'),
+        ),
   ];
 }
 
@@ -57,8 +61,8 @@ function results(text) {
   const isHash = /^[0-9a-f]{64}$/.test(text);
   return [
     later(isHash ? byHash(text) : byName(text)),
-    h.h2('Records with ', isHash ? hash(text) : `\u201c${text}\u201d`),
-    recordList(backwards({ text }), { empty: 'No record has it.' }),
+    h.h2('Records that contain ', isHash ? hash(text) : `\u201c${text}\u201d`),
+    recordList(backwards({ text }), { empty: 'No record matches.' }),
   ];
 }
 
@@ -72,7 +76,7 @@ export async function searchPage(text = '') {
         entries,
         (done) => (told.textContent = `Hashing: ${Math.floor((100 * done) / (total || 1))} %`),
       );
-      told.textContent = `${files} files${leftOut > 0 ? `, ${leftOut} left out` : ''}`;
+      told.textContent = `${files} files${leftOut > 0 ? `, ${leftOut} ignored` : ''}`;
       // One file may be all of a base model, or the weights of something larger.
       const names = [root, older, entries.length === 1 && (await weightsName(entries[0].file))].filter(Boolean);
       const subjects = await Promise.all(names.map((name) => registered(WITH_BYTES, name)));
@@ -89,8 +93,8 @@ export async function searchPage(text = '') {
     type: 'search',
     id: 'query',
     value: text,
-    'aria-label': 'a name, a person or a hash',
-    placeholder: 'a name, a person or a hash',
+    'aria-label': 'Name, person or hash',
+    placeholder: 'Name, person or hash',
     autofocus: true,
   });
   return [
@@ -104,16 +108,16 @@ export async function searchPage(text = '') {
         },
       },
       field,
-      h.button('search'),
+      h.button('Search'),
     ),
     h.div(
       { class: 'drop', ondragover: (event) => event.preventDefault(), ondrop: drop },
       h.p(
-        'Or drop the folder of a model here, or its file of weights, to see whether it is known and may run. It is ',
-        'hashed in your browser, and stays there. ',
+        "You can also drop a model's folder or weights file here to see whether it is registered and may run. ",
+        'Your browser hashes the files and does not upload them. ',
         h.label(
           { class: 'button' },
-          'choose a folder ',
+          'Choose a folder ',
           h.input({
             type: 'file',
             webkitdirectory: true,

@@ -8,7 +8,7 @@ const GROUP_SIZE = 3;
 const NOTHING = new Uint8Array(32);
 const [EMPTY, ASKED, OTHER, PART, RUN, LONE] = [0x00, 0x01, 0x02, 0x03, 0x40, 0x80];
 
-const wrong = () => refuse('PROOF', "the proof does not lead to the map of the ledger's state");
+const wrong = () => refuse('PROOF', "the proof does not match the root of the ledger's state tree");
 // Do both places lead to the same node on this level?
 const sameWay = (a, b, depth) =>
   depth <= 256 && Array.from({ length: depth }, (_, i) => i).every((i) => bit(a, i) === bit(b, i));
@@ -81,15 +81,15 @@ async function leafOf({ key, value }) {
 // {records, chain, time}: so many records are about exactly this subject, as of this time.
 export async function checkStory(types, trust, bytes, subject) {
   const { record, extra, index, checkpoint } = await checkReceipt(types, trust, bytes);
-  if (!record.state || BigInt(index) !== checkpoint.size - 1n) refuse('PROOF', 'this is no proof of the present');
+  if (!record.state || BigInt(index) !== checkpoint.size - 1n) refuse('PROOF', 'the response is not a status proof');
   const entries = readEntries(extra.shown ?? []);
   const leaves = await Promise.all(entries.map(leafOf));
   await checkMap(record.state.map_root, leaves, extra.map_proof ?? new Uint8Array());
   const find = (key) => entries.find((entry) => equal(entry.key, encode(key)));
   const [governance, topic] = [find('g'), find(`s${subject}`)];
-  if (!governance?.value || !topic) refuse('MISMATCH', `the proof was not made for ${subject}`);
+  if (!governance?.value || !topic) refuse('MISMATCH', `the proof does not cover ${subject}`);
   if (trust.config && numberAt(governance.value, 73) > trust.config)
-    refuse('STALE', 'the members have changed since the trust file was made: take a newer one');
+    refuse('STALE', "the ledger's members have changed since the trust file was written; get a newer trust file");
   if (topic.value === null) return { records: 0, chain: NOTHING, time: record.time_ms };
   return { records: numberAt(topic.value, 17), chain: topic.value.subarray(25, 57), time: record.time_ms };
 }

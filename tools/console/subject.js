@@ -17,16 +17,16 @@ async function tellComplete(place, subject, rows) {
     const { records, time } = await checkComplete(subject, own);
     place.replaceChildren(
       h.span({ class: 'mark proven' }, 'complete'),
-      ` The ledger had ${records} ${records === 1 ? 'record' : 'records'} about it at `,
+      ` The ledger had ${records} ${records === 1 ? 'record' : 'records'} about this subject at `,
       moment(time),
-      ', and none is left out here.',
+      ', and all of them are listed here.',
     );
   } catch (error) {
     if (error instanceof Refused && error.kind !== 'STALE')
       place.replaceWith(
-        h.div({ class: 'verdict bad', role: 'alert' }, h.h3('Not complete.'), h.p(`${error.message}.`)),
+        h.div({ class: 'verdict bad', role: 'alert' }, h.h3('This history is incomplete.'), h.p(`${error.message}.`)),
       );
-    else place.textContent = `Whether a node left something out was not checked: ${error.message}`;
+    else place.textContent = `Could not verify that this history is complete: ${error.message}`;
   }
 }
 
@@ -34,7 +34,7 @@ async function story(subject) {
   const place = h.p({ class: 'quiet', role: 'status' });
   const { events } = await askJson('subject', { subject });
   if (events > STORY_MAX) {
-    place.textContent = `Of so many records 'tally log --complete --subject=${subject}' says whether one is left out.`;
+    place.textContent = `This history is too long to verify here. To check that it is complete, run 'tally log --complete --subject=${subject}'.`;
     return [place, recordList(backwards({ subject }))];
   }
   const rows = await every({ subject });
@@ -54,10 +54,5 @@ async function version(subject, model) {
 
 export async function subjectPage(subject) {
   const [, model] = subject.match(/^(model\/[^/]+)\/version\//) ?? [];
-  return [
-    h.h1(versionName(subject)),
-    model && (await version(subject, model)),
-    h.h2('What happened'),
-    await story(subject),
-  ];
+  return [h.h1(versionName(subject)), model && (await version(subject, model)), h.h2('History'), await story(subject)];
 }

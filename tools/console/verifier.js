@@ -43,24 +43,25 @@ function recordedRoots(event) {
 async function compareFolder(event) {
   if (!files.folder) return null;
   const recorded = recordedRoots(event);
-  if (recorded.length === 0) return verdict('warn', 'This record speaks of no files.', 'The folder was not compared.');
+  if (recorded.length === 0)
+    return verdict('warn', 'This record does not refer to an artifact.', 'The folder was not compared.');
   const found = await manifestRoot(files.folder);
   return recorded.includes(found.root) || recorded.includes(found.older)
-    ? verdict('good', 'These are the recorded bytes.', `All ${found.files} files are as they were recorded.`)
-    : verdict('bad', 'These are not the recorded bytes.', 'The folder has the hash ', h.code(found.root), '.');
+    ? verdict('good', 'The folder matches the record.', `All ${found.files} files are unchanged.`)
+    : verdict('bad', 'The folder does not match the record.', 'Its hash (manifest root) is ', h.code(found.root), '.');
 }
 
 function tell(result) {
   if (result.event && !result.allowed)
     return verdict(
       'warn',
-      'Proven, and denied.',
-      'It was tried, and the rules did not let it happen. It changed nothing.',
+      'Verified: this attempt was denied.',
+      'The ledger recorded the attempt, but its rules denied it, so it had no effect.',
     );
   return verdict(
     'good',
-    'Proven.',
-    result.event ? 'The ledger has this record, and allowed it.' : 'The ledger has this record.',
+    'Verified.',
+    result.event ? 'This record is in the ledger, and its event was allowed.' : 'This record is in the ledger.',
   );
 }
 
@@ -73,12 +74,12 @@ async function check() {
     at('result').replaceChildren(
       h.p(
         { class: 'quiet' },
-        files.trust ? 'Now a receipt.' : files.receipt ? 'Now the trust file of the ledger.' : '',
+        files.trust ? 'Next, choose a receipt.' : files.receipt ? "Next, choose the ledger's trust file." : '',
       ),
     );
     return;
   }
-  at('result').replaceChildren(h.p('Checking \u2026'));
+  at('result').replaceChildren(h.p('Verifying \u2026'));
   try {
     const types = readSchema(await textOf('event.proto'), await textOf('ledger.proto'));
     const trust = await readTrust(new Uint8Array(await files.trust.arrayBuffer()));
@@ -87,7 +88,7 @@ async function check() {
     at('result').replaceChildren(
       ...[
         expired
-          ? verdict('warn', 'The trust file has expired.', 'Ask for a new one before you rely on this.')
+          ? verdict('warn', 'The trust file has expired.', 'Get a new one before you rely on this result.')
           : tell(result),
         await compareFolder(result.event),
         ...showProof(result),
@@ -97,7 +98,7 @@ async function check() {
     );
   } catch (error) {
     if (!(error instanceof Refused)) console.error(error);
-    at('result').replaceChildren(verdict('bad', 'Not proven.', `${error.message}.`));
+    at('result').replaceChildren(verdict('bad', 'Verification failed.', `${error.message}.`));
   }
   at('result').querySelector('.verdict')?.focus();
 }

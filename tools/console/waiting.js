@@ -10,7 +10,7 @@ const ME = 'tally.me';
 function chooser(me) {
   const list = h.select(
     { onchange: choose, id: 'me' },
-    h.option({ value: '' }, 'anybody'),
+    h.option({ value: '' }, 'everyone'),
     me && h.option({ selected: true }, me),
   );
   people().then(
@@ -21,7 +21,7 @@ function chooser(me) {
     localStorage.setItem(ME, list.value);
     dispatchEvent(new Event('hashchange'));
   }
-  return h.label({ class: 'who' }, 'Show what waits for ', list);
+  return h.label({ class: 'who' }, 'Show pending items for ', list);
 }
 
 // Done, missing, or against it; the sign is for the eye, the word for everybody.
@@ -57,7 +57,7 @@ const input = (what, { subject, state }) =>
     ' ',
     h.a({ href: subjectAddress(subject) }, versionName(subject).replace(/^(base|dataset)\//, '')),
     ', ',
-    state,
+    state === 'fine' ? 'no adverse status' : state,
   ]);
 
 function bytes(facts) {
@@ -69,7 +69,7 @@ function bytes(facts) {
       hash(facts.manifest_root),
       ' ',
       [facts.kind, config].filter(Boolean).join(' '),
-      ' by ',
+      ', registered by ',
       person(facts.registered_by),
       ' ',
       mark(
@@ -77,13 +77,13 @@ function bytes(facts) {
         { type: 'version.registered', subject: facts.version, root: facts.manifest_root, actor: facts.registered_by },
       ),
     ),
-    facts.pickle && h.p({ class: 'no' }, 'A file of it can run code when it is loaded.'),
+    facts.pickle && h.p({ class: 'no' }, 'This artifact contains a file that can execute code when it is loaded.'),
     h.ul(
       { class: 'checks' },
-      input('made from', facts.base),
+      input('based on', facts.base),
       facts.sources.map((source) => input('derived from', source)),
-      facts.data.map((data) => input('learned from', data)),
-      facts.data.length === 0 && item(null, '\u2013', 'no data set is named'),
+      facts.data.map((data) => input('trained on', data)),
+      facts.data.length === 0 && item(null, '\u2013', 'no training data set is declared'),
     ),
   ];
 }
@@ -93,21 +93,21 @@ function concerns({ warnings, facts }) {
   const rejections = warnings.some(({ type }) => type === 'rejected') ? [] : facts.rejections;
   const earlier = ({ by, cause }) => ({ type: 'rejected', text: `earlier by ${person(by)}: ${cause}` });
   const list = warningList([...warnings, ...rejections.map(earlier)]);
-  return list && [h.h3('What speaks against it'), list];
+  return list && [h.h3('Warnings'), list];
 }
 
 function difference(active) {
-  if (!active) return h.p({ class: 'quiet' }, 'No other version is in use there.');
+  if (!active) return h.p({ class: 'quiet' }, 'No other version is in use in this environment.');
   return [
     h.p(
-      'In use now: ',
+      'Currently in use: ',
       h.b(versionName(active.version)),
       active.endpoint && `, live at ${active.endpoint.replace('endpoint/', '')}`,
     ),
     h.ul(
       { class: 'plain' },
       active.changes.map((change) => h.li(change)),
-      active.changes.length === 0 && h.li('nothing that is recorded is different'),
+      active.changes.length === 0 && h.li('The records show no differences.'),
     ),
   ];
 }
@@ -124,11 +124,14 @@ const command = (title, text) =>
 function commands(request, me) {
   const key = `--key=${me || 'YOUR-KEY'}`;
   if (request.ready)
-    return command('No approval is missing. Who may, types', `tally promote --key=YOUR-KEY ${request.options}`);
-  if (request.not_for_you) return h.p({ class: 'quiet' }, `This does not wait for you: ${request.not_for_you}.`);
+    return command(
+      'All approvals are in place. To promote the version, an authorised person runs',
+      `tally promote --key=YOUR-KEY ${request.options}`,
+    );
+  if (request.not_for_you) return h.p({ class: 'quiet' }, `No action is needed from you: ${request.not_for_you}.`);
   return [
-    command('To approve, type', `tally approve ${key} ${request.options}`),
-    h.details(h.summary('or reject'), command('', `tally reject ${key} ${request.options} --cause=CAUSE`)),
+    command('To approve, run', `tally approve ${key} ${request.options}`),
+    h.details(h.summary('Reject instead'), command('', `tally reject ${key} ${request.options} --cause=CAUSE`)),
   ];
 }
 
@@ -144,9 +147,9 @@ function card(request, me) {
       h.h2(h.a({ href: subjectAddress(request.version) }, versionName(request.version)), ' for ', request.environment),
       h.p(
         person(request.by),
-        request.renewal ? ' asked for a renewal ' : ' asked ',
+        request.renewal ? ' requested a renewal ' : ' requested approval ',
         ago(request.time),
-        request.expires && [', until ', moment(request.expires)],
+        request.expires && ['; the request expires ', moment(request.expires)],
         ' ',
         mark(
           { event: request.request },
@@ -157,20 +160,20 @@ function card(request, me) {
     h.div(
       { class: 'columns' },
       h.section(
-        h.h3('The bytes'),
+        h.h3('Artifact'),
         bytes(facts),
-        h.h3('Tests'),
+        h.h3('Tests and assessments'),
         h.ul(
           { class: 'checks' },
           facts.results.map(result),
-          facts.results.length === 0 && item('against', '\u2715', 'there is none'),
+          facts.results.length === 0 && item('against', '\u2715', 'no result has been recorded'),
         ),
-        h.h3('What would change'),
+        h.h3('Changes from the version in use'),
         difference(request.active),
       ),
       h.section(
         concerns(request),
-        h.h3('What the policy wants', request.tier && ` for ${request.tier} risk`),
+        h.h3('Policy requirements', request.tier && ` for ${request.tier} risk`),
         h.ul(
           { class: 'checks' },
           wants.map(({ text, lacks }) =>
@@ -189,7 +192,7 @@ function card(request, me) {
             item(
               vote.lost ? 'against' : 'done',
               vote.lost ? '\u2715' : '\u2713',
-              [h.b(person(vote.by)), ' ', ago(vote.time), vote.lost && `, lost: ${vote.lost}`],
+              [h.b(person(vote.by)), ' ', ago(vote.time), vote.lost && `, no longer counts: ${vote.lost}`],
               ' ',
               mark(
                 { event: vote.event },
@@ -197,7 +200,7 @@ function card(request, me) {
               ),
             ),
           ),
-          request.approvals.length === 0 && item('missing', '\u25cb', 'nobody yet'),
+          request.approvals.length === 0 && item('missing', '\u25cb', 'no approvals yet'),
         ),
       ),
     ),
@@ -208,19 +211,22 @@ function card(request, me) {
 const duty = (other) =>
   h.article(
     { class: 'card' },
-    h.h2(other.event === 'breakglass.opened' ? 'An emergency to review: ' : 'Something to erase: ', other.subject),
-    h.p('by ', person(other.by), ', due ', ago(other.due)),
-    command('Type', `${other.answer} --key=YOUR-KEY`),
+    h.h2(
+      other.event === 'breakglass.opened' ? 'Emergency access to review: ' : 'Erasure to carry out: ',
+      other.subject,
+    ),
+    h.p('Recorded by ', person(other.by), ', due ', ago(other.due)),
+    command('To complete it, run', `${other.answer} --key=YOUR-KEY`),
   );
 
 const stuck = (request) =>
   h.article(
     { class: 'card' },
     h.h2(versionName(request.version), ` for ${request.environment}`),
-    h.p(`Nothing can complete it: ${request.why}.`),
+    h.p(`This request cannot be completed: ${request.why}.`),
     request.again
-      ? command('To ask anew, type', `tally request --key=YOUR-KEY ${request.options}`)
-      : command('To take it back, type', `tally withdraw --key=YOUR-KEY ${request.options}`),
+      ? command('To request approval again, run', `tally request --key=YOUR-KEY ${request.options}`)
+      : command('To withdraw the request, run', `tally withdraw --key=YOUR-KEY ${request.options}`),
   );
 
 export async function waitingPage() {
@@ -230,14 +236,14 @@ export async function waitingPage() {
   const others = found.requests.filter((request) => request.not_for_you);
   const count = mine.length + found.others.length;
   return [
-    h.h1(count === 0 ? 'Nothing waits' : count === 1 ? 'One thing waits' : `${count} things wait`, me && ` for ${me}`),
+    h.h1(count === 0 ? 'No pending items' : `${count} pending ${count === 1 ? 'item' : 'items'}`, me && ` for ${me}`),
     chooser(me),
     found.others.map(duty),
     mine.map((request) => card(request, me)),
-    found.stuck.length > 0 && [h.h2('Stuck'), found.stuck.map(stuck)],
+    found.stuck.length > 0 && [h.h2('Requests that cannot be completed'), found.stuck.map(stuck)],
     others.length > 0 &&
       h.details(
-        h.summary(`${others.length} that ${others.length === 1 ? 'does' : 'do'} not wait for ${me}`),
+        h.summary(`Requests that need no action from ${me} (${others.length})`),
         others.map((request) => card(request, me)),
       ),
   ];

@@ -68,7 +68,7 @@ export const said = (text) =>
 // Typed warnings as a list; false if there is none.
 export function warningList(warnings) {
   const line = ({ type, text, index }) =>
-    h.li(h.b(word(type)), ': ', said(text), index > 0 && [' ', h.a({ href: `#/record/${index}` }, 'show')]);
+    h.li(h.b(word(type)), ': ', said(text), index > 0 && [' ', h.a({ href: `#/record/${index}` }, 'Show record')]);
   return warnings.length > 0 && h.ul({ class: 'warnings' }, warnings.map(line));
 }
 

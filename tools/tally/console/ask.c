@@ -167,7 +167,7 @@ static enum tally_err find_index(struct tally_client *client, const char *query,
     if (decimal_parse(text, strlen(text), INT64_MAX, ret_index)) return TALLY_OK;
     take(query, "event", text);
     if (!bytes_unhex(text, strlen(text), hash, sizeof hash)) {
-        tally_diag_set(diag, "name a record: index=N or event=HASH");
+        tally_diag_set(diag, "the request identifies no record; add index=N or event=HASH");
         return TALLY_E_INVALID;
     }
     const enum tally_err err = cluster_calls->event(client, hash, &result, diag);
@@ -272,7 +272,7 @@ static struct web_answer answer_ledger(const struct cli *cli, const char *query)
 static struct web_answer answer_trust(const struct cli *cli, const char *query)
 {
     (void)query;
-    struct tally_diag diag = {"this machine names none"};
+    struct tally_diag diag = {"this console has no trust file; start it with --trust=FILE"};
     struct bytes trust = {0};
     struct arena *arena = NULL;
     enum tally_err err = arena_open(0, &arena);
@@ -298,7 +298,7 @@ static const struct {
 
 struct web_answer ask(const struct cli *cli, const char *path, const char *query)
 {
-    const struct tally_diag diag = {"there is no such question"};
+    const struct tally_diag diag = {"the console has no such API path"};
 
     for (size_t i = 0; i < CLI_COUNT(files); i++)
         if (strcmp(path, files[i].path) == 0) return files[i].answer(cli, query);

@@ -1,17 +1,18 @@
-/* ask - what the pages of the console ask about, answered by the commands of `tally`.
+/* ask - Implements the console's /api/ paths by running `tally` commands.
  *
- * /api/status is what 'tally status --json' prints, and so on: one truth. Receipts are the
- * exception: pages get the file itself. Thread-safe once ask_open() is done. */
+ * For example, /api/status returns the output of 'tally status --json', so the console and the
+ * command line always agree. Proofs and the trust file are returned as files. Thread-safe after
+ * ask_open(). */
 #ifndef CONSOLE_ASK_H
 #define CONSOLE_ASK_H
 
 #include "cli/cli.h"
 #include "console/web.h"
 
-/* Whom to ask: --cluster and --ca. `cli` has to live on.
- * Errors, said: TALLY_E_INVALID (--ca is missing). */
+/* Check the options --cluster and --ca, which select the nodes. `cli` must stay valid.
+ * Errors, reported through cli_fail: TALLY_E_INVALID (--ca is missing). */
 TALLY_NODISCARD enum tally_err ask_open(struct cli *cli);
-/* `path` and `query` as in struct web_request. */
+/* Answer one request; `path` and `query` are as in struct web_request. */
 struct web_answer ask(const struct cli *cli, const char *path, const char *query);
 
 #endif

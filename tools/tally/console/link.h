@@ -1,6 +1,7 @@
-/* link - lets one person read a console until some time, signed by another person.
+/* link - Signs and verifies access links, which let a person read a console until they expire.
  *
- * Its text fits an address and a cookie: docs/formats.md, "Links to a console". Thread-safe. */
+ * A link's text is valid in a URL and in a cookie (docs/reference/formats.md, "Links to a
+ * console"). Thread-safe. */
 #ifndef CONSOLE_LINK_H
 #define CONSOLE_LINK_H
 
@@ -14,14 +15,14 @@
 enum { LINK_TEXT_SIZE = DECIMAL_TEXT_MAX + LIMIT_NAME_SIZE + 2 * SIGN_SIGNATURE_BYTES + 3 };
 
 struct link {
-    char name[LIMIT_NAME_SIZE + 1]; /* for whom: keyfile_name_valid() */
-    uint64_t until_s;               /* since 1970 */
+    char name[LIMIT_NAME_SIZE + 1]; /* the reader; see keyfile_name_valid() */
+    uint64_t until_s;               /* the expiry, in seconds since 1970 */
 };
 
-/* `host`: of the console, as web_host() has it. */
+/* `host` is the console's host name, as web_host() returns it. */
 void link_sign(const struct link *link, const char *host, const struct sign_key *key,
                char ret_text[LINK_TEXT_SIZE]);
-/* Did this key sign the text for this console? It may have ended all the same. */
+/* Return whether this key signed the text for this host. The caller checks the expiry. */
 bool link_verify(const char *text, const char *host,
                  const uint8_t public_key[SIGN_PUBLIC_BYTES], struct link *ret_link);
 

@@ -1,4 +1,4 @@
-/* pages - the files of tools/console, which are inside the program. */
+/* pages - The files of tools/console, embedded in the program. */
 #ifndef CONSOLE_PAGES_H
 #define CONSOLE_PAGES_H
 
@@ -12,11 +12,11 @@ struct page {
     struct bytes text;
 };
 
-/* NULL: there is none of this name. */
+/* Return NULL if no file has this name. */
 const struct page *page_named(const char *name);
 
-/* Write the page that checks receipts, with all that it needs in it, for browsers that have
- * nothing else. Errors: as file_write(). */
+/* Write the receipt verifier as one self-contained HTML file that works offline.
+ * Errors: as file_write(). */
 TALLY_NODISCARD enum tally_err page_save_verifier(const char *path, struct tally_diag *diag);
 
 #endif

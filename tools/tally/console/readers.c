@@ -30,13 +30,13 @@ enum tally_err readers_open(const char *files, struct readers **ret_readers,
         struct vkey *linker = &readers->linkers[readers->count];
 
         if (readers->count++ == READERS_LINKERS_MAX) {
-            tally_diag_set(diag, "at most %d people may make links", READERS_LINKERS_MAX);
+            tally_diag_set(diag, "--links-by accepts at most %d keys", READERS_LINKERS_MAX);
             err = TALLY_E_INVALID;
             break;
         }
         err = keyfile_user_public_load(file, linker, diag);
         if (err == TALLY_OK && !keyfile_name_valid(linker->name)) {
-            tally_diag_set(diag, "%.120s is not the key of a person", file);
+            tally_diag_set(diag, "%.120s is not a person's public key", file);
             err = TALLY_E_INVALID;
         }
     }
@@ -83,15 +83,15 @@ static struct web_answer refuse(const struct readers *readers, enum tally_err er
                         "<title>Tally</title><link rel=\"stylesheet\" href=\"/style.css\">"
                         "<main><h1>");
     text_put(&text, "%s%s",
-             err == TALLY_E_NOT_FOUND ? "This ledger is read by a link."
-             : err == TALLY_E_STALE   ? "This link has ended."
-                                      : "This link is not valid here.",
+             err == TALLY_E_NOT_FOUND ? "You need an access link to read this ledger."
+             : err == TALLY_E_STALE   ? "This link has expired."
+                                      : "This link is not valid for this console.",
              page ? "</h1><p>" : " ");
     if (err == TALLY_E_STALE)
-        text_put(&text, "It was for %s, until %s. ", link->name,
+        text_put(&text, "It was issued to %s and was valid until %s. ", link->name,
                  out_time_s(link->until_s, until));
     if (err == TALLY_E_SIGNATURE)
-        text_put(&text, "Perhaps a part of it is missing: copy it to its last character. ");
+        text_put(&text, "It may be incomplete; check that you copied all of it. ");
     for (size_t i = 0; i < readers->count; i++)
         text_put(&text, "%s%s", i == 0 ? "Ask " : " or ", readers->linkers[i].name);
     text_put(&text, " for a link, and open it in this browser.\n");
@@ -118,7 +118,7 @@ bool readers_admit(const struct readers *readers, const struct web_request *requ
     }
     if (cookie != NULL)
         err = check(readers, cookie + strlen(COOKIE), request->host, text, &link);
-    /* Who comes from a page of elsewhere shows the cookie only with the next questions. */
+    /* A browser that comes from another site sends the cookie only with later requests. */
     if (err == TALLY_OK || (page && request->linked)) return true;
     *ret_answer = refuse(readers, err, &link, page);
     return false;

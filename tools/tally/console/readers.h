@@ -1,7 +1,7 @@
-/* readers - lets in who has a link by one of some people.
+/* readers - Admits only readers who have an access link signed by an authorised key.
  *
- * The first visit turns the link into a cookie, so that it is neither seen nor passed on. The
- * files of the program are for everybody: what the ledger says is not. Thread-safe. */
+ * The first visit moves the link into a cookie, so that it does not stay in the address bar.
+ * Static files are public; the start page and /api/ require a link. Thread-safe. */
 #ifndef CONSOLE_READERS_H
 #define CONSOLE_READERS_H
 
@@ -10,15 +10,15 @@
 
 #include "console/web.h"
 
-enum { READERS_LINKERS_MAX = 16 }; /* people who make links */
+enum { READERS_LINKERS_MAX = 16 }; /* keys that may sign links */
 
 struct readers;
 
-/* `files`: their public keys, with commas between. Errors: as keyfile_user_public_load();
- * TALLY_E_INVALID (too many), TALLY_E_NO_MEMORY. */
+/* `files` is a comma-separated list of their public key files. Errors: as
+ * keyfile_user_public_load(); TALLY_E_INVALID (too many), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err readers_open(const char *files, struct readers **ret_readers,
                                             struct tally_diag *diag);
-/* May it be answered? False: *ret_answer says what to do. */
+/* Return whether the request may be served. If not, *ret_answer is a refusal or a redirect. */
 bool readers_admit(const struct readers *readers, const struct web_request *request,
                    struct web_answer *ret_answer);
 

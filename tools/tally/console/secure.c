@@ -28,13 +28,13 @@ static bool fill(SSL_CTX *context, const struct secure *secure, struct tally_dia
     (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
     SSL_CTX_set_default_passwd_cb(context, pem_no_passphrase);
     if (SSL_CTX_use_certificate_chain_file(context, secure->files[0]) != 1) {
-        tally_diag_set(diag, "%.120s: no certificate can be read there", secure->files[0]);
+        tally_diag_set(diag, "cannot read a PEM certificate from %.120s", secure->files[0]);
         return false;
     }
     if (SSL_CTX_use_PrivateKey_file(context, secure->files[1], SSL_FILETYPE_PEM) != 1) {
         tally_diag_set(diag,
-                       "%.80s: not the key of the certificate, or with a passphrase, or it "
-                       "cannot be read",
+                       "cannot use the key %.80s: it is unreadable, has a passphrase, or does "
+                       "not match the certificate",
                        secure->files[1]);
         return false;
     }

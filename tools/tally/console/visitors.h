@@ -1,10 +1,8 @@
-/* visitors - connections of browsers, over TCP or TLS.
+/* visitors - Accepts and manages browser connections over TCP or TLS.
  *
- * What it is    A thread for each connection, and so many of them at most.
- * Never does    wait for who is slow: visitor_within() says how long the next things may take,
- *               and then the connection ends.
- * Trust         Whoever reaches the port can keep all places taken. That harms nobody but those
- *               who read. */
+ * Each connection has its own thread, up to VISITORS_MAX. A connection is closed when it misses
+ * the deadline set with visitor_within(). Anyone who can reach the port can occupy all the
+ * slots, which affects only the console's readers. */
 #ifndef CONSOLE_VISITORS_H
 #define CONSOLE_VISITORS_H
 
@@ -12,24 +10,24 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { VISITORS_MAX = 128 }; /* a browser has six connections */
+enum { VISITORS_MAX = 128 }; /* a browser opens six connections */
 
 struct secure;
 struct visitor;
 
-/* Talk with one visitor, on a thread of its own; the connection ends with the return. */
+/* Serve one connection on its own thread. The connection is closed when this returns. */
 typedef void visitors_talk(void *context, struct visitor *visitor);
 
-/* Accept connections of a socket (address_listen) for as long as the process lives. `secure`:
+/* Accept connections on a socket from address_listen() until the process exits. `secure` is
  * NULL without TLS. `idle` is called each second. */
 _Noreturn void visitors_run(int listener, struct secure *secure, visitors_talk *talk,
                             void (*idle)(void *context), void *context);
 
-/* From now on; 0: as long as it takes. */
+/* Set the connection's deadline to `ms` from now; 0 removes the deadline. */
 void visitor_within(struct visitor *visitor, uint64_t ms);
-/* What came, at most `size` bytes; 0: the connection has ended. */
+/* Read up to `size` bytes. Returns their number, or 0 if the connection has closed. */
 size_t visitor_read(struct visitor *visitor, char *to, size_t size);
-/* False: the connection has ended. */
+/* Returns false if the connection has closed. */
 bool visitor_write(struct visitor *visitor, const char *data, size_t size);
 
 #endif

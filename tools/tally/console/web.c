@@ -158,12 +158,13 @@ static struct web_answer respond(const struct web *web, const struct inbox *inbo
     struct question question = {.request = request};
 
     if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
-        return say(405, "only GET and HEAD\n");
-    if (request->path[0] != '/') return say(400, "this is no request of HTTP\n");
+        return say(405, "the console accepts only GET and HEAD requests\n");
+    if (request->path[0] != '/') return say(400, "the HTTP request is malformed\n");
     if (is_foreign(web, inbox, request))
-        return say(403, "only pages of this console may ask, by a name of its own\n");
+        return say(403, "the request must come from a page of this console and use one of its "
+                        "host names\n");
     if (strlen(request->path) + strlen(request->query) >= WEB_QUERY_SIZE)
-        return say(414, "the question is too long\n");
+        return say(414, "the URL is too long\n");
     if (web->options->answer_now(web->options->context, request, &question.answer))
         return question.answer;
     (void)sem_init(&question.answered, 0, 0);
@@ -225,7 +226,7 @@ static void talk(void *context, struct visitor *visitor)
         visitor_within(visitor, WEB_REQUEST_MS);
         if (!take_head(&inbox, visitor)) {
             if (inbox.size == sizeof inbox.text)
-                (void)give(visitor, say(431, "the request is too long\n"), true, true);
+                (void)give(visitor, say(431, "the request headers are too long\n"), true, true);
             return;
         }
         visitor_within(visitor, 0);
@@ -249,13 +250,15 @@ static enum tally_err check(const struct web_options *options, struct address *r
     const char *address = options->address;
 
     if (!address_parse(address, ret_address) || strlen(address) >= NAME_SIZE) {
-        tally_diag_set(diag, "'%.80s' is no address:port, such as 127.0.0.1:7700", address);
+        tally_diag_set(
+            diag, "cannot listen on '%.80s': expected ADDRESS:PORT, such as 127.0.0.1:7700",
+            address);
         return TALLY_E_INVALID;
     }
     if (options->certificate == NULL && strncmp(address, "127.", 4) != 0 &&
         strncmp(address, "[::1]:", 6) != 0) {
         tally_diag_set(diag,
-                       "%s is for other machines: their browsers want https, so add "
+                       "%s is reachable from other machines, whose browsers require HTTPS; add "
                        "--certificate=FILE --key=FILE",
                        address);
         return TALLY_E_INVALID;

@@ -1,11 +1,11 @@
-/* web - answers browsers over HTTP and HTTPS.
+/* web - A small HTTP/1.1 and HTTPS server for GET and HEAD requests.
  *
- * What it is    HTTP/1.1 for GET and HEAD over visitors.h, and WEB_THREADS threads that answer
- *               what takes a while. Nothing else waits for them.
- * Never does    it knows no page, takes no body, and changes nothing.
- * Trust         A page of another origin gets no answer: the Host of a request has to be a name
- *               of ours, and its Origin the same. Our names are those in the certificate;
- *               without one only this machine is listened to. */
+ * Connections come from visitors.h. WEB_THREADS workers answer slow requests, so that fast ones
+ * never wait for them. Callbacks supply all content, and request bodies are never read.
+ *
+ * Cross-origin requests are refused: the Host header must be one of the server's names, and the
+ * Origin header must match it. The names are those in the certificate. Without a certificate,
+ * the server listens only on a loopback address. */
 #ifndef CONSOLE_WEB_H
 #define CONSOLE_WEB_H
 
@@ -16,38 +16,38 @@
 #include "base/bytes.h"
 
 enum {
-    WEB_THREADS = 8, /* a browser asks for six things at once */
+    WEB_THREADS = 8, /* a browser sends six requests at once */
     WEB_HEAD_SIZE = 16 * 1024,
     WEB_QUERY_SIZE = 2048,
     WEB_HOST_SIZE = 256,
     WEB_HEADERS_SIZE = 512,
-    WEB_REQUEST_MS = 10 * 1000, /* for the next request to be there */
-    WEB_ANSWER_MS = 60 * 1000,  /* to take an answer, ... */
-    WEB_SLOWEST = 16,           /* ... and a millisecond more for so many bytes of it */
+    WEB_REQUEST_MS = 10 * 1000, /* the deadline for receiving the next request */
+    WEB_ANSWER_MS = 60 * 1000,  /* the deadline for sending a response, ... */
+    WEB_SLOWEST = 16,           /* ... plus 1 ms for each this many bytes */
 };
 
 struct web_request {
     const char *path;    /* /api/log */
     const char *query;   /* from=3&type=model.created, not decoded; "": none */
     const char *cookies; /* a=b; c=d */
-    const char *host;    /* by which of our names we are asked, without the port */
-    bool linked;         /* a page of elsewhere leads here: strict cookies stay away */
+    const char *host;    /* the Host header, without the port */
+    bool linked;         /* the request is cross-site, so it has no strict cookies */
 };
 struct web_answer {
     unsigned status;  /* of HTTP */
     const char *type; /* text/html */
-    char *body;       /* freed by the caller; NULL: without memory */
+    char *body;       /* freed by the caller; NULL if memory ran out */
     size_t size;
-    char headers[WEB_HEADERS_SIZE]; /* more of them, each with its CR LF */
+    char headers[WEB_HEADERS_SIZE]; /* extra headers, each ending in CR LF */
 };
 
-/* These bytes, with status 200. */
+/* Return a response with status 200 and a copy of `body`. */
 struct web_answer web_answer_copy(const char *type, struct bytes body);
 
-/* Answer at once. False: it takes a while. Thread-safe. */
+/* Answer a fast request, or return false to pass it to a worker. Thread-safe. */
 typedef bool web_answer_now(void *context, const struct web_request *request,
                             struct web_answer *ret_answer);
-/* Answer all others, on one of the threads. */
+/* Answer a slow request, on a worker thread. */
 typedef void web_answer_request(void *context, const struct web_request *request,
                                 struct web_answer *ret_answer);
 
@@ -56,18 +56,18 @@ struct web_options {
     const char *certificate, *key; /* as secure_open(); NULL: HTTP */
     web_answer_now *answer_now;
     web_answer_request *answer;
-    void (*begun)(void *context, const char *url); /* it listens there */
+    void (*begun)(void *context, const char *url); /* the server is listening */
     void (*warn)(void *context, const char *text); /* a new certificate cannot be used */
     void *context;
 };
 
-/* Answer until the process ends. Errors: TALLY_E_INVALID (no address, or one for other machines
- * without a certificate; one that cannot be used), TALLY_E_IO (one cannot listen there),
+/* Serve until the process exits. Errors: TALLY_E_INVALID (a malformed address, a non-loopback
+ * address without a certificate, or an unusable certificate), TALLY_E_IO (cannot listen),
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err web_run(const struct web_options *options,
                                        struct tally_diag *diag);
 
-/* The name in "Ledger.example:7700" or "[::1]:7700/", as in struct web_request. */
+/* Extract the lower-case host from "Ledger.example:7700" or "[::1]:7700/". */
 void web_host(const char *authority, char ret_host[WEB_HOST_SIZE]);
 
 #endif
