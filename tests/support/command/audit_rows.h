@@ -1,7 +1,8 @@
-/* audit_rows - an honest log to falsify, and what `tally audit` must say of it.
+/* audit_rows - Builds a valid log for a test to tamper with, and checks what `tally audit`
+ * reports.
  *
- * Over ledger_history, log_dir and cli_run; what is expected is asserted with Check. One at a
- * time, one thread. */
+ * It uses ledger_history, log_dir and cli_run, and asserts its expectations with Check. Only
+ * one log can be open at a time. Not thread-safe. */
 #ifndef SUPPORT_AUDIT_ROWS_H
 #define SUPPORT_AUDIT_ROWS_H
 

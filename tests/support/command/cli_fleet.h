@@ -1,9 +1,10 @@
-/* cli_fleet - a ledger of the newest feature level with several versions, for commands.
+/* cli_fleet - Fixture for command tests: a ledger at the newest feature level with several
+ * versions.
  *
- * It builds on cli_people.h. The ledger has the environments production and staging, endpoint/e
- * in production, base/b, dataset/d, and the low-risk models a and c. Its policy permits
- * everything, asks for one approval and limits approvals to 100 days. A step that goes wrong
- * fails the test. One thread. */
+ * It builds on cli_people.h. The ledger has the environments production and staging,
+ * endpoint/e in production, base/b, dataset/d, and the low-risk models a and c. Its policy
+ * permits everything, requires one approval and limits approvals to 100 days. A failed step
+ * fails the test. Not thread-safe. */
 #ifndef SUPPORT_CLI_FLEET_H
 #define SUPPORT_CLI_FLEET_H
 

@@ -1,8 +1,9 @@
-/* cli_people - people who run commands against a real ledger in memory.
+/* cli_people - Fixture that runs commands as different principals against a real in-memory
+ * ledger.
  *
- * Keys of everybody whom the fixture knows lie in the folder under their names ("author"),
- * beside the file `report` and the folder `bytes` with one file. A step that goes wrong fails
- * the test. One thread. */
+ * The test's directory contains a key file for each principal of the ledger fixture, named
+ * after the principal ("author"), the file `report`, and the directory `bytes` with one
+ * file. A failed step fails the test. Not thread-safe. */
 #ifndef SUPPORT_CLI_PEOPLE_H
 #define SUPPORT_CLI_PEOPLE_H
 

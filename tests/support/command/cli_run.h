@@ -1,6 +1,7 @@
-/* cli_run - command lines inside a test program, in a folder of their own.
+/* cli_run - Runs `tally` command lines inside the test process and captures their output.
  *
- * One thread; the working directory of the process is the folder while it is open. */
+ * Commands run in a temporary directory, which is the working directory of the process until
+ * it is closed. Not thread-safe. */
 #ifndef SUPPORT_CLI_RUN_H
 #define SUPPORT_CLI_RUN_H
 

@@ -1,9 +1,10 @@
-/* cli_serving - a ledger of cli_people on which an adapter is approved.
+/* cli_serving - Fixture that extends the cli_people ledger with an approved adapter.
  *
- * It has the environments production and staging, the endpoints e and f in production, base/b
- * from the folder `base`, dataset/d from `bytes`, and model/m/version/1 from `adapter`, which
- * is built on both and approved for production. Its policy lets anybody do anything, and
- * withdrawn data stay for a day. A step that goes wrong fails the test. One thread. */
+ * The ledger has the environments production and staging, the endpoints e and f in
+ * production, base/b from the directory `base`, dataset/d from `bytes`, and
+ * model/m/version/1 from `adapter`, which is built on both and approved for production. Its
+ * policy permits everything and gives withdrawn data a grace period of one day. A failed
+ * step fails the test. Not thread-safe. */
 #ifndef SUPPORT_CLI_SERVING_H
 #define SUPPORT_CLI_SERVING_H
 

@@ -1,12 +1,14 @@
-/* cli_team - several teams on a ledger in memory, under the installed default policy.
+/* cli_team - Fixture with several teams on an in-memory ledger, under the installed default
+ * policy.
  *
- * Roles over everything: ann (author, owner), val (approver, validator), eve and eli
- * (evaluator), ria and rob (reviewer, steward), ops (deployer, responder), admin and everyone
- * (admin). oda and ole are author, approver, evaluator and reviewer of model/other alone.
+ * These principals have roles for all subjects: ann (author, owner), val (approver,
+ * validator), eve and eli (evaluator), ria and rob (reviewer, steward), ops (deployer,
+ * responder), admin and everyone (admin). oda and ole are author, approver, evaluator and
+ * reviewer for model/other only.
  *
- * The ledger has the environments production and staging, the endpoints e and f in production,
- * base/b from the folder `base`, dataset/d from `bytes`, and the models m, copy and other of
- * the low tier. A step that goes wrong fails the test. One thread. */
+ * The ledger has the environments production and staging, the endpoints e and f in
+ * production, base/b from the directory `base`, dataset/d from `bytes`, and the low-risk
+ * models m, copy and other. A failed step fails the test. Not thread-safe. */
 #ifndef SUPPORT_CLI_TEAM_H
 #define SUPPORT_CLI_TEAM_H
 

@@ -1,7 +1,8 @@
-/* fake_cluster - a ledger in place of the network, for the commands that append and prove.
+/* fake_cluster - Fake cluster client for tests of the commands that append events and fetch
+ * proofs.
  *
- * It records on paper (support/paper_ledger.h), and answers, refuses or stays silent as the
- * test says. One thread. */
+ * It records events in a paper ledger (support/ledger/paper_ledger.h). The test decides
+ * whether a request succeeds, is refused or gets no response. Not thread-safe. */
 #ifndef SUPPORT_FAKE_CLUSTER_H
 #define SUPPORT_FAKE_CLUSTER_H
 

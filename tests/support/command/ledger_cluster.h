@@ -1,8 +1,9 @@
-/* ledger_cluster - a real ledger in place of the network: commands append to it, its own rules
- * decide, and they read what it recorded.
+/* ledger_cluster - Cluster client that is backed by a real in-process ledger instead of the
+ * network.
  *
- * One member over a store in memory (support/ledger_run.h). Its receipts are no proofs: give
- * commands no trust file. One thread. */
+ * Commands append to the ledger and read from it, and the real rules decide each event. The
+ * ledger has one member and an in-memory store (support/ledger/ledger_run.h). Its receipts
+ * cannot be verified, so do not pass a trust file to commands. Not thread-safe. */
 #ifndef SUPPORT_LEDGER_CLUSTER_H
 #define SUPPORT_LEDGER_CLUSTER_H
 

@@ -1,8 +1,10 @@
-/* report_story - a ledger with one story, for tests of reports, exported into "log".
+/* report_story - Fixture for report tests: a ledger with a fixed history, exported to "log".
  *
- * A base, data, a run and versions of a model with what judges them; a denied event, an export,
- * a stolen key, roles that come and go. Over ledger_run, log_dir and cli_run, whose folder it
- * opens; every step is asserted. One at a time, one thread. */
+ * The history has a base model, a data set, a training run, model versions with their
+ * evaluations and approvals, a denied event, an export, a compromised key, and roles that
+ * are granted and revoked. The fixture uses ledger_run, log_dir and cli_run, opens the
+ * directory of cli_run, and asserts every step. Only one can be open at a time. Not
+ * thread-safe. */
 #ifndef SUPPORT_REPORT_STORY_H
 #define SUPPORT_REPORT_STORY_H
 

@@ -158,7 +158,8 @@ START_TEST(shown)
     ck_assert_msg(cli_run("adapter show d") == 0, "%s", cli_run_err);
     ck_assert(printed("ignored    a.tlog-proof\n"));
     ck_assert(printed("schema     peft\nmethod     LORA\n"));
-    ck_assert(printed("base       org/B-1.0 (a name, which names no bytes)\n"));
+    ck_assert(
+        printed("base       org/B-1.0 (a name only; it does not identify an artifact)\n"));
     ck_assert(printed("rank       8\nalpha      0.3\nrslora     yes\ndora       no\n"));
     ck_assert(printed("targets    q v\nsaved      head\nsettings   lora_bias = yes\n"));
     ck_assert(printed("adapter_model.safetensors: 2 tensors, 12 parameters\n"));
@@ -232,7 +233,8 @@ START_TEST(too_many_modules)
     (void)snprintf(json + at, sizeof json - at, "]}");
     cli_run_write_text("d/adapter_config.json", json);
     ck_assert_msg(cli_run(REGISTER) == 0, "%s", cli_run_err);
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "257 target modules, more than the 256"));
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_err, "257 target modules, but an event holds at most 256"));
     ck_assert_int_eq(cli_run("adapter show d"), 0);
     ck_assert(printed("and 233 more"));
     ck_assert_int_eq(cli_run("adapter show --json d"), 0);
@@ -272,9 +274,9 @@ START_TEST(broken_weights)
                   "\"b\":{\"dtype\":\"U8\",\"shape\":[2],\"data_offsets\":[1,3]}}",
                   3);
     ck_assert_int_eq(cli_run(REGISTER), TALLY_E_MALFORMED);
-    ck_assert_ptr_nonnull(strstr(cli_run_err,
-                                 "adapter_model.safetensors: tensor 'b': its bytes "
-                                 "overlap those of another one"));
+    ck_assert_ptr_nonnull(strstr(
+        cli_run_err,
+        "adapter_model.safetensors: tensor 'b': its data overlaps that of another tensor"));
     ck_assert_uint_eq(fake.appends, 0);
     ck_assert_int_eq(cli_run("adapter show d"), TALLY_E_MALFORMED);
     ck_assert(printed("adapter_model.safetensors: broken: tensor 'b'"));
@@ -290,7 +292,7 @@ START_TEST(unusual_weights)
     weights_write("d/adapter_model.safetensors",
                   "{ \"a\":{\"dtype\":\"U8\",\"shape\":[1],\"data_offsets\":[0,1]}}", 1);
     ck_assert_msg(cli_run(REGISTER) == 0, "%s", cli_run_err);
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "white space inside the header"));
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "the header contains white space"));
     close_folder();
 }
 END_TEST
@@ -302,15 +304,15 @@ static const struct {
 } bases[] = {
     {"",
      "org/B-1.0",
-     {"--base=base/<name> is missing", "calls it 'org/B-1.0', which is only a name",
-      "say --base=base/b-1.0"}},
-    {"", "/data/B", {"which is only a path", "say --base=base/b", "'tally base register'"}},
-    {"", "", {"--base=base/<name> is missing", "say --base=base/<name>", "Register them"}},
-    {"--base=org/B-1.0", "", {"--base=org/B-1.0 is a name", "say --base=base/b-1.0", ""}},
-    {"--base=/data/B", "", {"--base=/data/B is a path", "say --base=base/b", ""}},
+     {"--base is missing", "calls it 'org/B-1.0', which is only a name",
+      "give --base=base/b-1.0"}},
+    {"", "/data/B", {"which is only a path", "give --base=base/b", "'tally base register'"}},
+    {"", "", {"--base is missing", "give --base=base/<name>", "Register the base"}},
+    {"--base=org/B-1.0", "", {"--base=org/B-1.0 is a name", "give --base=base/b-1.0", ""}},
+    {"--base=/data/B", "", {"--base=/data/B is a path", "give --base=base/b", ""}},
     {"--base=model/b", "", {"--base=model/b is a name", "", ""}},
-    {"--base=base/B", "", {"say --base=base/b", "", ""}},
-    {"--base=base/..", "", {"say --base=base/<name>", "", ""}},
+    {"--base=base/B", "", {"give --base=base/b", "", ""}},
+    {"--base=base/..", "", {"give --base=base/<name>", "", ""}},
 };
 
 START_TEST(base_refused)
@@ -342,7 +344,8 @@ START_TEST(no_adapter)
     ck_assert_int_eq(unlink("d/adapter_model.safetensors"), 0);
     cli_run_write_text("d/notes.txt", "no weights");
     ck_assert_int_eq(cli_run(REGISTER), TALLY_E_INVALID);
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "d has no configuration and no weights"));
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_err, "d has no configuration and no recognised weight files"));
     ck_assert_uint_eq(fake.appends, 0);
     ck_assert_msg(cli_run("%s --any-files", REGISTER) == 0, "%s", cli_run_err);
     close_folder();
@@ -362,7 +365,7 @@ START_TEST(base_told)
                                                 "\"base_model_name_or_path\":\"org/B\"}");
     ck_assert_msg(cli_run(REGISTER) == 0, "%s", cli_run_err);
     ck_assert_ptr_nonnull(
-        strstr(cli_run_err, "base base/b; adapter_config.json calls it 'org/B'"));
+        strstr(cli_run_err, "the base is base/b; adapter_config.json calls it 'org/B'"));
     ck_assert_ptr_null(strstr(cli_run_err, "warning"));
     close_folder();
     open_folder();
@@ -370,7 +373,7 @@ START_TEST(base_told)
                                                 "\"base_model_name_or_path\":\"x/Other\"}");
     ck_assert_msg(cli_run(REGISTER) == 0, "%s", cli_run_err);
     ck_assert_ptr_nonnull(strstr(cli_run_err, "warning: adapter_config.json calls the base "
-                                              "'x/Other', and --base=base/b looks like"));
+                                              "'x/Other', but --base=base/b looks like"));
     close_folder();
 }
 END_TEST

@@ -84,9 +84,9 @@ START_TEST(another_base_is_a_no)
     cli_serving_ask(0, line);
     cli_serving_write(hex, 2); /* a folder that is named after the right root */
     cli_serving_ask(TALLY_E_NOT_APPROVED, line);
-    cli_must_say("load the base that the answer names");
+    cli_must_say("load the base model that the answer names");
     cli_serving_ask(TALLY_E_NOT_FOUND, CHECK "--base=b adapter");
-    cli_must_say("--base=b: there is no such folder");
+    cli_must_say("--base=b: the directory does not exist");
 }
 END_TEST
 
@@ -145,8 +145,9 @@ START_TEST(known_weights_in_an_unknown_folder)
 {
     cli_run_write_text("adapter/notes.txt", "added after the registration");
     cli_serving_ask(TALLY_E_ABSENT, CHECK "adapter");
-    cli_must_print("weights    those of model/m/version/1\nfiles      added: notes.txt\n");
-    cli_must_say("restore those of model/m/version/1");
+    cli_must_print(
+        "weights    same as those of model/m/version/1\nfiles      added: notes.txt\n");
+    cli_must_say("restore the files of model/m/version/1");
     cli_serving_write("other", 2);
     cli_serving_ask(TALLY_E_ABSENT, CHECK "--json other");
     cli_must_print("\"same_weights\": \"\"");
@@ -233,7 +234,7 @@ START_TEST(the_released_verifier_reads_the_clock)
     ck_assert_int_eq(answer.check.answer, TALLY_OK);
     ck_assert_int_eq(verify_at(&answer, 0), TALLY_E_STALE);
     verify(TALLY_E_STALE, "--max-age=7d");
-    cli_must_say("the yes in this proof has ended");
+    cli_must_say("the 'yes' in this status proof has expired");
 }
 END_TEST
 

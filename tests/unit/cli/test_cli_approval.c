@@ -63,8 +63,9 @@ START_TEST(to_production)
         "evaluator", 0,
         "evaluate --version=m/1 --category=quality --suite=s --tests=report --result=passed");
     cli_as("author", 0, REQUEST " --expires=14d");
-    cli_must_print("next       2 approvals are missing; an approver sees the facts in 'tally "
-                   "pending' and runs: tally approve --version=m/1 --environment=production");
+    cli_must_print(
+        "next       2 approvals are missing; an approver can review the request with 'tally "
+        "pending' and then run: tally approve --version=m/1 --environment=production");
     cli_as("author", 0, APPROVE);
     cli_must_print("2 approvals are missing");
     cli_as("approver", 0, "approve --version=m/1");
@@ -72,15 +73,14 @@ START_TEST(to_production)
     cli_as("everyone", TALLY_E_DENIED, PROMOTE " --record-denial");
     cli_must_print("denied (two_approve)\n");
     cli_must_say("'tally policy explain --index=");
-    cli_must_say(
-        "two_approve (1300): the policy wants 2 approvals (approve) by people with role "
-        "approver, who are not requester or author");
+    cli_must_say("two_approve (1300): the policy requires 2 approvals (signature meaning: "
+                 "approve) by people with role approver, excluding any requester or author");
     cli_as("everyone", 0, APPROVE);
     cli_must_print("next       tally promote --version=m/1 --environment=production");
     cli_as("everyone", 0, PROMOTE);
     cli_must_print("next       tally deploy start --endpoint=ENDPOINT --version=m/1");
     cli_as("everyone", TALLY_E_DENIED, PROMOTE);
-    cli_must_say("no request is open for it");
+    cli_must_say("no request is open for this version");
 }
 END_TEST
 
@@ -127,7 +127,7 @@ START_TEST(one_has_to_choose)
     cli_as("approver", TALLY_E_INVALID, "approve --version=m/1");
     cli_must_say(": approval.requested for production by principal/author at ");
     cli_must_say(": approval.requested for staging by principal/author at ");
-    cli_must_say("2 could be meant: choose one of them");
+    cli_must_say("2 events match; select one with one of the options listed above");
     cli_as("approver", 0, "reject --version=m/1 --cause=safety --environment=staging");
     cli_as("approver", 0, "approve --version=m/1");
     cli_must_print("1 approval is missing");
@@ -191,7 +191,7 @@ START_TEST(names)
 {
     cli_as("author", 0, "alias set --model=m --alias=champion --version=m/1");
     cli_as("author", TALLY_E_MALFORMED, "alias set --model=m --alias=champion --version=m/1");
-    cli_must_say("it would change nothing");
+    cli_must_say("new_root must differ from old_root");
     cli_as("author", 0, "alias remove --model=m --alias=champion");
     cli_as("author", 0, "alias set --model=m --alias=champion --version=m/1");
 }
@@ -200,7 +200,7 @@ END_TEST
 START_TEST(blocked_bytes)
 {
     cli_as("evaluator", 0, "quarantine --version=m/1 --cause=safety");
-    cli_must_print("next       tally release --version=m/1 --report=FILE ends it");
+    cli_must_print("next       tally release --version=m/1 --report=FILE ends the quarantine");
     cli_as("author", TALLY_E_DENIED, REQUEST);
     cli_as("approver", 0, "release --version=m/1 --report=report");
     cli_as("approver", TALLY_E_NOT_FOUND, "release --version=m/1 --report=report");
@@ -236,13 +236,13 @@ static void attest_signature_alone(void)
 START_TEST(inbox)
 {
     cli_as("approver", 0, "pending");
-    cli_must_print("nothing waits for principal/approver");
+    cli_must_print("nothing is pending for principal/approver");
     cli_as("evaluator", 0,
            "evaluate --version=m/1 --category=quality --suite=s --tests=report --result=passed "
            "--metrics=accuracy=0.93");
     attest_signature_alone();
     cli_as("author", TALLY_E_INVALID, REQUEST " --expires=2023-11-15");
-    cli_must_say("--expires=2023-11-15 is over already");
+    cli_must_say("--expires=2023-11-15 is in the past");
     cli_as("author", TALLY_E_INVALID, REQUEST " --expires=-1h");
     cli_as("author", 0, REQUEST " --expires=14d");
     cli_as("approver", 0, "pending");
@@ -252,25 +252,26 @@ START_TEST(inbox)
     cli_must_print("; accuracy 0.93");
     cli_must_print("  result   oms: not-compared, by principal/author at ");
     cli_must_print("  in use   no other version");
-    cli_must_print("  policy   asks for 2 approvals");
+    cli_must_print("  policy   requires 2 approvals");
     cli_must_print("  answer   tally approve --version=m/1 --environment=production");
     ck_assert_int_eq(cli_run("pending --cluster=u --principal=approver"), 0);
     cli_must_print("  answer   tally approve --version=m/1 --environment=production");
     ck_assert_int_eq(cli_run("pending --cluster=u"), 0); /* for anybody: nothing is hidden */
     cli_must_print("  answer   tally approve --version=m/1 --environment=production");
     cli_as("approver", TALLY_E_INVALID, "pending --principal=approver");
-    cli_must_say("name yourself once");
+    cli_must_say("give either --key or --principal, but not both");
     cli_as("approver", 0, "status");
-    cli_must_say("requests for approval that wait for you: 1");
+    cli_must_say("approval requests that are waiting for you: 1");
     cli_as("approver", 0, APPROVE);
     cli_as("approver", 0, "status");
-    ck_assert(strstr(cli_run_err, "wait for you") == NULL);
+    ck_assert(strstr(cli_run_err, "waiting for you") == NULL);
     cli_as("approver", 0, "pending");
-    cli_must_print("nothing waits for principal/approver\n1 more that do not wait for you");
+    cli_must_print(
+        "nothing is pending for principal/approver\n1 other requests are not waiting for you");
     cli_as("approver", 0, "pending --all");
-    cli_must_print("  note     you approved it");
+    cli_must_print("  note     you have already approved it");
     cli_as("author", 0, "pending --all");
-    cli_must_print("  note     you asked for it");
+    cli_must_print("  note     you made this request");
     cli_as("evaluator", 0, "pending --all");
     cli_must_print("  note     your approval would not count");
     cli_as("everyone", 0, "pending --json");
@@ -293,14 +294,16 @@ START_TEST(stuck)
                        &first);
     ck_assert_int_eq(ledger_flush(run->ledger, NULL), TALLY_OK);
     cli_as("approver", 0, "pending");
-    cli_must_print("nothing waits for principal/approver\n1 more that do not wait for you");
+    cli_must_print(
+        "nothing is pending for principal/approver\n1 other requests are not waiting for you");
     cli_as("author", 0, "pending");
-    cli_must_print("nothing waits for principal/author\nrequest    model/m/version/1 for ");
-    cli_must_print("  stuck    another policy is in force");
+    cli_must_print(
+        "nothing is pending for principal/author\nrequest    model/m/version/1 for ");
+    cli_must_print("  stuck    the policy changed after the request was made");
     cli_must_print(
         "  next     request again: tally request --version=m/1 --environment=production\n");
     cli_as("approver", TALLY_E_NOT_FOUND, APPROVE);
-    cli_must_say("cannot be completed: another policy is in force");
+    cli_must_say("cannot be completed: the policy changed after the request was made");
     cli_as("author", 0, REQUEST);
     cli_as("author", 0, "pending --json");
     cli_must_print("\"stuck\": []");
@@ -314,8 +317,9 @@ START_TEST(stuck_for_good)
     cli_as("author", 0, REQUEST);
     cli_as("approver", 0, "revoke --version=m/1 --cause=safety --with=author");
     cli_as("author", 0, "pending");
-    cli_must_print("  stuck    the bytes are revoked");
-    cli_must_print("take it back: tally withdraw --version=m/1 --environment=production\n");
+    cli_must_print("  stuck    the artifact is revoked");
+    cli_must_print("the requester can withdraw it: tally withdraw --version=m/1 "
+                   "--environment=production\n");
     cli_as("author", 0, "withdraw --version=m/1 --environment=production");
     cli_as("author", 0, "pending --json");
     cli_must_print("\"stuck\": []");

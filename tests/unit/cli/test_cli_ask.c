@@ -66,8 +66,8 @@ START_TEST(a_slip)
 {
     denied("author", 0, CREATE);
     ck_assert_str_eq(cli_run_out, "");
-    cli_must_say("not recorded, as it would be denied (subject_exists: the subject is "
-                 "registered already)");
+    cli_must_say("not recorded, because it would be denied (subject_exists: the subject is "
+                 "already registered)");
     cli_must_say("subject_exists: choose another name; 'tally log --subject' shows the");
     ck_assert(!cli_run_exists("model-m.model.created.tlog-proof.pending"));
     denied("author", 0, CREATE " --json");
@@ -89,7 +89,7 @@ END_TEST
 START_TEST(no_authority)
 {
     denied("author", 1, "organisation register --organisation=acme");
-    cli_must_say("recorded, and denied by the rules: record ");
+    cli_must_say("the event was denied, and the denial was recorded: record ");
     /* A slip beside it makes it no better. */
     denied("evaluator", 1, CREATE);
     cli_as("evaluator", 0, "quarantine --version=m/1 --cause=safety");
@@ -105,8 +105,8 @@ START_TEST(by_a_policy)
     publish();
     cli_as("author", 0, "request --version=m/1 --environment=production");
     denied("everyone", 0, PROMOTE);
-    cli_must_say("approved (1300): the policy wants 1 approval");
-    cli_must_say("safe (1301): the policy wants ");
+    cli_must_say("approved (1300): the policy requires 1 approval");
+    cli_must_say("safe (1301): the policy requires ");
     ck_assert_ptr_null(strstr(cli_run_err, "tally policy explain"));
     cli_as("approver", 0, "approve --version=m/1");
     cli_as("evaluator", 0,
@@ -126,7 +126,7 @@ START_TEST(signed_later)
     cli_as("author", 0, "model create --model=n --owner=author --risk-tier=low --out=first");
     ck_assert_int_eq(cli_run("append --cluster=u --out=n n.pending"), TALLY_E_DENIED);
     cli_must_say("subject_exists");
-    cli_must_say("the event is kept in n.pending; delete that file to give it up");
+    cli_must_say("the event is kept in n.pending; delete that file to abandon the event");
 }
 END_TEST
 

@@ -201,17 +201,18 @@ START_TEST(directories)
     expect(TALLY_E_MISMATCH, "f differs from the statement",
            "--public-key=key.pem --dir=d doc");
     write_signed(signer_key("P-256"), "SHA256", signer_model("h", file_hex));
-    expect(TALLY_E_MISMATCH, "h is in the statement and not in the directory",
+    expect(TALLY_E_MISMATCH, "h is listed in the statement but missing from the directory",
            "--public-key=key.pem --dir=d doc");
     cli_run_write_text("d/g", "not signed");
     write_signed(signer_key("P-256"), "SHA256", signer_model("f", file_hex));
-    expect(TALLY_E_MISMATCH, "1 files of d are not signed with the others",
+    expect(TALLY_E_MISMATCH, "the signature does not cover 1 files in d",
            "--public-key=key.pem --dir=d doc");
     write_signed(signer_key("P-256"), "SHA256",
                  signer_statement("https://slsa.dev/provenance/v1", "f", file_hex));
-    expect(TALLY_E_MISMATCH, "is not the directory that 'model/m/version/1'",
+    expect(TALLY_E_MISMATCH,
+           "differ from the artifact that was registered for 'model/m/version/1'",
            "--public-key=key.pem --dir=d doc");
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "g is not named by the statement"));
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "g is not listed in the statement"));
     end();
 }
 END_TEST
@@ -239,7 +240,7 @@ START_TEST(digest_forms)
         expect(rows[i].other, "nothing was recorded", "--public-key=key.pem --dir=d doc");
         write_signed(signer_key("P-256"), "SHA256",
                      signer_model_of(same, rows[i].algorithm, rows[i].piece_size));
-        expect(rows[i].same, rows[i].same == 0 ? "1 match, 0 differ" : "f is not compared",
+        expect(rows[i].same, rows[i].same == 0 ? "1 match, 0 differ" : "f was not compared",
                "--public-key=key.pem --dir=d doc");
         end();
     }
@@ -257,11 +258,11 @@ START_TEST(not_compared)
         size_t piece_size;
         const char *line, *said;
     } rows[] = {
-        {same, 0, "--public-key=key.pem doc", "say --dir=DIR"},
+        {same, 0, "--public-key=key.pem doc", "add --dir=DIR"},
         {same, 0, "--public-key=key.pem --dir=d doc",
-         "f is not compared: the statement knows it"},
-        {other, 0, "--public-key=key.pem --dir=d doc", "have it signed with sha256"},
-        {same, 7, "--public-key=key.pem --dir=d doc", "have it signed with sha256"},
+         "f was not compared, because the statement uses the unsupported digest algorithm"},
+        {other, 0, "--public-key=key.pem --dir=d doc", "ask the signer to use SHA-256 digests"},
+        {same, 7, "--public-key=key.pem --dir=d doc", "ask the signer to use SHA-256 digests"},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -296,7 +297,7 @@ START_TEST(lines)
     cli_run_write("key.pem", bytes_of(pem, size), 0644);
     (void)snprintf(text, sizeof text, "%s\n%s\n", line, line);
     cli_run_write_text("two.jsonl", text);
-    expect(TALLY_E_MALFORMED, "one statement a file ('split -l 1 FILE')",
+    expect(TALLY_E_MALFORMED, "one file per statement ('split -l 1 FILE')",
            "--public-key=key.pem --dir=d two.jsonl");
     (void)snprintf(text, sizeof text, "%s\r\n\r\n", line);
     cli_run_write_text("one.jsonl", text);
@@ -331,11 +332,13 @@ START_TEST(unsigned_documents)
     begin();
     cli_run_write_text("README.md", "# card\n");
     cli_run_write_text("bom", "{\"bomFormat\":\"CycloneDX\"}");
-    expect(TALLY_E_INVALID, "does not tell what it is", "README.md");
-    expect(TALLY_E_INVALID, "the content of bom is cyclonedx", "--kind=spdx bom");
-    expect(TALLY_E_MALFORMED, "neither a bundle", "--kind=oms README.md");
+    expect(TALLY_E_INVALID, "cannot determine the kind of document", "README.md");
+    expect(TALLY_E_INVALID, "does not match bom, whose content is of kind cyclonedx",
+           "--kind=spdx bom");
+    expect(TALLY_E_MALFORMED, "is not a signature bundle", "--kind=oms README.md");
     expect(TALLY_E_INVALID, "--kind=poem", "--kind=poem README.md");
-    expect(0, "none: only the bytes are recorded", "--kind=model-card README.md");
+    expect(0, "none: the document is unsigned, and only its digest is recorded",
+           "--kind=model-card README.md");
     check_event("\"kind\":\"ATTESTATION_KIND_MODEL_CARD\"");
     check_event("\"verdict\":\"ATTESTATION_VERDICT_UNSIGNED\"");
     end();
@@ -351,7 +354,7 @@ START_TEST(wrong_command_lines)
     begin();
     write_signed(signer_key("P-256"), "SHA256", signer_model("f", file_hex));
     cli_run_write_text("statement", signer_model("f", file_hex));
-    expect(TALLY_E_INVALID, "say --public-key=PEM or --root=PEM", "doc");
+    expect(TALLY_E_INVALID, "add --public-key=PEM or --root=PEM", "doc");
     expect(TALLY_E_INVALID, "not both", "--public-key=key.pem --root=key.pem doc");
     expect(TALLY_E_MALFORMED, "BEGIN CERTIFICATE", "--root=key.pem doc");
     expect(TALLY_E_MALFORMED, "BEGIN PUBLIC KEY", "--public-key=doc doc");

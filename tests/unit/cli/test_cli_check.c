@@ -99,7 +99,7 @@ START_TEST(approved)
 {
     ask(TALLY_E_NOT_APPROVED, CHECK);
     cli_must_print("no         not approved for this environment\n");
-    cli_must_say("'tally request' asks for an approval");
+    cli_must_say("run 'tally request' to request an approval");
     approve();
     ask(0, CHECK);
     cli_must_print("yes        approved as model/m/version/2\n"
@@ -120,7 +120,7 @@ START_TEST(copied)
     ck_assert_int_ne(access("live", F_OK), 0);
     approve();
     ask(0, CHECK " --copy=live");
-    cli_must_say("2 files are in live");
+    cli_must_say("the 2 checked files are in live");
     ask(0, "check --environment=production live");
     ask(0, CHECK " --copy=live --quiet");
     cli_run_write_text("live/other", "x");
@@ -160,17 +160,17 @@ static const struct {
      "no         the newest safety test failed: harm\n", "evaluator",
      TEST "--suite=harm --result=passed"},
     {"evaluator", "quarantine --version=m/2 --cause=safety", TALLY_E_BLOCKED,
-     "no         these bytes are in quarantine\n", "approver",
+     "no         this artifact is in quarantine\n", "approver",
      "release --version=m/2 --report=report"},
     {"approver", "revoke --version=m/2 --cause=safety --with=author", TALLY_E_REVOKED,
-     "no         these bytes are revoked\n", NULL, NULL},
+     "no         this artifact is revoked\n", NULL, NULL},
     {"everyone", "retire --version=m/2 --cause=age", TALLY_E_NOT_APPROVED,
      "no         model/m/version/2 is retired\n", NULL, NULL},
     {"author", "base status --base=b --status=revoked --with=everyone", TALLY_E_BLOCKED,
-     "no         built on bytes that are revoked: ", NULL, NULL},
+     "no         this artifact is built from a revoked input: ", NULL, NULL},
     {"evaluator", "dataset quarantine --dataset=d --cause=privacy", TALLY_E_WITHDRAWN,
-     "no         learned from data that are withdrawn or in quarantine: ", "author",
-     "dataset release --dataset=d --report=report"},
+     "no         this artifact was trained on data that are withdrawn or in quarantine: ",
+     "author", "dataset release --dataset=d --report=report"},
 };
 
 START_TEST(after)
@@ -207,7 +207,8 @@ START_TEST(a_stolen_vote)
     trust_run(run, FIXTURE_EVERYONE, FIXTURE_PEOPLE,
               trust_run_stolen(run, FIXTURE_APPROVER, FIXTURE_APPROVER, theft), 0);
     ask(TALLY_E_IN_DOUBT, CHECK);
-    cli_must_print("no         a vote for model/m/version/2 was signed with a stolen key\n");
+    cli_must_print(
+        "no         a vote for model/m/version/2 was signed with a compromised key\n");
 }
 END_TEST
 
@@ -246,7 +247,7 @@ START_TEST(status)
 {
     cli_as("author", 0, "request --version=m/2 --environment=staging");
     ask(0, "status");
-    cli_must_say("requests for approval that are open: 1; 'tally pending' has yours");
+    cli_must_say("approval requests that are open: 1; run 'tally pending' to list yours");
     cli_must_say("nothing is live");
     cli_as("everyone", 0, "endpoint register --endpoint=a --environment=staging --kind=online");
     approve();
@@ -258,13 +259,13 @@ START_TEST(status)
     find_file("adapter/adapter_model.safetensors", "endpoint/e  model/m/version/2");
     find_file("adapter/adapter_config.json", "");
     ask(TALLY_E_INVALID, "status --file=adapter/adapter_model.safetensors");
-    cli_must_say("write the SHA-256 of each file");
+    cli_must_say("give the SHA-256 of each weights file");
     ask(TALLY_E_INVALID, "status --file=" HASH ",no-hash");
     cli_as("approver", 0, "revoke --version=m/2 --cause=safety --with=author");
     ask(TALLY_E_REVOKED, "status");
     cli_must_print("no         endpoint/e  model/m/version/2  environment/production\n"
-                   "           these bytes are revoked\n");
-    cli_must_say("1 of 1 should not be live");
+                   "           this artifact is revoked\n");
+    cli_must_say("1 of 1 entries should not be serving");
     ask(TALLY_E_REVOKED, "status --json");
     cli_must_print("\"may_run\": false");
     cli_as("everyone", 0, "deploy retire --endpoint=e");
@@ -306,15 +307,15 @@ static const struct {
 } wrong[] = {
     {"check --environment=production "
      "--root=1f825aa2f0020ef7cf91dfa30da4668d791c5d4824fc8e41354b89ec05795ab3",
-     TALLY_E_ABSENT, "'tally register' records a version"},
+     TALLY_E_ABSENT, "to register it as a version, run 'tally register'"},
     {"check --environment=nowhere adapter", TALLY_E_NOT_FOUND,
      "the environment 'nowhere' is not registered"},
     {"check --endpoint=nowhere adapter", TALLY_E_NOT_FOUND,
      "endpoint/nowhere is not registered"},
     {"check --environment=production --version=m/9", TALLY_E_NOT_FOUND,
      "model/m/version/9 is not registered"},
-    {"check adapter", TALLY_E_INVALID, "name either --environment or --endpoint"},
-    {"check --environment=production", TALLY_E_INVALID, "name the bytes"},
+    {"check adapter", TALLY_E_INVALID, "give exactly one of --environment and --endpoint"},
+    {"check --environment=production", TALLY_E_INVALID, "no artifact was given"},
     {"check --environment=production --root=12", TALLY_E_INVALID, "64 hexadecimal digits"},
 };
 

@@ -9,14 +9,15 @@
 static const struct {
     const char *line, *reason;
 } wrong[] = {
-    {"console", "--cluster=URL is missing"},
-    {"console --cluster=tls+tcp://127.0.0.1:7500", "tls+tcp:// needs the certificates"},
+    {"console", "no nodes are specified; pass --cluster=URL"},
+    {"console --cluster=tls+tcp://127.0.0.1:7500",
+     "a tls+tcp:// URL requires the nodes' certificates"},
     {"console --cluster=tcp://127.0.0.1:7500 --listen=0.0.0.0:7700",
      "add --certificate=FILE --key=FILE"},
     {"console --cluster=tcp://127.0.0.1:7500 --listen=[2001:db8::1]:80",
      "add --certificate=FILE --key=FILE"},
     {"console --cluster=tcp://127.0.0.1:7500 --listen=127.0.0.1", "is no address:port"},
-    {"console --cluster=tcp://127.0.0.1:7500 --certificate=a", "go together"},
+    {"console --cluster=tcp://127.0.0.1:7500 --certificate=a", "must be given together"},
 };
 
 START_TEST(refused)

@@ -103,10 +103,10 @@ START_TEST(advised_within_a_level)
     copy_policy("level3/default.yaml", "  - id: 1510");
     publish("default", "--file=copy.yaml", 0);
     ck_assert(status_advises());
-    cli_must_say(
-        "policy/default is an earlier edition: 'tally policy publish --policy=default'");
+    cli_must_say("policy/default is an earlier edition than the one installed with this "
+                 "program; run 'tally policy publish --policy=default'");
     cli_must_say("  inputs_in_order is new\n");
-    cli_must_say("every data set registered, pinned and fine");
+    cli_must_say("every data set to be registered, pinned and usable");
     ck_assert_ptr_null(strstr(cli_run_err, "changed"));
     ck_assert_ptr_null(strstr(cli_run_err, "production_merge_traced"));
     ck_assert_int_eq(cli_run("status --cluster=u --json"), 0);
@@ -114,7 +114,7 @@ START_TEST(advised_within_a_level)
     publish("default", "", 0);
     ck_assert(!status_advises());
     publish("own", "", TALLY_E_NOT_FOUND);
-    cli_must_say("this program brings no policy 'own': name its file with --file");
+    cli_must_say("there is no installed policy named 'own'; give its file with --file");
 }
 END_TEST
 

@@ -29,20 +29,21 @@ START_TEST(emergency)
 {
     cli_as("everyone", TALLY_E_NOT_FOUND,
            "quarantine --version=m/1 --cause=safety --emergency=i");
-    cli_must_say("you opened no emergency for it");
+    cli_must_say("you have not opened an emergency for incident/i");
     cli_as("everyone", 0, OPEN);
-    cli_must_print("with --emergency=i; then tally breakglass close");
+    cli_must_print("with --emergency=i, then tally breakglass close");
     cli_as("everyone", 0, "quarantine --version=m/1 --cause=safety --emergency=i");
     cli_as("approver", 0, "pending");
-    cli_must_print("due        breakglass.opened of incident/i by principal/everyone, until "
-                   "2023-11-20T00:00:00.000Z\n  answer   tally breakglass review "
-                   "--incident=incident/i");
+    cli_must_print(
+        "due        breakglass.opened of incident/i by principal/everyone; respond by "
+        "2023-11-20T00:00:00.000Z\n  answer   tally breakglass review "
+        "--incident=incident/i");
     cli_as("everyone", 0, "breakglass close --incident=i");
     cli_as("everyone", TALLY_E_NOT_FOUND, "breakglass close --incident=i");
-    cli_must_say("incident/i: no breakglass.opened waits for this");
+    cli_must_say("incident/i: there is no open breakglass.opened event");
     cli_as("approver", 0, "breakglass review --incident=i --finding=justified --report=report");
     cli_as("approver", 0, "pending");
-    cli_must_print("nothing waits for principal/approver");
+    cli_must_print("nothing is pending for principal/approver");
 }
 END_TEST
 
@@ -50,7 +51,7 @@ START_TEST(erasure)
 {
     cli_as("author", TALLY_E_NOT_FOUND,
            "erase request --subject=base/b --ground=unlawful --due=1d");
-    cli_must_say("base/b: no such event committed to anything");
+    cli_must_say("base/b: no matching event has commitments");
     cli_as("author", 0, "dataset register --dataset=d bytes --commit=report,bytes/data");
     cli_as("author", 0,
            "erase request --subject=dataset/d --ground=no-purpose --due=1d "
@@ -59,10 +60,11 @@ START_TEST(erasure)
     cli_as("author", TALLY_E_DENIED, "erase execute --subject=dataset/d --method=destroyed");
     cli_as("admin", 0, "hold release --hold=h --order=report");
     cli_as("author", 0, "pending");
-    cli_must_print("due        erasure.requested of dataset/d by principal/author, until ");
+    cli_must_print(
+        "due        erasure.requested of dataset/d by principal/author; respond by ");
     cli_as("author", 0, "erase execute --subject=dataset/d --method=destroyed");
     cli_as("author", 0, "pending"); /* another file of the same event is still there */
-    cli_must_print("nothing waits for principal/author");
+    cli_must_print("nothing is pending for principal/author");
     cli_as("author", 0,
            "erase request --subject=dataset/d --ground=no-purpose --due=1d "
            "--commitments=bytes/data");

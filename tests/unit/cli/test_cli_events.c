@@ -27,7 +27,7 @@ START_TEST(list)
     ck_assert_int_eq(cli_run("events"), 0);
     ck_assert_uint_eq(lines(), EVENT_TYPES_COUNT);
     ck_assert(printed("157 version.registered") && printed("model/<name>/version/<version>"));
-    ck_assert(printed("nobody: a ledger begins once") && printed("the root keys"));
+    ck_assert(printed("nobody: this event occurs only once") && printed("the root keys"));
     ck_assert_int_eq(cli_run("events --markdown"), 0);
     ck_assert_uint_eq(lines(), EVENT_TYPES_COUNT + 2);
     ck_assert_int_eq(cli_run("events --markdown --json"), TALLY_E_INVALID);
@@ -40,15 +40,15 @@ START_TEST(description)
     ck_assert_int_eq(cli_run("events describe attestation.retracted"), 0);
     ck_assert(printed("attestation.retracted, number 159"));
     ck_assert(printed("author, evaluator, auditor"));
-    ck_assert(printed("REL_CORRECTS, required") && printed("of the same subject"));
-    ck_assert(printed("RETRACTION_CAUSE_MISTAKE") && printed("For 'tally append':"));
+    ck_assert(printed("REL_CORRECTS, required") && printed("with the same subject"));
+    ck_assert(printed("RETRACTION_CAUSE_MISTAKE") && printed("Example for 'tally append':"));
     ck_assert_int_eq(cli_run("events describe root.rotated"), 0);
     ck_assert(printed("the root keys"));
     ck_assert_int_eq(cli_run("events describe alias.set"), 0);
     ck_assert(printed("command    tally alias set"));
     ck_assert(printed("expected_head"));
     ck_assert_int_eq(cli_run("events describe ledger.genesis"), 0);
-    ck_assert(!printed("For 'tally append':"));
+    ck_assert(!printed("Example for 'tally append':"));
 }
 END_TEST
 
@@ -70,7 +70,8 @@ START_TEST(no_such_type)
 
     for (size_t i = 0; i < 2; i++) {
         ck_assert_int_eq(cli_run("%s alias_set", words[i]), TALLY_E_NOT_FOUND);
-        ck_assert_ptr_nonnull(strstr(cli_run_err, "no type 'alias_set'; 'tally events' lists"));
+        ck_assert_ptr_nonnull(
+            strstr(cli_run_err, "unknown event type 'alias_set'; run 'tally events' to list"));
         ck_assert_str_eq(cli_run_out, "");
     }
 }

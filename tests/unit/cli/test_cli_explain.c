@@ -158,11 +158,12 @@ START_TEST(missing)
     ck_assert(printed("permits    permit 1200 anybody\n"));
     ck_assert(printed("failed     require 1300 approved\n"));
     ck_assert(printed("  missing  1 of 2 found\n"));
-    ck_assert(printed("principal/approver (approve): counts\n"));
+    ck_assert(printed("principal/approver (approve): the approval counts\n"));
     ck_assert(printed("failed     require 1301 tested\n"));
     ck_assert(printed("there is no result of this kind\n"));
-    ck_assert(printed("  needs    1h since the request\n  missing  40m more\n"));
-    ck_assert(printed("that none is left out shows 'tally audit'\n"));
+    ck_assert(printed(
+        "  needs    a wait of 1h after the request\n  missing  the wait ends in 40m\n"));
+    ck_assert(printed("run 'tally audit' to verify that no record is missing\n"));
     explain(early, "--json");
     ck_assert(printed("\"permitted_by\": \"anybody\"") && printed("\"allowed\": false"));
     ck_assert(printed("\"missing\": \"1 of 2 found\"") && printed("\"root_checked\": false"));
@@ -177,9 +178,9 @@ START_TEST(held)
     explain(done, "");
     ck_assert(printed("decision   allowed\n"));
     ck_assert(printed("held       require 1300 approved\n"));
-    ck_assert(printed("principal/everyone (approve): counts\n"));
+    ck_assert(printed("principal/everyone (approve): the approval counts\n"));
     ck_assert(printed("safety, suite suite: passed, 40m"));
-    ck_assert(!printed("missing"));
+    ck_assert(!printed("  missing "));
 }
 END_TEST
 
@@ -187,16 +188,18 @@ START_TEST(ledger_rules)
 {
     export_log();
     explain(other_head, "");
-    ck_assert(printed("failed     head_mismatch: expected_head is not the newest change"));
-    ck_assert(printed("  found    it names ") && printed("; the newest change is "));
+    ck_assert(printed("failed     head_mismatch: expected_head is not the subject's head"));
+    ck_assert(printed("  found    the event expects the head ") &&
+              printed(", but the subject's newest change is "));
     ck_assert(printed("  remedy   the subject has changed; review the change"));
     explain(other_head, "--json");
-    ck_assert(printed("\"name\": \"head_mismatch\"") && printed("\"found\": \"it names "));
+    ck_assert(printed("\"name\": \"head_mismatch\"") &&
+              printed("\"found\": \"the event expects the head "));
     explain(large, "");
     ck_assert(printed("event      (cut) model/none/version/1 by principal/nobody\n"));
-    ck_assert(printed("what was looked at is not known\n"));
+    ck_assert(printed("the facts behind the decision are not available\n"));
     ck_assert(printed("failed     head_mismatch: "));
-    ck_assert(printed("; the subject has no change yet\n"));
+    ck_assert(printed(", but the subject has no change yet\n"));
 }
 END_TEST
 
@@ -215,7 +218,7 @@ START_TEST(faults)
         cli_run("policy explain --index=%llu --from-log=log", (unsigned long long)other_head),
         TALLY_E_SIGNATURE);
     ck_assert_str_eq(cli_run_out, "");
-    ck_assert(said("the log has a fault: record "));
+    ck_assert(said("the log failed verification at record "));
 }
 END_TEST
 
@@ -260,7 +263,7 @@ START_TEST(draft)
     write_draft("\"actor\": \"principal/nobody\",");
     ck_assert_msg(dry_run("") == 0, "%s", cli_run_err);
     ck_assert(printed("record     it would be ") && printed("decision   allowed\n"));
-    ck_assert(printed("their root is the checkpoint's\n"));
+    ck_assert(printed("their Merkle root matches the checkpoint\n"));
     write_draft("\"actor\": \"principal/nobody\", \"on_behalf_of\": \"principal/author\",");
     ck_assert_int_eq(dry_run(""), TALLY_E_SIGNERS);
     write_draft("\"actor\": \"principal/stranger\",");
@@ -268,7 +271,7 @@ START_TEST(draft)
     ck_assert(said("principal/stranger is not registered"));
     write_draft("");
     ck_assert_int_eq(dry_run(""), TALLY_E_INVALID);
-    ck_assert(said("names no actor principal/<id>, and there is no --key"));
+    ck_assert(said("has no actor of the form principal/<id>; add one, or give --key"));
 }
 END_TEST
 
@@ -278,18 +281,20 @@ START_TEST(draft_of_the_root_keys)
     export_log();
     write_draft("\"actor\": \"\",");
     ck_assert_int_eq(dry_run(""), TALLY_E_INVALID);
-    ck_assert(said("names no actor principal/<id>, and there is no --key"));
+    ck_assert(said("has no actor of the form principal/<id>; add one, or give --key"));
     cli_run_write_key("root", "root", &run.run.fixture.root);
     ck_assert_msg(dry_run("--key=root") == 0, "%s", cli_run_err);
     ck_assert(printed("by root keys\ndecision   denied\n"));
-    ck_assert(printed("approver or deployer may; root keys do what an admin may\n"));
+    ck_assert(printed("approver or deployer may record this event; the root keys may do only "
+                      "what an admin may do\n"));
     cli_run_write_text("event.json",
                        "{\"actor\": \"\", \"subject\": \"principal/eve\", "
                        "\"principal_registered\": {\"kind\": \"PRINCIPAL_KIND_HUMAN\"}}");
     ck_assert_msg(dry_run("--key=root") == 0, "%s", cli_run_err);
-    ck_assert(printed("permits    root keys: no role and no policy is asked\n"));
+    ck_assert(
+        printed("permits    the root keys signed, so roles and the policy are not checked\n"));
     ck_assert_msg(dry_run("--key=root --json") == 0, "%s", cli_run_err);
-    ck_assert(printed("\"permitted_by\": \"root keys: "));
+    ck_assert(printed("\"permitted_by\": \"the root keys signed, "));
 }
 END_TEST
 
@@ -316,11 +321,12 @@ END_TEST
 START_TEST(roles)
 {
     explain(DENIED, "--trust=trust");
-    ck_assert(printed("policy     none was in force: roles decide\n"));
+    ck_assert(printed("policy     no policy was in force, so roles alone decide\n"));
     ck_assert(printed("failed     role_missing: "));
-    ck_assert(printed("  found    author may; principal/approver has approver\n"));
-    ck_assert(printed("failed     subject_exists: the subject is registered already\n"
-                      "  found    by event "));
+    ck_assert(
+        printed("  found    author may record this event; principal/approver has approver\n"));
+    ck_assert(printed("failed     subject_exists: the subject is already registered\n  found   "
+                      " it was registered by event "));
     explain(MODEL, "");
     ck_assert(printed("decision   allowed\n") && printed("permits    role author\n"));
 }
@@ -331,8 +337,9 @@ START_TEST(nothing_decided)
     static const struct {
         uint32_t index;
         const char *text;
-    } rows[] = {
-        {GENESIS, "is genesis"}, {STATE, "(state)"}, {RECORDS, "the log has 25 records"}};
+    } rows[] = {{GENESIS, "is the genesis event"},
+                {STATE, "(state)"},
+                {RECORDS, "the log has 25 records"}};
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         ck_assert_int_eq(cli_run("policy explain --index=%u --from-log=log", rows[i].index),

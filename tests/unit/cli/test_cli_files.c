@@ -93,11 +93,11 @@ START_TEST(genesis)
     make_keys();
     ck_assert_msg(cli_run("genesis new --config=g.yaml --stolen-keys=1 --out=g") == 0, "%s",
                   cli_run_err);
-    ck_assert(printed("missing    root key with id"));
+    ck_assert(printed("missing    signature of the root key with id"));
     ck_assert_int_eq(cli_run("genesis new --config=g.yaml --stolen-keys=1 --out=g"),
                      TALLY_E_CONFLICT);
     ck_assert_int_eq(cli_run("genesis seal --out=s --trust=t g"), TALLY_E_SIGNERS);
-    ck_assert(said("2 of 2 root keys have not signed g"));
+    ck_assert(said("2 of 2 root keys have not signed 'g'"));
     ck_assert_int_eq(cli_run("genesis sign --key=alice g"), TALLY_E_SIGNERS);
     ck_assert_int_eq(cli_run("genesis sign --key=r1 g"), 0);
     ck_assert_int_eq(cli_run("genesis sign --key=r1 g"), TALLY_E_CONFLICT);
@@ -106,7 +106,7 @@ START_TEST(genesis)
     ck_assert_int_eq(cli_run("genesis sign --json --key=r2 g"), 0);
     ck_assert(printed("\"missing\": []"));
     ck_assert_int_eq(cli_run("genesis seal --out=s --trust=t g"), 0);
-    ck_assert_msg(printed("tolerates 2 stolen node keys"), "%s", cli_run_out);
+    ck_assert_msg(printed("tolerates 2 compromised node keys"), "%s", cli_run_out);
     ck_assert_int_eq(cli_run("genesis seal --out=s --trust=t2 g"), TALLY_E_CONFLICT);
     const char *trust = (const char *)cli_run_read("t").data;
     ck_assert_ptr_nonnull(strstr(trust, "group members 3 n1 n2 n3\nquorum members\n"));
@@ -141,11 +141,12 @@ START_TEST(genesis_policy)
         const char *policy, *alice, *bob, *why; /* why: NULL if it is fine */
     } rows[] = {
         {POLICY, "owner, admin", "admin", NULL},
-        {POLICY, "author, admin", "admin", "f.yaml:6:57: no role 'author' in the policy small"},
+        {POLICY, "author, admin", "admin",
+         "f.yaml:6:57: the role 'author' is not defined in the policy small"},
         {POLICY, "owner", "admin",
-         "f.yaml:8:9: these principals could never change this policy"},
+         "f.yaml:8:9: the initial principals could never change this policy"},
         {"name: small\n", "admin", "admin",
-         "f.yaml:8:9: no policy: 'tally policy check' lists"},
+         "f.yaml:8:9: the policy file is invalid; run 'tally policy check' on it to list"},
         {NULL, "admin", "admin", "f.yaml:8:9: p.yaml: No such file"},
     };
     char text[1024];
@@ -171,7 +172,9 @@ START_TEST(genesis_policy)
         ck_assert_msg(status == (rows[i].why == NULL ? 0 : TALLY_E_MALFORMED),
                       "row %zu: %d\n%s", i, status, cli_run_err);
         ck_assert_msg(rows[i].why == NULL || said(rows[i].why), "row %zu: %s", i, cli_run_err);
-        if (rows[i].why == NULL) ck_assert(printed("policy     small, once the ledger runs"));
+        if (rows[i].why == NULL)
+            ck_assert(printed("policy     small; publish it with 'tally policy publish' once "
+                              "the ledger is running"));
     }
 }
 END_TEST
@@ -195,7 +198,7 @@ START_TEST(genesis_with_policy)
                        "policy: p.yaml\n"
                        "feature_level: 3\n");
     ck_assert_int_eq(cli_run("genesis new --config=f.yaml --stolen-keys=0 --out=f"), 0);
-    ck_assert(!printed("once the ledger runs"));
+    ck_assert(!printed("once the ledger is running"));
     ck_assert_int_eq(cli_run("genesis seal --key=r1 --out=s --trust=t f"), 0);
     ck_assert_int_eq(store_mem_open(&store), TALLY_OK);
     ck_assert_int_eq(ledger_create(store, cli_run_read("s"), NULL), TALLY_OK);
@@ -240,18 +243,18 @@ START_TEST(genesis_faults)
                        "colour: red\n");
     ck_assert_int_eq(cli_run("genesis new --config=f.yaml --stolen-keys=0 --out=f"),
                      TALLY_E_MALFORMED);
-    ck_assert(said("f.yaml:1:7: 'Acme': use"));
-    ck_assert(said("f.yaml:3:35: the key is of the node 'n2', not of 'n1'"));
-    ck_assert(said("f.yaml:4:22: '.': use"));
-    ck_assert(said("f.yaml:4:30: no public key file of a node"));
-    ck_assert(said("f.yaml:5:29: no public key file"));
-    ck_assert(said("f.yaml:7:57: no role 'king'"));
-    ck_assert(said("f.yaml:8:35: the key of another principal, 'alice'"));
+    ck_assert(said("f.yaml:1:7: 'Acme' is not a valid name; use"));
+    ck_assert(said("f.yaml:3:35: the key file belongs to the node 'n2', not to 'n1'"));
+    ck_assert(said("f.yaml:4:22: '.' is not a valid name; use"));
+    ck_assert(said("f.yaml:4:30: cannot load the node's public key file"));
+    ck_assert(said("f.yaml:5:29: cannot load the public key file"));
+    ck_assert(said("f.yaml:7:57: unknown role 'king'"));
+    ck_assert(said("f.yaml:8:35: this key already belongs to the principal 'alice'"));
     ck_assert(said("f.yaml:9:1: unknown key 'colour'"));
     ck_assert(!cli_run_exists("f"));
     ck_assert_int_eq(cli_run("genesis new --config=g.yaml --stolen-keys=3 --out=f"),
                      TALLY_E_INVALID);
-    ck_assert(said("at most 2 can be tolerated"));
+    ck_assert(said("with 3 voters; the maximum is 2"));
     ck_assert_int_eq(cli_run("genesis new --config=no.yaml --stolen-keys=0 --out=f"),
                      TALLY_E_NOT_FOUND);
 }
@@ -311,7 +314,7 @@ START_TEST(verify)
                   cli_run_err);
     ck_assert(printed("version.registered") && printed("principal/author"));
     ck_assert(printed("decision   allowed") && printed("node-3 at 2023-11-14T22:13:22Z"));
-    ck_assert(printed("proven and allowed, and these are the bytes"));
+    ck_assert(printed("proven and allowed, and the directory matches the recorded artifact"));
     ck_assert_int_eq(cli_run("verify --trust=t --proof=allowed --json"), 0);
     ck_assert(printed("\"verdict\": \"allow\"") && printed("\"tolerates\": 2"));
     ck_assert_int_eq(cli_run("verify --trust=t --proof=denied"), TALLY_E_DENIED);

@@ -196,7 +196,7 @@ START_TEST(approvers_see_sources_and_the_tier)
     cli_as("approver", 0, "pending");
     cli_must_print("  tier     high: ");
     cli_must_print("  source   model/a/version/1, in quarantine");
-    cli_must_print("  policy   asks for no finding");
+    cli_must_print("  policy   requires no finding");
 }
 END_TEST
 

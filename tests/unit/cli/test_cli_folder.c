@@ -64,10 +64,12 @@ START_TEST(left_after)
     must(REGISTER);
     leave();
     must(VERIFY);
-    said("left out, since other programs left it there: .DS_Store, .cache/huggingface, "
-         "__pycache__");
-    said("Python may run __pycache__ in the place of the files beside it");
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "and these are the bytes"));
+    said(
+        "ignoring files that other programs left in the folder: .DS_Store, .cache/huggingface, "
+        "__pycache__");
+    said("Python may run __pycache__ instead of the source files beside it");
+    ck_assert_ptr_nonnull(
+        strstr(cli_run_out, "and the directory matches the recorded artifact"));
 }
 END_TEST
 
@@ -82,7 +84,7 @@ START_TEST(left_before)
     must(VERIFY);
     cli_run_write_text("d/more", "a file that counts");
     ck_assert_int_eq(cli_run(VERIFY), TALLY_E_MISMATCH);
-    said("left out");
+    said("ignoring files");
 }
 END_TEST
 
@@ -104,7 +106,8 @@ START_TEST(recorded_with_them)
     paper_boundary(&fake.paper);
     cli_run_write("r", paper_receipt(&fake.paper, index, PAPER_EVERYBODY), 0644);
     must(VERIFY);
-    said("recorded by an older program, which counted these, too: .DS_Store");
+    said("an older release recorded this artifact and included these files, so they are "
+         "included here too: .DS_Store");
     must("adapter root --with-leftovers --json d");
     char hex[65];
     bytes_hex(whole.root.bytes, TALLY_HASH_BYTES, hex);
@@ -120,7 +123,7 @@ START_TEST(base_with_leftovers)
     must("base register " WHO "--base=x --name=x --out=1 d");
     leave();
     must("base register " WHO "--base=y --name=y --out=2 d");
-    said("left out");
+    said("ignoring files");
 }
 END_TEST
 
@@ -141,10 +144,10 @@ START_TEST(named)
     change();
     cli_run_write_text("d/odd \\ \n name", "three");
     ck_assert_int_eq(cli_run(VERIFY), TALLY_E_MISMATCH);
-    said("README.md was not recorded\n");
-    said("adapter_config.json has other content\n");
+    said("README.md is not part of the recorded artifact\n");
+    said("adapter_config.json has different content from the recorded file\n");
     said("adapter_model.safetensors is missing\n");
-    said("odd \\ ? name is longer than it was\n");
+    said("odd \\ ? name is longer than the recorded file\n");
 }
 END_TEST
 
@@ -162,16 +165,16 @@ START_TEST(list_not_believed)
     must(VERIFY);
     change();
     ck_assert_int_eq(cli_run(VERIFY), TALLY_E_MISMATCH);
-    said("recorded were 2 files with");
-    said("r.files: it is the list of another folder");
+    said("the recorded artifact has 2 files with");
+    said("r.files: the file list belongs to a different folder");
     cli_run_write_text("r.files", "\\");
     ck_assert_int_eq(cli_run(VERIFY), TALLY_E_MISMATCH);
     cli_run_write_text("r.files", "0 1 a\n");
     ck_assert_int_eq(cli_run(VERIFY), TALLY_E_MISMATCH);
-    said("line 1 is none of a list of files");
+    said("line 1 is not a valid file list entry");
     ck_assert_int_eq(unlink("r.files"), 0);
     ck_assert_int_eq(cli_run(VERIFY), TALLY_E_MISMATCH);
-    said("recorded were 2 files with");
+    said("the recorded artifact has 2 files with");
 }
 END_TEST
 
@@ -181,7 +184,7 @@ START_TEST(other_bytes)
     must("base register " WHO "--base=x --name=x --out=r d");
     must("verify --trust=t --proof=r --dir=d");
     ck_assert_int_eq(cli_run(VERIFY), TALLY_E_MISMATCH);
-    said("speaks of no adapter");
+    said("refers to no adapter");
     change();
     ck_assert_int_eq(cli_run("verify --trust=t --proof=r --dir=d"), TALLY_E_MISMATCH);
     said("adapter_model.safetensors is missing");
@@ -204,7 +207,8 @@ START_TEST(pointer_refused)
 {
     cli_run_write_text("d/adapter_model.safetensors", POINTER);
     ck_assert_int_eq(cli_run("%s", registrations[_i]), TALLY_E_INVALID);
-    said("adapter_model.safetensors: a Git LFS pointer in the place of the file: git lfs pull");
+    said("adapter_model.safetensors: this is a Git LFS pointer, not the file itself; run 'git "
+         "lfs pull'");
     said("nothing was recorded");
     ck_assert_uint_eq(fake.appends, 0);
 }
@@ -216,7 +220,7 @@ START_TEST(pointer_compared)
     must(REGISTER);
     cli_run_write_text("d/adapter_model.safetensors", POINTER);
     ck_assert_int_eq(cli_run(VERIFY), TALLY_E_MISMATCH);
-    said("adapter_model.safetensors is shorter than it was");
+    said("adapter_model.safetensors is shorter than the recorded file");
     said("git lfs pull");
     ck_assert_int_eq(cli_run("adapter show d"), TALLY_E_INVALID);
     said("git lfs pull");
@@ -263,7 +267,7 @@ START_TEST(two_adapters)
     ck_assert_int_eq(rename("d/adapter_config.json", "d/a/adapter_config.json"), 0);
     cli_run_write_text("d/b/adapter_config.json", "{\"peft_type\": \"LORA\", \"r\": 16}");
     ck_assert_int_eq(cli_run(REGISTER), TALLY_E_INVALID);
-    said("a/adapter_config.json and b/adapter_config.json are of two adapters");
+    said("a/adapter_config.json and b/adapter_config.json belong to two different adapters");
     cli_run_write_text("d/b/adapter_config.json", "{\"r\": 8, \"peft_type\": \"LORA\"}");
     must(REGISTER);
 }
@@ -282,14 +286,14 @@ START_TEST(whole)
 {
     whole_model();
     must(REGISTER);
-    said("kind full, as model.safetensors shows");
+    said("kind full, as model.safetensors indicates");
     recorded("VERSION_KIND_FULL");
     must("register " WHO "--model=m --version=2 --base=base/b --out=r2 --kind=merge d");
     recorded("VERSION_KIND_MERGE");
     ck_assert_int_eq(cli_run("register " WHO
                              "--model=m --version=3 --base=base/b --out=r3 --kind=adapter d"),
                      TALLY_E_INVALID);
-    said("--kind=adapter: model.safetensors shows that it is of the kind full");
+    said("--kind=adapter contradicts the files: model.safetensors indicates the kind full");
     ck_assert_int_eq(
         cli_run("register " WHO "--model=m --version=3 --base=base/b --out=r3 --kind=lora d"),
         TALLY_E_INVALID);
@@ -304,10 +308,10 @@ START_TEST(gguf)
     ck_assert_int_eq(unlink("d/model.safetensors"), 0);
     weights_write_gguf("d/a.gguf", "model", 12, true);
     ck_assert_int_eq(cli_run(REGISTER), TALLY_E_MALFORMED);
-    said("a.gguf: its tensors need 144 bytes");
+    said("a.gguf: the file is truncated: its tensors need 144 bytes");
     weights_write_gguf_big("d/a.gguf", "model", 12, true);
     ck_assert_int_eq(cli_run(REGISTER), TALLY_E_MALFORMED);
-    said("a.gguf: its tensors need 144 bytes");
+    said("a.gguf: the file is truncated: its tensors need 144 bytes");
     weights_write_gguf("d/a.gguf", "model", 12, false);
     must(REGISTER);
     recorded("VERSION_KIND_QUANTISED");

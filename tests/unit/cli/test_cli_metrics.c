@@ -85,8 +85,8 @@ START_TEST(refused)
         {"a=1,loss=NaN", "loss is NaN, and only finite numbers"},
         {"loss=-inf", "only finite numbers"},
         {"a=0.1234567890123456789", "at most 18 significant digits"},
-        {"a=1;b=2", "write NAME=VALUE"},
-        {"acc=0,93,f1=1", "write NAME=VALUE"},
+        {"a=1;b=2", "a=1;b=2: the value must be a number"},
+        {"acc=0,93,f1=1", "the value must be NAME=VALUE"},
         {"a=1,\x1b[2J=2", "the name of metric 2 must have 1 to 128 printable"},
         {"gr\xc3\xb6\xc3\x9f=1", "printable ASCII"},
     };

@@ -88,7 +88,7 @@ START_TEST(compile)
     cli_run_write_text("bad.yaml", "name: a\nroles: []\nrules:\n  - {id: 7, permit: x, event: "
                                    "[]}\n");
     ck_assert_int_eq(cli_run("policy compile --out=r bad.yaml"), TALLY_E_MALFORMED);
-    ck_assert(said("bad.yaml:4:10: 'id' must be 1024 to 65535, not 7\n"));
+    ck_assert(said("bad.yaml:4:10: 'id' must be between 1024 and 65535, not 7\n"));
     ck_assert(said("bad.yaml:4:24: unknown key 'event'"));
     ck_assert(!cli_run_exists("r"));
 }
@@ -102,10 +102,12 @@ START_TEST(test)
                       "      + safe\n"
                       "      + held\n"));
     ck_assert(!printed("same unit"));
-    ck_assert(printed("p.yaml:5:5: no case shows 'go' permitting\n") == false);
-    ck_assert(printed("p.yaml:13:5: no case shows 'vital' permitting\n"));
-    ck_assert(printed("3 cases, 1 not as expected; 1 of 5 rules not shown at work\n"));
-    ck_assert(said("1 of 3 cases are not as expected"));
+    ck_assert(printed("p.yaml:5:5: rule 'go' is not covered: there is no case in which it "
+                      "permits the event\n") == false);
+    ck_assert(printed("p.yaml:13:5: rule 'vital' is not covered: there is no case in which it "
+                      "permits the event\n"));
+    ck_assert(printed("3 cases, 1 failed; 1 of 5 rules not covered\n"));
+    ck_assert(said("1 of 3 cases did not give the expected result"));
     ck_assert_int_eq(cli_run("policy test --json p.yaml c.yaml"), TALLY_E_INVALID);
     ck_assert(printed("\"failures\": 1") && printed("\"unseen_rules\": [\n    \"vital\"\n  ]"));
     ck_assert_int_eq(cli_run("policy test p.yaml persons.yaml"), TALLY_E_MALFORMED);
@@ -125,9 +127,9 @@ START_TEST(test_differences)
                   "  - {case: fine, event: policy.published, subject: policy/l, actor: ada, "
                   "expect: allowed}\n");
     ck_assert_int_eq(cli_run("policy test p.yaml d.yaml"), TALLY_E_INVALID);
-    ck_assert(
-        printed("FAIL  d.yaml:3:5: open\n      the case needs 'expect'; it is allowed\n"));
-    ck_assert(printed("FAIL  d.yaml:4:5: never\n      expected denied, it is allowed\n"
+    ck_assert(printed("FAIL  d.yaml:3:5: open\n      the case has no 'expect' key; the "
+                      "decision is: allowed\n"));
+    ck_assert(printed("FAIL  d.yaml:4:5: never\n      expected denied, got allowed\n"
                       "      permitted by vital\n      - two\n"));
     ck_assert(!printed(": fine\n"));
     cli_run_write_text(
@@ -137,7 +139,7 @@ START_TEST(test_differences)
                   "expect: allowed}\n");
     ck_assert_int_eq(cli_run("policy test p.yaml d.yaml"), 0);
     ck_assert_int_eq(cli_run("policy test --every-rule p.yaml d.yaml"), TALLY_E_INVALID);
-    ck_assert(said("4 rules without a case"));
+    ck_assert(said("4 rules are not covered by any case"));
 }
 END_TEST
 
@@ -148,21 +150,25 @@ START_TEST(explain)
     ck_assert(printed("permits    permit 1100 go (p.yaml:5)\n"));
     ck_assert(printed("failed     require 1101 two (p.yaml:6)\n"));
     ck_assert(printed("  missing  1 of 2 found\n"));
-    ck_assert(printed("ada (approve, u0): is excluded for the own part in the change\n"));
-    ck_assert(printed("bo (approve, u1): counts\n"));
-    ck_assert(printed("  needs    the newest safety result to be passed, at most 30d old (line "
-                      "11)\n"));
+    ck_assert(printed(
+        "ada (approve, u0): the approver is excluded for having taken part in the change\n"));
+    ck_assert(printed("bo (approve, u1): the approval counts\n"));
+    ck_assert(printed(
+        "  needs    safety evidence whose newest result is passed, at most 30d old (line "
+        "11)\n"));
     ck_assert(printed("safety, suite s: failed, 2d old, by bo\n"));
-    ck_assert(printed("  needs    1d since the request (line 11)\n  missing  22h more\n"));
+    ck_assert(printed("  needs    a wait of 1d after the request (line 11)\n  missing  the "
+                      "wait ends in 22h\n"));
     ck_assert(printed("failed     forbid 1103 held (p.yaml:12)\n"
-                      "  because  there is the subject to be held (line 12)\n"));
+                      "  because  there is a subject that is held (line 12)\n"));
     ck_assert_int_eq(cli_run("policy explain p.yaml c.yaml"), 0);
-    ck_assert(printed("no rule of the policy permits such an event to anybody\n"));
+    ck_assert(printed("no rule of the policy permits this kind of event for anybody\n"));
     ck_assert_int_eq(cli_run("policy explain --case=none p.yaml c.yaml"), TALLY_E_NOT_FOUND);
     ck_assert(said("c.yaml has no case 'none'"));
     ck_assert_int_eq(cli_run("policy explain --json --case=wrong p.yaml c.yaml"), 0);
-    ck_assert(printed("\"permitted_by\": \"go\"") && printed("\"missing\": \"22h more\""));
-    ck_assert(printed("\"bo (approve, u1): counts\"") &&
+    ck_assert(printed("\"permitted_by\": \"go\"") &&
+              printed("\"missing\": \"the wait ends in 22h\""));
+    ck_assert(printed("\"bo (approve, u1): the approval counts\"") &&
               printed("\"safety, suite s: failed, 2d old, by bo\""));
 }
 END_TEST
@@ -170,22 +176,23 @@ END_TEST
 START_TEST(check)
 {
     ck_assert_int_eq(cli_run("policy check p.yaml"), 0);
-    ck_assert(printed("acme: 5 rules, without persons (--persons), 0 findings, 0 notes\n"));
+    ck_assert(printed("acme: 5 rules, checked without --persons, 0 problems, 0 notes\n"));
     ck_assert_int_eq(cli_run("policy check --persons=persons.yaml p.yaml"), TALLY_E_INVALID);
-    ck_assert(printed("p.yaml:10:9: nobody can pass 'two' (stage.transitioned, "));
-    ck_assert(printed("too few active persons are such"));
+    ck_assert(printed("p.yaml:10:9: nobody can satisfy rule 'two' (stage.transitioned, "));
+    ck_assert(printed("too few active people qualify"));
     ck_assert_int_eq(cli_run("policy check --json --persons=persons.yaml p.yaml"),
                      TALLY_E_INVALID);
     ck_assert(printed("\"rule\": \"two\""));
     ck_assert_int_eq(cli_run("policy check --one-away p.yaml"), TALLY_E_INVALID);
-    ck_assert(said("--persons=FILE says it"));
+    ck_assert(said("--one-away requires --persons=FILE"));
     cli_run_write_text("l.yaml", "name: l\nroles: [admin]\nrules:\n"
                                  "  - {id: 1100, permit: x, events: [policy.published], "
                                  "tiers: [low]}\n");
     ck_assert_int_eq(cli_run("policy check l.yaml"), TALLY_E_INVALID);
-    ck_assert(printed("l.yaml:4:5: 'x' can never match: "));
-    ck_assert(printed("l.yaml:1:1: lock-out: nobody could append policy.published any more"));
-    ck_assert(said("2 findings in l.yaml"));
+    ck_assert(printed("l.yaml:4:5: rule 'x' can never match: "));
+    ck_assert(printed(
+        "l.yaml:1:1: lock-out: under this policy nobody could append policy.published"));
+    ck_assert(said("found 2 problems in l.yaml"));
 }
 END_TEST
 
@@ -205,8 +212,8 @@ START_TEST(one_away)
     ck_assert_int_eq(cli_run("policy check --persons=two.yaml l.yaml"), 0);
     ck_assert_int_eq(cli_run("policy check --persons=two.yaml --one-away l.yaml"),
                      TALLY_E_INVALID);
-    ck_assert(printed("l.yaml:9:9: while ada is away: nobody can pass 'two'"));
-    ck_assert(printed("l.yaml:1:1: while bo is away: lock-out: "));
+    ck_assert(printed("l.yaml:9:9: while ada is absent: nobody can satisfy rule 'two'"));
+    ck_assert(printed("l.yaml:1:1: while bo is absent: lock-out: "));
     ck_assert(!printed("cem") && !printed("left"));
     ck_assert_int_eq(cli_run("policy check --persons=two.yaml --one-away --json l.yaml"),
                      TALLY_E_INVALID);
@@ -245,18 +252,18 @@ static const struct {
     int status;
     const char *text; /* printed, or said if the file is malformed */
 } level_4_cases[] = {
-    {"expect: allowed, valid_for: 365d", "test", 0, "no case shows 'month'"},
+    {"expect: allowed, valid_for: 365d", "test", 0, "rule 'month' is not covered"},
     {"environment_kind: production, expect: allowed, valid_for: 30d", "test", 0,
-     "no case shows 'year'"},
+     "rule 'year' is not covered"},
     {"environment_kind: staging, expect: allowed, valid_for: unlimited", "test",
-     TALLY_E_INVALID, "expected valid_for unlimited, it is 365d"},
+     TALLY_E_INVALID, "expected valid_for unlimited, got 365d"},
     {"environment_kind: live, expect: allowed", "test", TALLY_E_MALFORMED, "environment_kind"},
     {"expect: denied, valid_for: 30d", "test", TALLY_E_MALFORMED,
      "only an allowed stage.transitioned"},
     {"expect: allowed", "explain", 0, "the approval to expire after 365d"},
     {"states: [untraced]", "explain", 0,
-     "it is untraced; register the artifact as a new version with --merges"},
-    {"states: [held]", "explain", 0, "it is held\n"},
+     "the subject is untraced; register the artifact as a new version with --merges"},
+    {"states: [held]", "explain", 0, "the subject is held\n"},
 };
 
 START_TEST(level_4_case)
@@ -280,12 +287,12 @@ static const struct {
     {"forbid: x, clauses: [{valid_for: 1d}]", TALLY_E_MALFORMED,
      "only a require rule may have valid_for"},
     {"require: x, clauses: [{valid_for: 0d}]", TALLY_E_MALFORMED, "valid_for must not be zero"},
-    {"require: x, clauses: [{valid_for: a year}]", TALLY_E_MALFORMED, "is no span of time"},
+    {"require: x, clauses: [{valid_for: a year}]", TALLY_E_MALFORMED, "is not a duration"},
     {"require: x, events: [approval.granted], clauses: [{valid_for: 1d}]", TALLY_E_INVALID,
-     "valid_for has no effect in 'x'"},
+     "valid_for has no effect in rule 'x'"},
     {"require: x, subjects: [endpoint], clauses: [{valid_for: 1d}]", TALLY_E_INVALID,
-     "valid_for has no effect in 'x'"},
-    {"require: x, subjects: [model/m], clauses: [{valid_for: 1d}]", 0, "0 findings"},
+     "valid_for has no effect in rule 'x'"},
+    {"require: x, subjects: [model/m], clauses: [{valid_for: 1d}]", 0, "0 problems"},
 };
 
 START_TEST(check_lifetime)

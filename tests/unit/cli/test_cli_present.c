@@ -102,14 +102,14 @@ START_TEST(questions)
     cli_must_print("yes        approved as model/m/version/1\n");
     must(0, cli_run(line, root, "--environment=environment/production"));
     must(TALLY_E_STALE, cli_run(line, root, "--environment=production --max-age=10m"));
-    cli_must_say("'tally check --out' makes a new one");
+    cli_must_say("create a new one with 'tally check --out'");
     must(TALLY_E_MISMATCH, cli_run(line, root, "--environment=staging"));
     must(TALLY_E_INVALID, cli_run(line, root, "--environment=no/name"));
     must(TALLY_E_INVALID, cli_run(line, root, ""));
-    cli_must_say("--root needs --environment");
+    cli_must_say("--root requires --environment");
     must(TALLY_E_INVALID, cli_run("verify --trust=trust --max-age=1h proof"));
     must(TALLY_E_INVALID, cli_run("verify --trust=trust proof"));
-    cli_must_say("this is a status proof: add --environment=NAME");
+    cli_must_say("this file is a status proof; add --environment=NAME");
 }
 END_TEST
 
@@ -118,9 +118,9 @@ START_TEST(other_files)
     static const char line[] = "verify --trust=%s --root=%s --environment=production %s";
 
     must(TALLY_E_MALFORMED, cli_run(line, "proof", root, "proof"));
-    cli_must_say("do not decode: trust file: line 1: unknown word");
+    cli_must_say("malformed data: trust file: line 1: unknown keyword");
     must(TALLY_E_MALFORMED, cli_run(line, "trust", root, "trust"));
-    cli_must_say("do not decode: proof file: line 1: is not");
+    cli_must_say("malformed data: proof file: line 1: expected `c2sp.org/tlog-proof@v1`");
 }
 END_TEST
 
@@ -136,7 +136,7 @@ START_TEST(an_expired_trust_file)
     cli_run_write_text("trust", text);
     must(TALLY_E_STALE,
          cli_run("verify --trust=trust --root=%s --environment=production proof", root));
-    cli_must_say("too old: the trust file expired at");
+    cli_must_say("expired or out of date: the trust file expired at");
 }
 END_TEST
 
@@ -163,7 +163,7 @@ START_TEST(an_old_answer)
         "check --cluster=u --trust=trust --environment=production --root=%s --out=new";
 
     must(TALLY_E_STALE, cli_run(line, root));
-    cli_must_say("the node hides what came since, or this machine's clock is ahead");
+    cli_must_say("the node is withholding newer records, or this machine's clock is ahead");
     ck_assert(!cli_run_exists("new"));
     prove(&bytes, 1);
     must(0, cli_run(line, root));

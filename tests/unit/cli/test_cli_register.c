@@ -128,7 +128,8 @@ START_TEST(many_files)
     cli_as("author", 0, REGISTER "--version=2 --out=second.tlog-proof adapter");
     cli_run_write_text("adapter/125", "changed");
     if (_i == 1) {
-        ck_assert_ptr_nonnull(strstr(differences("model/m/version/2"), "it counts 129 with"));
+        ck_assert_ptr_nonnull(
+            strstr(differences("model/m/version/2"), "it has 129 files with"));
         ck_assert_int_eq(rename("first.tlog-proof.files", "adapter/a.tlog-proof.files"), 0);
         ck_assert_int_eq(rename("second.tlog-proof.files", "adapter/b.tlog-proof.files"), 0);
     }
@@ -147,8 +148,8 @@ static const struct {
     {"--merges=m/1 small", NULL, 4, 1},
     {"--merges=m/1 --kind=distilled whole", NULL, 5, 1},
     {"--quantises=m/1 small", NULL, 4, 1},
-    {"--quantises=m/1 whole", "no file shows a quantised model", 2, 1},
-    {"whole", "say --merges=MODEL/VERSION", 2, 0},
+    {"--quantises=m/1 whole", "no file indicates a quantised model", 2, 1},
+    {"whole", "give --merges=MODEL/VERSION", 2, 0},
     {"--kind=merge whole", "the default policy keeps it out of production", 3, 0},
     {"small", "this quantised copy names no source version", 4, 0},
 };
@@ -190,7 +191,7 @@ START_TEST(wrong_sources)
     cli_as("author", TALLY_E_NOT_FOUND, REGISTER "--version=2 --merges=m/1,m/9 whole");
     cli_must_say("the source version 'model/m/version/9' is not registered");
     cli_as("author", TALLY_E_INVALID, REGISTER "--version=2 --quantises=m/1,m/1 small");
-    cli_must_say("--quantises names one version");
+    cli_must_say("--quantises accepts only one version");
 }
 END_TEST
 

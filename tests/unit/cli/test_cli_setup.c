@@ -50,7 +50,7 @@ START_TEST(begun)
     ck_assert_msg(setup("--name=acme --people=alice:admin+author,bob:admin,hers.pub:owner") ==
                       0,
                   "%s", cli_run_err);
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "keys       alice, bob: give"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "keys       alice, bob (give"));
     ck_assert_ptr_null(strstr(cli_run_out, "scp ledger.genesis 10.0.0.0:"));
     ck_assert_ptr_nonnull(strstr(cli_run_out, "scp ledger.genesis 10.0.0.1:"));
     ck_assert_ptr_nonnull(strstr(cli_run_out, "tallyd run --config=n3.yaml"));
@@ -123,7 +123,7 @@ START_TEST(policy_above_the_level)
                      TALLY_E_INVALID);
     ck_assert_ptr_nonnull(
         strstr(cli_run_err,
-               "needs feature level 4, but the ledger begins at level 3: raise the level"));
+               "requires feature level 4, but the ledger starts at level 3; raise the level"));
     ck_assert(!cli_run_exists("ledger.genesis") && !cli_run_exists("a"));
     ck_assert_int_eq(setup("--feature-level=4 --policy=p.yaml --name=acme --people=a:admin"),
                      0);
@@ -142,25 +142,27 @@ static const struct {
     const char *options, *why;
     int status;
 } wrong[] = {
-    {"--name=acme --people=alice:admn,bob:admin", "no role 'admn' in the policy default",
-     TALLY_E_INVALID},
-    {"--name=acme --people=alice:admin", "these principals could never change this policy",
-     TALLY_E_INVALID},
+    {"--name=acme --people=alice:admn,bob:admin",
+     "the role 'admn' is not defined in the policy default", TALLY_E_INVALID},
+    {"--name=acme --people=alice:admin",
+     "the initial principals could never change this policy", TALLY_E_INVALID},
     {"--name=acme --people=alice:admin,bob:admin+", "'roles' must have 1 to", TALLY_E_INVALID},
-    {"--name=acme --people=alice:admin,bob", "'bob' names no role: alice:admin",
+    {"--name=acme --people=alice:admin,bob",
+     "'bob' is not of the form NAME:ROLE; write, for example, alice:admin", TALLY_E_INVALID},
+    {"--name=Acme --people=alice:admin,bob:admin", "'Acme' is not a valid name; use only a-z",
      TALLY_E_INVALID},
-    {"--name=Acme --people=alice:admin,bob:admin", "'Acme': use a-z", TALLY_E_INVALID},
-    {"--name=acme --people=alice:admin,alice:admin", "--people=alice.pub:ROLE takes it",
-     TALLY_E_CONFLICT},
+    {"--name=acme --people=alice:admin,alice:admin",
+     "to use that key, pass --people=alice.pub:ROLE", TALLY_E_CONFLICT},
     {"--name=acme --people=alice:admin,bob.pub:admin", "bob.pub: No such file",
      TALLY_E_NOT_FOUND},
     {"--name=acme --people=alice:admin,bob:admin --policy=gone", "gone: No such file",
      TALLY_E_INVALID},
-    {"--name=acme --people=alice:admin,bob:admin --stolen-keys=3", "at most 2",
+    {"--name=acme --people=alice:admin,bob:admin --stolen-keys=3", "the maximum is 2",
      TALLY_E_INVALID},
-    {"--name=acme --people=alice:admin,bob:admin n1,berlin", "'n1,berlin' is no line of",
+    {"--name=acme --people=alice:admin,bob:admin n1,berlin",
+     "'n1,berlin' is not a complete member line from", TALLY_E_INVALID},
+    {"--name=it's --people=alice:admin,bob:admin", "'it's' is not a valid name; use only a-z",
      TALLY_E_INVALID},
-    {"--name=it's --people=alice:admin,bob:admin", "'it's': use a-z", TALLY_E_INVALID},
 };
 
 START_TEST(nothing_is_left)

@@ -62,11 +62,11 @@ START_TEST(receipt)
     must_run(APPEND);
     ck_assert(fake.pending_was_there);
     ck_assert(!cli_run_exists("r.pending"));
-    ck_assert_msg(printed("allowed\nreceipt in r, checked"), "%s", cli_run_out);
+    ck_assert_msg(printed("allowed\nreceipt in r, verified"), "%s", cli_run_out);
     ck_assert_int_eq(cli_run("verify --trust=t --proof=r"), 0);
     /* A receipt is never overwritten, and the event not recorded again. */
     ck_assert_int_eq(cli_run(APPEND), TALLY_E_INVALID);
-    ck_assert(said("r exists"));
+    ck_assert(said("'r' already exists"));
     ck_assert_uint_eq(fake.appends, 1);
 }
 END_TEST
@@ -116,7 +116,7 @@ START_TEST(unknown_outcome)
     records = fake.paper.count;
     must_run(APPEND);
     ck_assert_uint_eq(fake.paper.count, records);
-    ck_assert(printed("was recorded before"));
+    ck_assert(printed("already recorded earlier"));
     ck_assert(cli_run_exists("r") && !cli_run_exists("r.pending"));
 }
 END_TEST
@@ -141,7 +141,7 @@ START_TEST(another_event_is_refused)
     ck_assert_int_eq(cli_run(APPEND), TALLY_E_TIMEOUT);
     cli_run_write_text("event.json", "{\"subject\": \"model/other\", " CREATED "}");
     ck_assert_int_eq(cli_run(APPEND), TALLY_E_CONFLICT);
-    ck_assert(said("r.pending holds another event"));
+    ck_assert(said("'r.pending' contains a different event"));
     ck_assert_uint_eq(fake.appends, 1);
     cli_run_write_text("event.json", EVENT);
     must_run(APPEND);
@@ -197,7 +197,7 @@ END_TEST
 START_TEST(no_trust_file)
 {
     must_run("append --cluster=u --key=author --out=r event.json");
-    ck_assert(printed("not checked: there was no --trust"));
+    ck_assert(printed("not verified (no --trust)"));
     ck_assert_int_eq(cli_run("verify --trust=t --proof=r"), 0);
 }
 END_TEST
@@ -206,8 +206,8 @@ static const struct {
     const char *event, *reason;
     enum tally_err want;
 } bad_events[] = {
-    {"", "event.json: not JSON, line 1", TALLY_E_MALFORMED},
-    {"[]", "event.json: not a JSON object", TALLY_E_MALFORMED},
+    {"", "event.json: invalid JSON at line 1", TALLY_E_MALFORMED},
+    {"[]", "event.json: the event must be a JSON object", TALLY_E_MALFORMED},
     {"{\"subject\": \"model/m\"}", "no payload of a known type", TALLY_E_MALFORMED},
     {"{\"subject\": \"model/m\", \"subject\": \"model/m\"}", "duplicate", TALLY_E_MALFORMED},
     {"{\"subject\": \"model/M\", \"model_created\": {}}", "subject", TALLY_E_MALFORMED},
@@ -215,11 +215,11 @@ static const struct {
      TALLY_E_MALFORMED},
     {"{\"subject\": \"model/m\", \"ledger_id\": "
      "\"4355a46b19d348dc2f57c046f8ef63d4538ebb936000f3c9ee954a27460dd865\", " CREATED "}",
-     "not that of --trust", TALLY_E_WRONG_LEDGER},
+     "does not match the ledger in the trust file (--trust)", TALLY_E_WRONG_LEDGER},
     {"{\"subject\": \"model/m\", \"required_signers\": [{\"key_id\": "
      "\"4355a46b19d348dc2f57c046f8ef63d4538ebb936000f3c9ee954a27460dd865\", "
      "\"meaning\": \"MEANING_AUTHOR\"}], " CREATED "}",
-     "required_signers do not name this key", TALLY_E_SIGNERS},
+     "is not one of the event's required_signers", TALLY_E_SIGNERS},
 };
 
 START_TEST(bad_event)
@@ -263,13 +263,13 @@ START_TEST(from_hand_to_hand)
                    two, one);
     cli_run_write_text("event.json", text);
     ck_assert_int_eq(cli_run(APPEND), TALLY_E_SIGNERS);
-    ck_assert_msg(printed("review by the key with id") && printed(two), "%s%s", cli_run_out,
-                  cli_run_err);
+    ck_assert_msg(printed("'review' signature by the key with id") && printed(two), "%s%s",
+                  cli_run_out, cli_run_err);
     ck_assert_uint_eq(fake.appends, 0);
     /* The same command again changes nothing. */
     ck_assert_int_eq(cli_run(APPEND), TALLY_E_SIGNERS);
     must_run("sign --key=author r.pending");
-    ck_assert(printed("had signed before"));
+    ck_assert(printed("had already signed"));
     must_run("sign --key=approver --json r.pending");
     ck_assert(printed("\"missing\": []"));
     fake.refuse =

@@ -206,7 +206,7 @@ START_TEST(stolen_since)
     cli_as("admin", TALLY_E_NOT_FOUND,
            "key revoke --principal=approver --public-key=approver.pub "
            "--compromised-since=2999-01-01");
-    cli_must_say("there is no record since 2999-01-01");
+    cli_must_say("the ledger has no record at or after 2999-01-01");
 }
 END_TEST
 
@@ -234,15 +234,15 @@ static const struct {
     int want;
 } wrong[] = {
     {"model create --model=m --owner=author --risk-tier=huge",
-     "--risk-tier=huge: write one of low, medium, high", TALLY_E_INVALID},
+     "--risk-tier=huge: the value must be one of low, medium, high", TALLY_E_INVALID},
     {"model create --model=m --owner=author --risk-tier=low,high", "--risk-tier=low,high",
      TALLY_E_INVALID},
     {"model create --model=m/version/1 --owner=author --risk-tier=low",
-     "--model=m/version/1: it must be model/<name>", TALLY_E_INVALID},
+     "--model=m/version/1: the value must be model/<name>", TALLY_E_INVALID},
     {"model create --model=M --owner=author --risk-tier=low",
-     "--model=M: it must be model/<name>", TALLY_E_INVALID},
+     "--model=M: the value must be model/<name>", TALLY_E_INVALID},
     {"model create --model=m --owner=base/b --risk-tier=low",
-     "--owner=base/b: it must be principal/<id>", TALLY_E_INVALID},
+     "--owner=base/b: the value must be principal/<id>", TALLY_E_INVALID},
     {"model create --owner=author --risk-tier=low", "--model=NAME is missing", 64},
     {"model create --model=m --risk-tier=low", "--owner=NAME is missing", 64},
     {"base register --base=b nothing", "nothing", TALLY_E_NOT_FOUND},
@@ -250,10 +250,11 @@ static const struct {
     {"incident close --incident=i --resolution=fixed --report=no", "no: No such file",
      TALLY_E_NOT_FOUND},
     {"incident open --incident=i --severity=low --kind=quality --occurred=soon",
-     "--occurred=soon: write a time, 2026-03-01T12:00Z or", TALLY_E_INVALID},
+     "--occurred=soon: the value must be a time, such as 2026-03-01T12:00Z or",
+     TALLY_E_INVALID},
     {"key enrol --principal=p --public-key=report", "report", TALLY_E_MALFORMED},
-    {"principal reinstate --principal=p", "principal/p: no principal.suspended waits for this",
-     TALLY_E_NOT_FOUND},
+    {"principal reinstate --principal=p",
+     "principal/p: there is no open principal.suspended event", TALLY_E_NOT_FOUND},
     {"principal reinstate --principal=p --suspension=last", "the hash of an event",
      TALLY_E_INVALID},
     {"evaluate --version=m/1 --category=quality --suite=s --tests=report --result=passed "
@@ -314,7 +315,7 @@ START_TEST(once)
 
     cli_as("admin", 0, "principal update --principal=author --unit=acme --out=other");
     cli_as("admin", 0, UPDATE);
-    ck_assert(printed("was recorded before"));
+    ck_assert(printed("already recorded earlier"));
     ck_assert_uint_eq(ledger_size(ledger_cluster.run.ledger), size + 1);
     /* And then it is a new one, with a receipt of its own. */
     cli_as("admin", 0, UPDATE);
@@ -330,7 +331,7 @@ START_TEST(another_one_is_refused)
     cli_as("admin", TALLY_E_TIMEOUT, UPDATE);
     cli_as("admin", TALLY_E_CONFLICT,
            "principal update --principal=author --responsible=author");
-    cli_must_say("holds another event");
+    cli_must_say("contains a different event");
 }
 END_TEST
 
@@ -340,7 +341,8 @@ START_TEST(policy_in_force)
 {
     cli_as("admin", 0, "policy publish --policy=small --file=small.yaml --with=everyone");
     cli_as("admin", 0, "policy publish --policy=small --file=small.yaml --out=again");
-    cli_must_print("unchanged  this policy is in force, as version 1: nothing was recorded");
+    cli_must_print(
+        "unchanged  this policy is already in force as version 1; nothing was recorded");
     cli_as("admin", 0, "policy publish --policy=small --file=small.yaml --json");
     cli_must_print("\"sent\": false");
     ck_assert(!cli_run_exists("again") && !cli_run_exists("again.pending"));

@@ -18,34 +18,48 @@ static const struct {
     enum tally_err err;
     const char *why, *todo;
 } rows[] = {
-    {"LFF", TALLY_OK, "taken: n1 leads, 3 of 3 voters work, 1 of them may fail", ""},
-    {"FLx", TALLY_OK, "taken: n2 leads, 2 of 3 voters work, none of them may fail", "start n3"},
-    {"LFu", TALLY_OK, "taken: n1 leads, 2 of 3 voters work, none of them may fail",
-     "the leader does not hear n3: address, firewall, or it begins just now"},
-    {"LFf", TALLY_OK, "taken: n1 leads, 2 of 3 voters work, none of them may fail",
-     "free space on n3"},
-    {"LFw", TALLY_OK, "taken: n1 leads, 3 of 3 voters work, 1 of them may fail",
-     "free space on n3"},
-    {"LFr", TALLY_OK, "taken: n1 leads, 3 of 3 voters work, 1 of them may fail",
-     "wait until the ledger is read at n3"},
-    {"Lfx", TALLY_E_QUORUM, "not taken: 1 of 3 voters works, and it takes 2",
-     "start n3; free space on n2"},
-    {"Ftx", TALLY_E_QUORUM, "not taken: 1 of 3 voters works, and it takes 2",
-     "start n3; look at the clock of n2"},
-    {"Fmx", TALLY_E_QUORUM, "not taken: 1 of 3 voters works, and it takes 2",
-     "start n3; wait for n2, which gets back what it lost"},
-    {"LFo", TALLY_OK, "taken: n1 leads, 2 of 3 voters work, none of them may fail",
-     "look at what n3 says of itself"},
-    {"lFF", TALLY_E_BUSY, "not taken: n1 leads, and it has trouble", "free space on n1"},
-    {"lfx", TALLY_E_BUSY, "not taken: n1 leads, and it has trouble",
-     "start n3; free space on n1, n2"},
-    {"OFF", TALLY_E_BUSY, "not taken: n1 leads, and it has trouble",
-     "look at what n1 says of itself"},
-    {"Cxx", TALLY_E_QUORUM, "not taken: 1 of 3 voters works, and it takes 2", "start n2, n3"},
-    {"CCx", TALLY_E_QUORUM, "not taken: 2 of 3 voters run, and none leads",
-     "start n3; too few of the others are heard by n1, n2: address or firewall"},
-    {"xxx", TALLY_E_TIMEOUT, "not taken, as far as can be seen: no node answers",
-     "start the nodes; or is --cluster another ledger's, or a firewall between?"},
+    {"LFF", TALLY_OK, "accepted: n1 is the leader, 3 of 3 voters are available, so 1 may fail",
+     ""},
+    {"FLx", TALLY_OK,
+     "accepted: n2 is the leader, 2 of 3 voters are available, so no further failure can be "
+     "tolerated",
+     "start n3"},
+    {"LFu", TALLY_OK,
+     "accepted: n1 is the leader, 2 of 3 voters are available, so no further failure can be "
+     "tolerated",
+     "the leader has no contact with n3 (check the address and firewall, or wait if the node "
+     "has just started)"},
+    {"LFf", TALLY_OK,
+     "accepted: n1 is the leader, 2 of 3 voters are available, so no further failure can be "
+     "tolerated",
+     "free disk space on n3"},
+    {"LFw", TALLY_OK, "accepted: n1 is the leader, 3 of 3 voters are available, so 1 may fail",
+     "free disk space on n3"},
+    {"LFr", TALLY_OK, "accepted: n1 is the leader, 3 of 3 voters are available, so 1 may fail",
+     "wait for the ledger to be loaded on n3"},
+    {"Lfx", TALLY_E_QUORUM, "not accepted: 1 of 3 voters is available, but a quorum needs 2",
+     "start n3; free disk space on n2"},
+    {"Ftx", TALLY_E_QUORUM, "not accepted: 1 of 3 voters is available, but a quorum needs 2",
+     "start n3; check the clock on n2"},
+    {"Fmx", TALLY_E_QUORUM, "not accepted: 1 of 3 voters is available, but a quorum needs 2",
+     "start n3; wait for n2 to recover the lost part of the log"},
+    {"LFo", TALLY_OK,
+     "accepted: n1 is the leader, 2 of 3 voters are available, so no further failure can be "
+     "tolerated",
+     "check the problem reported by n3"},
+    {"lFF", TALLY_E_BUSY, "not accepted: the leader n1 has a problem: it has trouble",
+     "free disk space on n1"},
+    {"lfx", TALLY_E_BUSY, "not accepted: the leader n1 has a problem: it has trouble",
+     "start n3; free disk space on n1, n2"},
+    {"OFF", TALLY_E_BUSY, "not accepted: the leader n1 has a problem: it has trouble",
+     "check the problem reported by n1"},
+    {"Cxx", TALLY_E_QUORUM, "not accepted: 1 of 3 voters is available, but a quorum needs 2",
+     "start n2, n3"},
+    {"CCx", TALLY_E_QUORUM, "not accepted: 2 of 3 voters are available, but there is no leader",
+     "start n3; too few other voters are reachable from n1, n2 (check the addresses and "
+     "firewalls)"},
+    {"xxx", TALLY_E_TIMEOUT, "probably not accepted: no node responds",
+     "start the nodes; if they are running, check --cluster and any firewall in between"},
 };
 
 static struct tally_status_result answers[COUNT];
@@ -109,7 +123,7 @@ START_TEST(one_follower_asked)
     members[0][2].reachable = false;
     health_of(&nodes, &health);
     ck_assert_int_eq(health.err, TALLY_OK);
-    ck_assert_ptr_nonnull(strstr(health.why, "taken: n2 leads, "));
+    ck_assert_ptr_nonnull(strstr(health.why, "accepted: n2 is the leader, "));
 }
 END_TEST
 

@@ -103,8 +103,8 @@ static const struct {
     {"spaces at the ends of lines", spaces, NULL},
     {"no line feed at the end", open_end, NULL},
     {"empty lines at the end", empty_lines, NULL},
-    {"UTF-16", utf16, "UTF-16: save it as UTF-8"},
-    {"UTF-16 without a mark", utf16_big_without_mark, "UTF-16: save it as UTF-8"},
+    {"UTF-16", utf16, "UTF-16; save it as UTF-8"},
+    {"UTF-16 without a mark", utf16_big_without_mark, "UTF-16; save it as UTF-8"},
 };
 enum { WAYS_COUNT = sizeof ways / sizeof ways[0] };
 
@@ -303,7 +303,7 @@ static const struct {
     {"genesis", genesis, NULL},
     {"node", node, NULL},
     {"event", event, NULL},
-    {"trust", trust, "is the file cut off? If it is whole, add one"},
+    {"trust", trust, "the file may be truncated; if it is complete, add a newline"},
     {"receipt", receipt, NULL},
     {"checkpoint", checkpoint, NULL},
     {"list", list, NULL},
@@ -416,7 +416,7 @@ START_TEST(variables_end_with_a_line_feed)
     ck_assert_msg(command("verify --proof=receipt\r\n", &diag) == TALLY_OK, "%s", diag.text);
     /* What has no option for it takes the nodes' keys from it. */
     (void)command("cluster status --cluster=tls+tcp://127.0.0.1:1 --timeout=1", &diag);
-    ck_assert_msg(strstr(diag.text, "trust names no keys for TLS") != NULL, "%s", diag.text);
+    ck_assert_msg(strstr(diag.text, "trust contains no TLS keys") != NULL, "%s", diag.text);
     ck_assert_int_eq(setenv("TALLY_TRUST", "\n", 1), 0);
     ck_assert_int_eq(command("verify --proof=receipt", &diag), 64);
     ck_assert_ptr_nonnull(
