@@ -25,6 +25,21 @@ from support import check, good, run, until
 ADMINS = ["--key=keys/bank-admin", "--with=keys/authority-admin"]
 GRACE_OVER = {"in-grace": history.WITHDRAWN}  # the ledgers were written more than a grace period ago
 VERSION = "--subject=model/scorer/version/2"
+# JSON keys and identifiers are frozen, but the wording of explanations is not: a released pattern, and its replacement.
+REWORDED = {
+    "rests on a stolen key": "depends on a compromised key",
+    "granted anew": "granted again",
+    r": all (\d+) lead to the root that was signed": r" is covered: all \1 records hash to the signed root",
+    r"until ([\d-]+) only: data that they learned from are": r"the artifact may run only until \1: its training data are",
+    "the newest one is too old": "the newest evaluation is too old",
+    "no report is about these bytes": "this artifact has no monitoring report",
+    "this person's approval would not count: the role is missing, or the policy excludes who trained, registered or asked":
+        "the vote would not count, because the approver lacks the required role or is excluded by the policy, "
+        "for example as an author or a requester",
+    '"a rule of the policy in force"': '"a rule of the policy in force denies the event"',
+    "these bytes are (revoked|in quarantine)": r"this artifact is \1",
+    "built on bytes that are revoked": "this artifact is built from a revoked input",
+}
 QUESTIONS = [
     "tallyd config --config=every_key.yaml",
     "tally policy test policies/default.yaml policies/default.cases.yaml --json",
@@ -69,6 +84,13 @@ def node():
     finally:
         process.terminate()
         process.wait()
+
+
+def reworded(text):
+    """The answers of a release, with its prose replaced by the equivalent sentences in REWORDED."""
+    for old, new in REWORDED.items():
+        text = re.sub(old, new, text)
+    return text
 
 
 def answer(question):
@@ -130,7 +152,7 @@ def go_on(archive):
         good("tar", "-xJf", archive)
         good("tallyd", "check", "--data=n1.data")
         with node():
-            for question, old in json.loads(pathlib.Path("answers.json").read_text()).items():
+            for question, old in json.loads(reworded(pathlib.Path("answers.json").read_text())).items():
                 faults = differences(question, old)
                 check(not faults, "another answer than that of %s: %s\n%s" % (archive.parent.name, question, "\n".join(faults[:9])))
             has_history = os.path.isdir("fine")  # a release with status proofs
