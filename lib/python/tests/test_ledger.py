@@ -52,7 +52,7 @@ def test_a_receipt_is_verified_without_a_node(ledger, tmp_path):
 
 def test_a_denial_names_rule_and_remedy(ledger):
     ledger.record(model("twice"))
-    with pytest.raises(tally_ledger.DeniedError, match="registered already") as denied:
+    with pytest.raises(tally_ledger.DeniedError, match="already registered") as denied:
         ledger.record(model("twice"))
     assert denied.value.rules == ("subject_exists",)
     assert not denied.value.receipt.allowed
@@ -65,6 +65,23 @@ def test_a_draft_is_one_event_however_often_it_is_recorded(ledger):
     first = ledger.record(draft)
     again = ledger.record(draft, record_denial=False)  # perhaps under a later checkpoint
     assert (again.index, again.event_hash) == (first.index, first.event_hash)
+
+
+@pytest.mark.parametrize("zero", [0, 0.0])
+def test_an_option_of_zero_is_passed_on(ledger, zero):
+    with pytest.raises(errors.TallyError, match="no-such"):
+        ledger.draft("model create", model="m", owner="author", risk_tier="low", no_such=zero)
+
+
+def test_a_seed_of_zero_is_accepted(ledger, adapter):
+    settings = adapter.folder / "adapter_config.json"
+    options = {"base": "tiny-llama", "method": "lora", "hyper_parameters": settings}
+    assert ledger.command("run start", run="scorer/zero", seed=0, **options).allowed
+
+
+@pytest.mark.parametrize("nothing", [None, False, (), {}])
+def test_an_empty_option_is_omitted(ledger, nothing):
+    ledger.draft("model create", model="m", owner="author", risk_tier="low", no_such=nothing)
 
 
 @pytest.mark.parametrize("sources", [{"merges": ["scorer/1"]}, {"quantises": "scorer/1"}])
@@ -145,7 +162,7 @@ def test_only_approved_folders_are_given_out(adapter, ledger, tmp_path):
     proof = ledger.check(folder, environment="production", proof=True).proof
     proven = tally_ledger.check_proof(proof, folder, environment="production")
     assert proven.approved
-    with pytest.raises(errors.StaleError, match="the proof is of"):
+    with pytest.raises(errors.StaleError, match="the status proof is dated"):
         tally_ledger.check_proof(proof, folder, environment="production", max_age=timedelta())
     with pytest.raises(errors.MismatchError):
         tally_ledger.check_proof(proof, folder, environment="staging")

@@ -407,7 +407,7 @@ class Ledger:
                 "value": chars(option(value), keep),
             }
             for key, value in options.items()
-            if value not in (None, False, ()) and value != {}
+            if value is not False and value not in (None, (), {})  # 0 == False, but 0 is a value
         ]
         workflow = ffi.new("struct tally_workflow *")
         workflow.command, workflow.directory = chars(name, keep), chars(folder, keep)
