@@ -151,6 +151,16 @@ START_TEST(named)
 }
 END_TEST
 
+START_TEST(named_with_a_positional_proof)
+{
+    must(REGISTER);
+    change();
+    ck_assert_int_eq(cli_run("verify --trust=t r d"), TALLY_E_MISMATCH);
+    said("README.md is not part of the recorded artifact\n");
+    said("adapter_model.safetensors is missing\n");
+}
+END_TEST
+
 /* A list that is not that of the record names nothing, and is never needed. */
 START_TEST(list_not_believed)
 {
@@ -334,6 +344,7 @@ int main(void)
     suite_add_tcase(suite, leftovers);
     tcase_add_checked_fixture(differences, begin, end);
     tcase_add_test(differences, named);
+    tcase_add_test(differences, named_with_a_positional_proof);
     tcase_add_test(differences, list_not_believed);
     tcase_add_test(differences, other_bytes);
     suite_add_tcase(suite, differences);

@@ -104,6 +104,9 @@ START_TEST(questions)
     must(TALLY_E_STALE, cli_run(line, root, "--environment=production --max-age=10m"));
     cli_must_say("create a new one with 'tally check --out'");
     must(TALLY_E_MISMATCH, cli_run(line, root, "--environment=staging"));
+    cli_must_say("the status proof was made for a different artifact, environment, model or "
+                 "version; use the arguments that were given to 'tally check'");
+    ck_assert_ptr_null(strstr(cli_run_err, "the content differs"));
     must(TALLY_E_INVALID, cli_run(line, root, "--environment=no/name"));
     must(TALLY_E_INVALID, cli_run(line, root, ""));
     cli_must_say("--root requires --environment");

@@ -357,7 +357,6 @@ static enum tally_err check_options(struct cli *cli)
 static enum tally_err run(struct cli *cli)
 {
     const char *directory = directory_of(cli), *root = cli_text(cli, "root");
-    const char *file = cli_text(cli, "proof");
     const bool present = cli_text(cli, "environment") != NULL;
     struct tally_manifest manifest = {0};
     struct bytes trust = {0}, proof = {0};
@@ -365,7 +364,9 @@ static enum tally_err run(struct cli *cli)
 
     if (cli_text(cli, "adapter") != NULL && cli_text(cli, "dir") != NULL)
         return cli_failf(cli, TALLY_E_INVALID, "give either --adapter or --dir, but not both");
-    if (file == NULL && cli->arguments_count > 0) file = cli->arguments[0];
+    if (cli->arguments_count > 0) cli_default(cli, "proof", cli->arguments[0]);
+    const char *file = cli_text(cli, "proof");
+
     if (file == NULL) {
         (void)cli_failf(cli, TALLY_E_INVALID,
                         "no proof was given; pass it as PROOF or with --proof=FILE");
