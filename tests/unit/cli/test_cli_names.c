@@ -3,6 +3,7 @@
  * events of two spellings are compared. */
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/cli.h"
@@ -11,6 +12,7 @@
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
+#include "support/command/report_story.h"
 
 #define REGISTER "register --cluster=u --key=ann --out=r "
 
@@ -136,10 +138,66 @@ START_TEST(override_has_two_names)
 }
 END_TEST
 
+START_TEST(help_of_register_shows_both_spellings)
+{
+    ck_assert_int_eq(cli_run("register --help"), 0);
+    cli_must_print("--base=NAME");
+    cli_must_print("base/NAME");
+}
+END_TEST
+
+START_TEST(the_table_of_signatures_omits_aliases)
+{
+    ck_assert_int_eq(
+        cli_run("help --signatures=%s/tools/policies/default.yaml", getenv("TALLY_SOURCE_DIR")),
+        0);
+    cli_must_print("| `override` |");
+    ck_assert_ptr_null(strstr(cli_run_out, "`set aside`"));
+}
+END_TEST
+
+#define REPORT "report %s --from-log=log --trust=trust"
+
+static const char *const reports[][2] = {
+    {"derived --base=b", "derived --base=base/b"},
+    {"derived --dataset=d", "derived --dataset=dataset/d"},
+    {"bundle --subject=m/1", "bundle --subject=model/m/version/1"},
+};
+
+START_TEST(both_spellings_make_the_same_report)
+{
+    ck_assert_msg(cli_run(REPORT, reports[_i][0]) == 0, "%s", cli_run_err);
+    cli_must_print("model/m/version/1");
+    char *first = strdup(cli_run_out);
+
+    ck_assert_int_eq(cli_run(REPORT, reports[_i][1]), 0);
+    ck_assert_str_eq(cli_run_out, first);
+    free(first);
+}
+END_TEST
+
+START_TEST(pack_accepts_the_short_form)
+{
+    ck_assert_msg(cli_run(REPORT, "pack --subject=m/1 --out=pack") == 0, "%s", cli_run_err);
+    ck_assert_msg(cli_run("verify --trust=trust pack") == 0, "%s", cli_run_err);
+}
+END_TEST
+
+START_TEST(reports_refuse_other_subjects)
+{
+    ck_assert_int_eq(cli_run(REPORT, "bundle --subject=model/m"), TALLY_E_INVALID);
+    cli_must_say("'model/m' is not model/<name>/version/");
+    ck_assert_int_eq(cli_run(REPORT, "bundle --subject=m"), TALLY_E_INVALID);
+    ck_assert_int_eq(cli_run(REPORT, "derived --base=B"), TALLY_E_INVALID);
+    cli_must_say("--base=B: the value must be base/<name>");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli names");
     TCase *all = tcase_create("all");
+    TCase *report = tcase_create("report");
 
     tcase_add_checked_fixture(all, setup, team_close);
     tcase_add_loop_test(all, both_spellings_make_the_same_event, 0, (int)CLI_COUNT(spellings));
@@ -148,6 +206,14 @@ int main(void)
     tcase_add_test(all, approval_accepts_the_subject_of_an_environment);
     tcase_add_test(all, an_alias_is_found_under_both_spellings);
     tcase_add_loop_test(all, override_has_two_names, 0, 2);
+    tcase_add_test(all, help_of_register_shows_both_spellings);
+    tcase_add_test(all, the_table_of_signatures_omits_aliases);
     suite_add_tcase(suite, all);
+    tcase_add_checked_fixture(report, report_story_open, report_story_close);
+    tcase_add_loop_test(report, both_spellings_make_the_same_report, 0,
+                        (int)CLI_COUNT(reports));
+    tcase_add_test(report, pack_accepts_the_short_form);
+    tcase_add_test(report, reports_refuse_other_subjects);
+    suite_add_tcase(suite, report);
     return check_main(suite);
 }

@@ -29,8 +29,9 @@ static const struct cli_option options[] = {
      .text = "name of the new version"},
     {.name = "base",
      .type = CLI_TEXT,
-     .argument = "base/NAME",
-     .text = "registered base model that the version was trained on; required"},
+     .argument = "NAME",
+     .text = "registered base model that the version was trained on, as NAME or base/NAME; "
+             "required"},
     {.name = "trained-on",
      .type = CLI_TEXT,
      .argument = "DATASET[,...]",

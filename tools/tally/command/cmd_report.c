@@ -65,22 +65,28 @@ static enum tally_err take_interval(struct cli *cli, struct report *report)
 
 static enum tally_err take_subject(struct cli *cli, struct report *report)
 {
-    enum event_subject_kind asked = SUBJECT_VERSION;
+    enum event_subject_kind kind = SUBJECT_VERSION;
+    const char *option = "subject";
 
-    if (cli_has(cli, "subject")) {
-        report->subject = cli_text(cli, "subject");
-    } else if (cli_has(cli, "base")) {
-        const char *base = cli_text(cli, "base"), *dataset = cli_text(cli, "dataset");
+    if (cli_has(cli, "base")) {
+        const bool base = cli_text(cli, "base") != NULL;
 
-        if ((base == NULL) == (dataset == NULL))
+        if (base == (cli_text(cli, "dataset") != NULL))
             return cli_failf(cli, TALLY_E_INVALID, "pass exactly one of --base and --dataset");
-        asked = base != NULL ? SUBJECT_BASE : SUBJECT_DATASET;
-        report->subject = base != NULL ? base : dataset;
+        kind = base ? SUBJECT_BASE : SUBJECT_DATASET;
+        option = base ? "base" : "dataset";
     }
-    if (report->subject == NULL || event_subject_kind(report->subject, NULL) == asked)
-        return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID, "'%s' is not %s", report->subject,
-                     event_subject_form(asked));
+    const char *text = cli_has(cli, option) ? cli_text(cli, option) : NULL;
+
+    if (text == NULL) return TALLY_OK;
+    const enum event_subject_kind given = event_subject_kind(text, NULL);
+
+    /* Without this check, model/m would be read as version m of a model named "model". */
+    if (given != kind && event_subject_fits(SUBJECT_ANY, given))
+        return cli_failf(cli, TALLY_E_INVALID, "'%s' is not %s", text,
+                         event_subject_form(kind));
+    report->subject = report->subject_buffer;
+    return workflow_subject(&cli->talk, option, kind, text, report->subject_buffer);
 }
 
 static enum tally_err take_scopes(struct cli *cli, struct report *report)
@@ -305,22 +311,23 @@ static const struct cli_option times_options[] = {
      .argument = "SECONDS",
      .text = "omit differences of at most this many seconds (default 300)"},
     COMMON_OPTIONS};
-static const struct cli_option bundle_options[] = {{.name = "subject",
-                                                    .type = CLI_TEXT,
-                                                    .required = true,
-                                                    .argument = "VERSION",
-                                                    .text = "model/<name>/version/<version>"},
-                                                   INTERVAL_OPTIONS,
-                                                   COMMON_OPTIONS};
+static const struct cli_option bundle_options[] = {
+    {.name = "subject",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "VERSION",
+     .text = "version, as MODEL/VERSION or model/MODEL/version/VERSION"},
+    INTERVAL_OPTIONS,
+    COMMON_OPTIONS};
 static const struct cli_option derived_options[] = {
     {.name = "base",
      .type = CLI_TEXT,
      .argument = "BASE",
-     .text = "list the versions derived from this base model, given as base/<name>"},
+     .text = "list the versions derived from this base model, as NAME or base/NAME"},
     {.name = "dataset",
      .type = CLI_TEXT,
      .argument = "DATASET",
-     .text = "list the versions trained on this data set, given as dataset/<name>"},
+     .text = "list the versions trained on this data set, as NAME or dataset/NAME"},
     INTERVAL_OPTIONS,
     COMMON_OPTIONS};
 
@@ -328,7 +335,8 @@ static const struct cli_option pack_options[] = {
     {.name = "subject",
      .type = CLI_TEXT,
      .argument = "VERSION",
-     .text = "version whose history to document, given as model/<name>/version/<version>"},
+     .text =
+         "version whose history to document, as MODEL/VERSION or model/MODEL/version/VERSION"},
     ENVIRONMENT_OPTION,
     INTERVAL_OPTIONS,
     {.name = "out",

@@ -84,8 +84,7 @@ static const char *argument_of(const struct event_message *message,
     return "TEXT";
 }
 
-/* Returns the help for a field's option. A hash field is described as "of the report", but its
- * option accepts the report itself, so the "of " is removed. */
+/* Returns the help for a field's option. */
 static const char *text_for(const struct event_message *message,
                             const struct event_field *field)
 {
@@ -102,8 +101,7 @@ static const char *text_for(const struct event_message *message,
         return text_of("%s (a time such as 2026-03-01T12:00Z, or an offset from the current "
                        "time such as 30d or -2h)",
                        field->text);
-    return field->form == FORM_HASH && strncmp(field->text, "of ", 3) == 0 ? field->text + 3
-                                                                           : field->text;
+    return field->text;
 }
 
 /* ---- one command line ---------------------------------------------------------------- */

@@ -128,5 +128,6 @@ void workflow_table(FILE *out, const struct policy *policy)
     for (size_t i = 0; i < CLI_COUNT(others); i++)
         print_row(out, policy, others[i].name, others[i].type);
     for (size_t n = 0; workflow_row(n) != NULL; n++)
-        print_row(out, policy, workflow_row(n)->name, workflow_row(n)->type);
+        if (workflow_row(n)->alias_of == NULL)
+            print_row(out, policy, workflow_row(n)->name, workflow_row(n)->type);
 }

@@ -11,6 +11,7 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
+#include "base/limits.h"
 #include "cli/cli.h"
 #include "ledger/replay.h"
 #include "workflow/history.h"
@@ -36,9 +37,10 @@ struct report {
 
     /* Options; those that the kind does not have are zero. */
     bool has_from, has_to;
-    uint64_t from_ms, to_ms; /* records with from_ms <= time < to_ms */
-    bool of_moment;          /* the report describes report_moment() */
-    const char *subject;     /* a version, base or data set */
+    uint64_t from_ms, to_ms;                     /* records with from_ms <= time < to_ms */
+    bool of_moment;                              /* the report describes report_moment() */
+    const char *subject;                         /* a version, base or data set */
+    char subject_buffer[LIMIT_SUBJECT_SIZE + 1]; /* storage for `subject` */
     uint64_t threshold_ms, max_age_ms;
     struct report_scope scopes[REPORT_SCOPES];
 
