@@ -148,8 +148,8 @@ void adapter_warn_calls(const struct talk *talk, const char *file,
                         const struct adapter_call *calls, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        talk_note(talk, "warning: %s: a program that loads it %s: %.100s = %.200s", file,
-                  calls[i].what, calls[i].name, calls[i].value);
+        talk_note(talk, "warning: %s: loading it %s: %.100s = %.200s", file, calls[i].what,
+                  calls[i].name, calls[i].value);
 }
 
 void adapter_warn(const struct talk *talk, const struct adapter *adapter)

@@ -378,6 +378,19 @@ START_TEST(base_told)
 }
 END_TEST
 
+START_TEST(code_in_the_configuration)
+{
+    open_folder();
+    cli_run_write_text("d/adapter_config.json",
+                       "{\"peft_type\":\"LORA\",\"parent_library\":\"x\"}");
+    ck_assert_msg(cli_run(REGISTER) == 0, "%s", cli_run_err);
+    ck_assert_ptr_nonnull(strstr(cli_run_err,
+                                 "warning: adapter_config.json: loading it imports this Python "
+                                 "module: parent_library = x\n"));
+    close_folder();
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli adapters");
@@ -395,6 +408,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, unusual_weights);
     tcase_add_loop_test(all, base_refused, 0, (int)CLI_COUNT(bases));
     tcase_add_test(all, base_told);
+    tcase_add_test(all, code_in_the_configuration);
     tcase_add_test(all, no_adapter);
     suite_add_tcase(suite, all);
     return suite;

@@ -40,6 +40,7 @@ START_TEST(description)
     ck_assert_int_eq(cli_run("events describe attestation.retracted"), 0);
     ck_assert(printed("attestation.retracted, number 159"));
     ck_assert(printed("author, evaluator, auditor"));
+    ck_assert(printed("to retract, of type attestation.attached"));
     ck_assert(printed("REL_CORRECTS, required") && printed("with the same subject"));
     ck_assert(printed("RETRACTION_CAUSE_MISTAKE") && printed("Example for 'tally append':"));
     ck_assert_int_eq(cli_run("events describe root.rotated"), 0);

@@ -210,7 +210,7 @@ static void print_refs(struct cli *cli, const json_t *refs)
         out_line(cli, "refs", "%s%s: %s%s%s%s", json_string_value(json_object_get(ref, "rel")),
                  json_is_true(json_object_get(ref, "required")) ? ", required" : "",
                  json_string_value(json_object_get(ref, "text")),
-                 json_array_size(types) > 0 ? ", a " : "",
+                 json_array_size(types) > 0 ? ", of type " : "",
                  json_array_size(types) > 0 ? joined(types, " or ", names, sizeof names) : "",
                  json_is_true(json_object_get(ref, "same_subject")) ? ", with the same subject"
                                                                     : "");

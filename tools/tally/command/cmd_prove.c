@@ -51,7 +51,7 @@ static enum tally_err prove(struct cli *cli, struct tally_client *client, struct
         return out_json(cli, json_pack("{s:o, s:s, s:b}", "index", out_json_number(index),
                                        "proof", out, "checked", checked));
     (void)fprintf(cli->out, "proof of record %llu written to %s%s\n", (unsigned long long)index,
-                  out, checked ? ", verified" : ", not verified because --trust was not given");
+                  out, checked ? ", verified" : ", not verified (no --trust)");
     return TALLY_OK;
 }
 
