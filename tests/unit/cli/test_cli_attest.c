@@ -209,8 +209,7 @@ START_TEST(directories)
            "--public-key=key.pem --dir=d doc");
     write_signed(signer_key("P-256"), "SHA256",
                  signer_statement("https://slsa.dev/provenance/v1", "f", file_hex));
-    expect(TALLY_E_MISMATCH,
-           "differ from the artifact that was registered for 'model/m/version/1'",
+    expect(TALLY_E_MISMATCH, "that was registered for 'model/m/version/1'",
            "--public-key=key.pem --dir=d doc");
     ck_assert_ptr_nonnull(strstr(cli_run_err, "g is not listed in the statement"));
     end();
@@ -333,12 +332,10 @@ START_TEST(unsigned_documents)
     cli_run_write_text("README.md", "# card\n");
     cli_run_write_text("bom", "{\"bomFormat\":\"CycloneDX\"}");
     expect(TALLY_E_INVALID, "cannot determine the kind of document", "README.md");
-    expect(TALLY_E_INVALID, "does not match bom, whose content is of kind cyclonedx",
-           "--kind=spdx bom");
+    expect(TALLY_E_INVALID, "bom, whose content is of kind cyclonedx", "--kind=spdx bom");
     expect(TALLY_E_MALFORMED, "is not a signature bundle", "--kind=oms README.md");
     expect(TALLY_E_INVALID, "--kind=poem", "--kind=poem README.md");
-    expect(0, "none: the document is unsigned, and only its digest is recorded",
-           "--kind=model-card README.md");
+    expect(0, "only its digest is recorded", "--kind=model-card README.md");
     check_event("\"kind\":\"ATTESTATION_KIND_MODEL_CARD\"");
     check_event("\"verdict\":\"ATTESTATION_VERDICT_UNSIGNED\"");
     end();

@@ -16,7 +16,7 @@ static const struct {
      "add --certificate=FILE --key=FILE"},
     {"console --cluster=tcp://127.0.0.1:7500 --listen=[2001:db8::1]:80",
      "add --certificate=FILE --key=FILE"},
-    {"console --cluster=tcp://127.0.0.1:7500 --listen=127.0.0.1", "is no address:port"},
+    {"console --cluster=tcp://127.0.0.1:7500 --listen=127.0.0.1", "expected ADDRESS:PORT"},
     {"console --cluster=tcp://127.0.0.1:7500 --certificate=a", "must be given together"},
 };
 

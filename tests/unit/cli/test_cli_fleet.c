@@ -179,7 +179,7 @@ START_TEST(approvers_see_the_past_of_the_weights)
     cli_must_print("  warning  monitoring_breach: ");
     cli_must_print("  warning  rolled_back: ");
     cli_must_print("  in use   model/a/version/1 at endpoint/e");
-    ck_assert_ptr_null(strstr(cli_run_out, "asks for attention"));
+    ck_assert_ptr_null(strstr(cli_run_out, "attention to the warning"));
 }
 END_TEST
 
