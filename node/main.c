@@ -16,7 +16,7 @@
 #include "config/config.h"
 #include "config/node_config.h"
 #include "crypto/keyfile.h"
-#include "ed25519/known_keys.h"
+#include "fastpath/known_keys.h"
 #include "run/run.h"
 #include "run/setup.h"
 

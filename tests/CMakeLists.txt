@@ -33,7 +33,7 @@ target_link_libraries(tally_support PUBLIC tally_internal PkgConfig::CHECK m)
 
 # A program is linked to those folders of the node, and to the command line, whose headers it includes itself or through
 # a file of tests/support: a test of lib/ then shows that lib/ needs no more.
-set(folders ed25519 raft store ledger net core run)
+set(folders fastpath raft store ledger net core run)
 foreach(folder ${folders})
   set(include_${folder} "#include \"${folder}/")
   foreach(source ${support})

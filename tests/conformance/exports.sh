@@ -33,7 +33,7 @@ fi
 # An auditor's verdict must not depend on the node's curve arithmetic.
 nm bin/tallyd | grep -q ' edwards_holds$' || fail "tallyd has no edwards_holds: update this check"
 for file in bin/tally lib/libtally.so lib/libtally.a; do
-  if nm "$file" | grep -qE ' (edwards|known_keys)_'; then fail "$file contains code of node/ed25519"; fi
+  if nm "$file" | grep -qE ' (edwards|known_keys)_'; then fail "$file contains code of node/fastpath"; fi
 done
 [ "$failed" -eq 0 ] && echo "exports: $(wc -l <<<"$exported") functions, all tally_*"
 exit "$failed"

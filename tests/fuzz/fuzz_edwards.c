@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "ed25519/known_keys.h"
+#include "fastpath/known_keys.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

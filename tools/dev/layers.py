@@ -8,7 +8,7 @@ import sys
 
 LIB = {"base", "crypto", "merkle", "map", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "workflow",
        "config", "policy", "state", "authority", "eligibility", "proof", "rules"}
-NODE = {"ed25519", "raft", "store", "ledger", "net", "core", "run"}
+NODE = {"fastpath", "raft", "store", "ledger", "net", "core", "run"}
 TOOL = {"cli", "log", "explain", "submit", "report", "console", "command"}
 
 # Folder -> the folders it may include, all of which stand above it. A file directly in a top-level folder belongs
@@ -36,7 +36,7 @@ MAY = {
     "lib/config": {"policy", "event"},  # a policy as YAML
     "lib/include": set(),
     "lib/python": set(),
-    "node/ed25519": {"crypto"},
+    "node/fastpath": {"crypto"},
     "node/raft": set(),
     "node/store": {"crypto"},
     "node/ledger": {"crypto", "merkle", "map", "event", "record", "policy", "state", "authority", "eligibility", "proof", "rules", "store"},
@@ -62,7 +62,7 @@ PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
     "openssl": r"lib/crypto/(hash|digest|pem|certificate)\.c|lib/wire/tls/\w+\.[ch]|tools/tally/console/(secure|visitors)\.c",  # also what others hash and sign with
-    "sodium.h": r"lib/crypto/\w+\.c|node/ed25519/known_keys\.c",
+    "sodium.h": r"lib/crypto/\w+\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
     "microhttpd.h": r"node/net/page_net\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",

@@ -5,7 +5,7 @@
  *   takes 250 doublings more.
  * - Limbs may grow between two products: a product's limbs are below 2^51 + 2^13, a sum's or
  *   a difference's below 2^54, and two such numbers can be multiplied. */
-#include "ed25519/edwards.h"
+#include "fastpath/edwards.h"
 
 #include <endian.h>
 #include <pthread.h>

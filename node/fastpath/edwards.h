@@ -1,9 +1,9 @@
-/* ed25519/edwards - Arithmetic on the Ed25519 curve (RFC 8032, section 5.1) with precomputed
+/* fastpath/edwards - Arithmetic on the Ed25519 curve (RFC 8032, section 5.1) with precomputed
  * tables, for verifying signatures.
  *
  * The running time depends on the values, so never pass a secret. Thread-safe. */
-#ifndef ED25519_EDWARDS_H
-#define ED25519_EDWARDS_H
+#ifndef FASTPATH_EDWARDS_H
+#define FASTPATH_EDWARDS_H
 
 #include <stdbool.h>
 #include <stddef.h>

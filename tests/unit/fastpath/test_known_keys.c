@@ -4,8 +4,8 @@
  * ones, ones with another S or a changed bit, by keys with a torsion part, with an R of small
  * order. */
 #include "crypto/sign.h"
-#include "ed25519/edwards.h"
-#include "ed25519/known_keys.h"
+#include "fastpath/edwards.h"
+#include "fastpath/known_keys.h"
 #include "support/check_main.h"
 #include <check.h>
 #include <pthread.h>

@@ -1,17 +1,17 @@
-/* ed25519/known_keys - A faster signature verifier for keys that sign often. Only a running
+/* fastpath/known_keys - A faster signature verifier for keys that sign often. Only a running
  * node uses it; clients and auditors verify with libsodium alone.
  *
  * It caches a table of multiples for each of the 128 most recently used keys, which takes up to
  * 36 MB and makes a verification about three times as fast. Only libsodium rejects a signature,
  * and tests/fuzz/fuzz_edwards.c checks that the tables accept nothing that libsodium rejects.
  * Thread-safe. */
-#ifndef ED25519_KNOWN_KEYS_H
-#define ED25519_KNOWN_KEYS_H
+#ifndef FASTPATH_KNOWN_KEYS_H
+#define FASTPATH_KNOWN_KEYS_H
 
 #include <stdbool.h>
 
 #include "crypto/sign.h"
-#include "ed25519/edwards.h"
+#include "fastpath/edwards.h"
 
 enum {
     KNOWN_KEYS_MAX = 128,

@@ -1,4 +1,4 @@
-#include "ed25519/known_keys.h"
+#include "fastpath/known_keys.h"
 
 #include <pthread.h>
 #include <sodium.h>
