@@ -16,6 +16,7 @@
 #include "config/config.h"
 #include "config/node_config.h"
 #include "crypto/keyfile.h"
+#include "fastpath/hash_lanes.h"
 #include "fastpath/known_keys.h"
 #include "run/run.h"
 #include "run/setup.h"
@@ -207,6 +208,8 @@ static int run_node(const struct node_config *node)
                                      .id = (uint32_t)node->peers[i].id.value,
                                      .key_file = node->peers[i].key.text};
     }
+    sign_use_verifier(known_keys_verify);
+    if (hash_lanes_faster()) hash_use_leaves_hasher(hash_lanes_hasher());
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGINT);
@@ -291,7 +294,6 @@ static int run_or_print(const struct options *options, bool print)
         status = 0;
     } else {
         err = setup_data(&node, (uint32_t)options->member, &diag);
-        sign_use_verifier(known_keys_verify);
         status = err == TALLY_OK ? run_node(&node) : fail(err, &diag);
     }
     config_close(config);

@@ -61,6 +61,27 @@ void hash_leaf(const void *data, size_t size, struct tally_hash *ret_hash)
     hash_finish(&state, ret_hash);
 }
 
+static hash_leaves_hasher *leaves_hasher;
+
+void hash_use_leaves_hasher(hash_leaves_hasher *hasher)
+{
+    leaves_hasher = hasher;
+}
+
+bool hash_leaves_faster(size_t count)
+{
+    return leaves_hasher != NULL && count >= 4;
+}
+
+void hash_leaves(const struct bytes *data, size_t count, struct tally_hash *ret_hashes)
+{
+    if (hash_leaves_faster(count)) {
+        leaves_hasher(data, count, ret_hashes);
+        return;
+    }
+    for (size_t i = 0; i < count; i++) hash_leaf(data[i].data, data[i].size, &ret_hashes[i]);
+}
+
 void hash_node(const struct tally_hash *left, const struct tally_hash *right,
                struct tally_hash *ret_hash)
 {

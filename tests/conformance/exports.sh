@@ -30,10 +30,10 @@ if [ -z "$sanitizer" ] && [ -x bin/tally ]; then
   needed=$(ldd bin/tally | awk '{print $1}' | grep -vE '^(linux-vdso\.so|libc\.so|libm\.so|/lib.*/ld-linux)' || true)
   [ -z "$needed" ] || fail "tally needs more than libc:" $needed
 fi
-# An auditor's verdict must not depend on the node's curve arithmetic.
+# An auditor's verdict must not depend on the node's own curve arithmetic or SHA-256.
 nm bin/tallyd | grep -q ' edwards_holds$' || fail "tallyd has no edwards_holds: update this check"
 for file in bin/tally lib/libtally.so lib/libtally.a; do
-  if nm "$file" | grep -qE ' (edwards|known_keys)_'; then fail "$file contains code of node/fastpath"; fi
+  if nm "$file" | grep -qE ' (edwards|known_keys|hash_lanes)_'; then fail "$file contains code of node/fastpath"; fi
 done
 [ "$failed" -eq 0 ] && echo "exports: $(wc -l <<<"$exported") functions, all tally_*"
 exit "$failed"

@@ -1,42 +1,31 @@
-/* Design notes
- * - Intel's processors of before 2021 have wide registers, but no instructions for SHA-256.
- *   There 8 messages side by side take two fifths of the time that libcrypto needs for one
- *   after the other. With such instructions, or for a few messages, libcrypto is as fast.
- * - Registers of 512 bits would halve that again. But a core that uses them now and then runs
- *   everything more slowly for a while, which costs a node more than it gains.
- * - A lane that is done takes the next message: they may differ in size. */
-#include "crypto/hash.h"
-
-#include <string.h>
-
-static void one_by_one(const struct bytes *data, size_t count, struct tally_hash *ret_hashes)
-{
-    for (size_t i = 0; i < count; i++) hash_leaf(data[i].data, data[i].size, &ret_hashes[i]);
-}
+/* A lane that has finished its message takes the next one, so messages may differ in size.
+ * AVX-512 would halve the time again, but a core that uses it occasionally runs everything more
+ * slowly for a while, which costs a node more than it gains. */
+#include "fastpath/hash_lanes.h"
 
 #ifndef __x86_64__
 
-void hash_leaves(const struct bytes *data, size_t count, struct tally_hash *ret_hashes)
+hash_leaves_hasher *hash_lanes_hasher(void)
 {
-    one_by_one(data, count, ret_hashes);
+    return NULL;
 }
 
-bool hash_leaves_faster(size_t count)
+bool hash_lanes_faster(void)
 {
-    (void)count;
     return false;
 }
 
 #else
 
 #include <cpuid.h>
-#include <pthread.h>
+#include <string.h>
 
-enum { LANES = 8, BLOCK = 64, WORDS = 16, ROUNDS = 64, STATE = 8, FEW = 4 };
+enum { LANES = 8, BLOCK = 64, WORDS = 16, ROUNDS = 64, STATE = 8 };
 
 typedef uint32_t lanes __attribute__((vector_size(LANES * sizeof(uint32_t))));
 
-/* One message on its way: 0x00, its data, 0x80, zeros, the number of bits. */
+/* One message being hashed, with its padding: 0x00, its data, 0x80, zeros, the number of
+ * bits. */
 struct lane {
     const struct bytes *data; /* NULL: there are no more messages */
     size_t at, end;           /* the next block, and how many there are */
@@ -165,29 +154,17 @@ static void side_by_side(const struct bytes *data, size_t count, struct tally_ha
     }
 }
 
-static pthread_once_t once = PTHREAD_ONCE_INIT;
-static bool faster; /* than libcrypto */
+hash_leaves_hasher *hash_lanes_hasher(void)
+{
+    return __builtin_cpu_supports("avx2") != 0 ? side_by_side : NULL;
+}
 
-static void choose(void)
+bool hash_lanes_faster(void)
 {
     unsigned a = 0, features = 0, c = 0, d = 0;
 
     (void)__get_cpuid_count(7, 0, &a, &features, &c, &d);
-    faster = (features & bit_SHA) == 0 && __builtin_cpu_supports("avx2") != 0;
-}
-
-bool hash_leaves_faster(size_t count)
-{
-    (void)pthread_once(&once, choose);
-    return faster && count >= FEW;
-}
-
-void hash_leaves(const struct bytes *data, size_t count, struct tally_hash *ret_hashes)
-{
-    if (hash_leaves_faster(count))
-        side_by_side(data, count, ret_hashes);
-    else
-        one_by_one(data, count, ret_hashes);
+    return (features & bit_SHA) == 0 && hash_lanes_hasher() != NULL;
 }
 
 #endif

@@ -1,8 +1,5 @@
-/* Many leaves at once have the hashes that they have one by one: side by side, too, where
- * that is not the fastest way. */
-#define hash_leaves hash_leaves_here
-#include "crypto/hash_lanes.c" /* NOLINT(bugprone-suspicious-include) its ways are static */
-
+/* hash_leaves() gives the hashes that hash_leaf() gives, with and without the node's hasher. */
+#include "fastpath/hash_lanes.h"
 #include "support/check_main.h"
 #include <check.h>
 
@@ -17,8 +14,7 @@ static size_t draw(uint64_t *state, size_t limit)
     return (size_t)(*state >> 33) % limit;
 }
 
-static void check_set(void (*leaves)(const struct bytes *, size_t, struct tally_hash *),
-                      uint64_t seed)
+static void check_set(uint64_t seed)
 {
     uint64_t state = seed;
     struct tally_hash hashes[LEAVES_MAX], one;
@@ -30,7 +26,7 @@ static void check_set(void (*leaves)(const struct bytes *, size_t, struct tally_
         all[i] = bytes_of(data[i], draw(&state, SIZE_MAX_HERE));
         for (size_t at = 0; at < all[i].size; at++) data[i][at] = (uint8_t)draw(&state, 256);
     }
-    leaves(all, count, hashes);
+    hash_leaves(all, count, hashes);
     for (size_t i = 0; i < count; i++) {
         hash_leaf(all[i].data, all[i].size, &one);
         ck_assert_msg(hash_equal(&one, &hashes[i]), "seed %llu, leaf %zu of %zu, %zu bytes",
@@ -40,12 +36,9 @@ static void check_set(void (*leaves)(const struct bytes *, size_t, struct tally_
 
 START_TEST(as_one_by_one)
 {
-    for (uint64_t seed = 0; seed < SETS; seed++) {
-        check_set(hash_leaves, seed);
-#ifdef __x86_64__
-        if (__builtin_cpu_supports("avx2") != 0) check_set(side_by_side, seed);
-#endif
-    }
+    for (uint64_t seed = 0; seed < SETS; seed++) check_set(seed);
+    hash_use_leaves_hasher(hash_lanes_hasher());
+    for (uint64_t seed = 0; seed < SETS; seed++) check_set(seed);
 }
 END_TEST
 
