@@ -216,7 +216,7 @@ static const struct rule_info rules[] = {
     {RULE_BYTES_REVOKED, "bytes_revoked", AUTHORITY,
      .text = "the weights are revoked, under this or another name",
      .remedy = "use other weights; two people can override a mistaken revocation with 'tally "
-               "set aside'"},
+               "override'"},
     {RULE_BYTES_QUARANTINED, "bytes_quarantined", AUTHORITY,
      .text = "the weights or data are in quarantine, under this or another name",
      .remedy = "if the cause is resolved, end the quarantine with 'tally release' or 'tally "
@@ -346,7 +346,7 @@ static const struct rule_info rules[] = {
     {RULE_FAILURE_NOT_YOURS, "failure_not_yours", AUTHORITY,
      .text = "the event retracts a failed result that another principal recorded",
      .remedy = "ask that principal to retract it, record a newer passing result of the same "
-               "test, or override it together with a second person using 'tally set aside'",
+               "test, or override it together with a second person using 'tally override'",
      .since = LEVEL_ELIGIBILITY},
     {RULE_ENDPOINT_LIMIT, "endpoint_limit", SLIP,
      .text = "the endpoint already has 1,024 live versions, or 1,024 observations",
