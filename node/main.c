@@ -61,7 +61,7 @@ static const char usage[] =
     "    Print the version.\n"
     "\n"
     "The exit status is 0 on success, 64 for an invalid command line, and otherwise the\n"
-    "error number. docs/operations.md describes the errors and the configuration file.\n";
+    "error number. See exit-codes.md and configuration.md in docs/reference.\n";
 
 struct options {
     char *name, *out, *genesis, *key, *data, *config, *address, *site;

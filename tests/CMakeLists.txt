@@ -1,4 +1,4 @@
-# Every test is a ctest test with a label (its tier) and a TIMEOUT; docs/testing.md explains the tiers.
+# Every test is a ctest test with a label (its tier) and a TIMEOUT; docs/internals/testing.md explains the tiers.
 pkg_check_modules(CHECK REQUIRED IMPORTED_TARGET check)
 include(ProcessorCount)
 ProcessorCount(processors)

@@ -3,7 +3,7 @@
  * A leftover is a file that programs create beside a model, such as a cache. It is not part of
  * the model and differs between machines. The list is part of the meaning of a recorded root,
  * so it must never change; an improved list would have to be a second one, tried in addition.
- * docs/artifacts.md documents it. Thread-safe: no shared state. */
+ * docs/reference/model-folders.md documents it. Thread-safe: no shared state. */
 #ifndef ARTIFACT_LEFTOVERS_H
 #define ARTIFACT_LEFTOVERS_H
 
@@ -19,7 +19,8 @@ bool leftover_always(const char *path);
 /* Is this a leftover that Python may run instead of the source files beside it? */
 bool leftover_runs(const char *path);
 
-/* Return pattern number `n` as docs/artifacts.md shows it, or NULL past the last one. */
+/* Return pattern number `n` as docs/reference/model-folders.md shows it, or NULL past the last
+ * one. */
 const char *leftover_pattern(size_t n);
 
 #endif

@@ -13,8 +13,8 @@
  *       from: version_seven            the template supplies every key that is omitted
  *       expect: allowed
  *
- * docs/governance-policy.md lists the keys. Times are ages: `age: 30d` means 30 days before the
- * decision. A config belongs to one thread at a time. */
+ * docs/reference/policy-language.md lists the keys. Times are ages: `age: 30d` means 30 days
+ * before the decision. A config belongs to one thread at a time. */
 #ifndef CONFIG_POLICY_CASES_H
 #define CONFIG_POLICY_CASES_H
 

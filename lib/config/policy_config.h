@@ -1,6 +1,6 @@
 /* policy_config - Compiles a governance policy from its YAML file.
  *
- * docs/governance-policy.md defines the language.
+ * docs/reference/policy-language.md defines the language.
  *
  *   name: acme
  *   roles: [author, reviewer]          every role that the rules use

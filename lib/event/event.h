@@ -282,7 +282,7 @@ struct event {
     };
 };
 
-/* Kinds of an artifact's aliases that name its weights (docs/artifacts.md). */
+/* Kinds of an artifact's aliases that name its weights (docs/reference/model-folders.md). */
 #define EVENT_ALIAS_PRIMARY   "weights-primary"
 #define EVENT_ALIAS_SECONDARY "weights-secondary"
 

@@ -2,8 +2,8 @@
  *
  * A trust file is a C2SP tlog-policy (`log`, `witness`, `group` and `quorum` lines), extended
  * by comment lines that begin with `# tally `: the ledger id, the Config version, the root
- * keys, the last verified checkpoint and an expiry. docs/formats.md defines the format. All log
- * keys belong to one log and have its origin as their name.
+ * keys, the last verified checkpoint and an expiry. docs/reference/formats.md defines the
+ * format. All log keys belong to one log and have its origin as their name.
  *
  * The parser ignores URLs, other comments, and log keys of unknown types. A struct trust is
  * large (about 35 KiB) and contains no pointers. Nothing allocates; thread-safe. */

@@ -1,7 +1,7 @@
 /* block - Encodes and verifies blocks, the entries of the Raft log.
  *
- * A block is a fixed-size header and a body (docs/formats.md, "Blocks"). Thread-safe: no shared
- * state. */
+ * A block is a fixed-size header and a body (docs/reference/formats.md, "Blocks"). Thread-safe:
+ * no shared state. */
 #ifndef RECORD_BLOCK_H
 #define RECORD_BLOCK_H
 

@@ -1,8 +1,8 @@
 /* genesis - Creates, signs and seals the genesis file from which a ledger starts.
  *
- * Every root key must sign the file (docs/formats.md, "Genesis"). The genesis event has 32 zero
- * bytes as its ledger id. Sealing turns it into record 0, whose leaf hash is the ledger id.
- * Thread-safe: no shared state. */
+ * Every root key must sign the file (docs/reference/formats.md, "Genesis"). The genesis event
+ * has 32 zero bytes as its ledger id. Sealing turns it into record 0, whose leaf hash is the
+ * ledger id. Thread-safe: no shared state. */
 #ifndef RECORD_GENESIS_H
 #define RECORD_GENESIS_H
 

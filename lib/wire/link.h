@@ -2,8 +2,8 @@
  *
  * A link implements the wire format of NNG's req and rep sockets (SP: a greeting, then
  * length-prefixed messages) on an NNG TCP stream, with TLS from OpenSSL. It therefore
- * interoperates with ordinary NNG sockets. docs/decisions/wire-own-links.md explains why it is
- * not such a socket itself. listener.h and dialer.h create links.
+ * interoperates with ordinary NNG sockets. docs/internals/decisions/wire-own-framing.md
+ * explains why it is not such a socket itself. listener.h and dialer.h create links.
  *
  * Links are thread-safe and reference-counted. The event callbacks of one link run one at a
  * time, without locks held, on NNG's threads or the link's own. They must not block. */

@@ -1,4 +1,4 @@
-/* The greeting and message framing; see "On the wire" in docs/protocol.md. */
+/* The greeting and message framing; see docs/reference/client-protocol.md. */
 #include <string.h>
 
 #include "wire/link_internal.h"

@@ -1,4 +1,5 @@
-/* commitment - Computes the salted hash of a file that stays off the ledger (docs/formats.md).
+/* commitment - Computes the salted hash of a file that stays off the ledger
+ * (docs/reference/formats.md).
  *
  * The salt is stored beside the file, in FILE.salt, and is as secret as the file. Anybody who
  * has both can prove what was committed to; once both are destroyed, nobody can. */

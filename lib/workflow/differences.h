@@ -2,8 +2,8 @@
  *
  * The ledger stores no file names. Instead, the registration of a version with at most
  * DIFFERENCES_FILES_MAX files carries short checksums of each path and content
- * (docs/formats.md, "File checksums"). They only explain an answer; no verdict depends on them.
- * Thread-safe, except that a client belongs to one thread. */
+ * (docs/reference/formats.md, "File checksums"). They only explain an answer; no verdict
+ * depends on them. Thread-safe, except that a client belongs to one thread. */
 #ifndef WORKFLOW_DIFFERENCES_H
 #define WORKFLOW_DIFFERENCES_H
 

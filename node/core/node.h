@@ -19,7 +19,7 @@
  * NODE_WAITS_MAX other pending requests gets E_BUSY. The module is not thread-safe; the event
  * loop owns it.
  *
- * Start with "One append" in docs/architecture.md, then node_step(). */
+ * Start with "Data flow" in docs/internals/architecture.md, then node_step(). */
 #ifndef CORE_NODE_H
 #define CORE_NODE_H
 

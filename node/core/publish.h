@@ -11,8 +11,8 @@
  * cosignatures are never mixed.
  *
  * The module uses no I/O or clock. node.c and node/run call it from the event loop;
- * publish_cosign() is pure and may run on any thread. See "Checkpoints" in docs/protocol.md,
- * and C2SP tlog-checkpoint and tlog-cosignature. */
+ * publish_cosign() is pure and may run on any thread. See "Checkpoints" in
+ * docs/internals/consensus.md, and C2SP tlog-checkpoint and tlog-cosignature. */
 #ifndef CORE_PUBLISH_H
 #define CORE_PUBLISH_H
 

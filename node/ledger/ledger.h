@@ -3,8 +3,8 @@
  *
  * Apply is a pure function from (state, block) to (records, state). Every replica applies the
  * same blocks and gets the same tree, and every possible committed byte string has exactly one
- * outcome (see the table in docs/formats.md). No result depends on a clock, randomness or
- * thread timing.
+ * outcome (see the table in docs/reference/formats.md). No result depends on a clock,
+ * randomness or thread timing.
  *
  * Each ledger_flush() writes the applied index, the tree frontier and the state in one
  * store_put(). Record indexes are consecutive, and record times never decrease.
@@ -13,7 +13,7 @@
  * ledger_flush(). The ledger_read_*() functions need only the store; they are thread-safe and
  * see the state of the last flush.
  *
- * Start with "Apply" in docs/architecture.md, then ledger_apply(). */
+ * Start with "Apply" in docs/internals/architecture.md, then ledger_apply(). */
 #ifndef LEDGER_LEDGER_H
 #define LEDGER_LEDGER_H
 
@@ -289,8 +289,9 @@ TALLY_NODISCARD enum tally_err ledger_read_subject(struct store *store, const ch
                                                    struct ledger_subject *ret_subject,
                                                    struct tally_diag *diag);
 
-/* Decide whether an artifact may run in an environment (docs/eligibility.md), at `now_ms` or
- * the time of the newest record, whichever is later. The answer lives in `arena`. Errors:
+/* Decide whether an artifact may run in an environment (docs/reference/eligibility.md), at
+ * `now_ms` or the time of the newest record, whichever is later. The answer lives in `arena`.
+ * Errors:
  *   TALLY_E_NOT_FOUND  the environment, endpoint or version is not registered
  *   TALLY_E_BUSY       the state entries kept changing while they were read */
 TALLY_NODISCARD enum tally_err ledger_check(struct store *store, struct arena *arena,

@@ -11,7 +11,8 @@
  * copied, and received messages are borrowed for the callback.
  *
  * An attacker on the path of a tcp:// link can read, drop and delay messages, but cannot get
- * one to on_message without a member's peer key. See "Peer channel" in docs/protocol.md. */
+ * one to on_message without a member's peer key. See "Peer channel" in
+ * docs/internals/consensus.md. */
 #ifndef NET_PEER_NET_H
 #define NET_PEER_NET_H
 
@@ -39,7 +40,7 @@ enum {
 
 struct peer_net_peer {
     uint32_t id;
-    uint64_t incarnation;   /* any other value is rejected: docs/protocol.md */
+    uint64_t incarnation;   /* any other value is rejected: docs/internals/consensus.md */
     uint8_t public_key[32]; /* its peer key */
     uint8_t tls_key[32];    /* of its certificate; zeros: none */
     const char *url;        /* where it listens: tls+tcp:// or tcp:// */
@@ -73,7 +74,7 @@ struct peer_net_config {
     void *context;
 };
 
-/* Cumulative counters; see docs/operations.md. */
+/* Cumulative counters. */
 struct peer_net_counters {
     uint64_t sent, sent_size;           /* on an established connection */
     uint64_t send_dropped;              /* no session, not connected, or queue full */

@@ -17,7 +17,8 @@
  * their Hello requires their key, and the session keys require their ephemeral secret.
  *
  * The caller serialises access. The struct holds secrets, so finish with peer_session_wipe().
- * See "Peer channel" in docs/protocol.md and "Peer sessions" in docs/formats.md. */
+ * See "Peer channel" in docs/internals/consensus.md and "Peer sessions" in
+ * docs/reference/formats.md. */
 #ifndef NET_PEER_SESSION_H
 #define NET_PEER_SESSION_H
 

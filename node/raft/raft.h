@@ -45,7 +45,7 @@
  * The term and commit index never decrease, a vote never changes within a term, and committed
  * entries are never truncated. No message from a peer can trigger an assertion.
  *
- * Start with "Raft core" in docs/protocol.md, then raft_step() in raft.c. */
+ * Start with "Raft core" in docs/internals/consensus.md, then raft_step() in raft.c. */
 #ifndef RAFT_RAFT_H
 #define RAFT_RAFT_H
 
@@ -332,6 +332,7 @@ uint32_t raft_successor(const struct raft *raft);
 /* On a leader, get a member's match index and the time of its last message (0: never). */
 void raft_peer(const struct raft *raft, uint32_t id, uint64_t *ret_match,
                uint64_t *ret_heard_ms);
-const char *raft_note_name(enum raft_note_code code); /* static, stable: docs/operations.md */
+const char *
+raft_note_name(enum raft_note_code code); /* static, stable: docs/reference/log-events.md */
 
 #endif

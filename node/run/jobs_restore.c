@@ -1,5 +1,5 @@
 /* Restores blocks from the safety file's journal. A power failure can remove the end of the
- * log, or a part just before the end; see docs/disk.md. */
+ * log, or a part just before the end; see docs/internals/storage.md. */
 #include <stdlib.h>
 
 #include "base/assert.h"

@@ -63,7 +63,7 @@ static void hand_to_workers(struct run *run, struct node_action *action)
     run_work(run, work);
 }
 
-/* What deserves a person: docs/operations.md, "Log". */
+/* The level of an event; see docs/reference/log-events.md. */
 static enum run_log_level level_of(const char *name)
 {
     static const char *const marked[] = {
@@ -131,7 +131,7 @@ static void perform(struct run *run, struct node_action *action)
             run_log(run, RUN_LOG_ERROR, "halt_not_kept", "error=%s why=\"%s\" evidence=\"%s\"",
                     tally_err_name(err), diag.text, action->halt.evidence);
         }
-        tally_diag_set(&diag, "%s; see docs/operations.md", action->halt.why);
+        tally_diag_set(&diag, "%s; see docs/operations/troubleshooting.md", action->halt.why);
         run_fatal(run, "halted", TALLY_E_SPLIT_VIEW, &diag);
     }
     }

@@ -12,7 +12,7 @@
  *   space            monitors free disk space
  * Further threads serve connections (NNG's and those of lib/wire) and the monitoring endpoint,
  * follow missed membership changes, and save or rebuild the state tree. See "Threads of a node"
- * in docs/architecture.md. */
+ * in docs/internals/architecture.md. */
 #ifndef RUN_RUN_H
 #define RUN_RUN_H
 

@@ -148,7 +148,7 @@ static enum tally_err open_witness(struct run *run, struct tally_diag *diag)
         tally_diag_set(diag,
                        "safety file %s or its journal is missing or damaged, so this node's "
                        "votes and cosignatures are unknown; replace it with a new member, or "
-                       "see `tallyd recover` in docs/operations.md",
+                       "see `tallyd recover` in docs/operations/backup-and-recovery.md",
                        path);
         return TALLY_E_CORRUPT;
     }

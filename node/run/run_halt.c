@@ -35,7 +35,8 @@ enum tally_err run_halt_check(const char *data, struct tally_diag *diag)
     if (lstat(path, &status) == 0) {
         tally_diag_set(diag,
                        "this node halted and must not run until an operator has followed "
-                       "\"When a node halts\" in docs/operations.md; the evidence is in %s",
+                       "\"When a node halts\" in docs/operations/troubleshooting.md; the "
+                       "evidence is in %s",
                        path);
         return TALLY_E_SPLIT_VIEW;
     }

@@ -1,4 +1,4 @@
-/* Writes one line to standard error for each log event; see "Log" in docs/operations.md. */
+/* Writes one line to standard error for each log event; see docs/reference/log-events.md. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -82,7 +82,7 @@ static enum tally_err set_aside(const char *data, char ret_aside[4096], struct t
     if (number > ASIDE_MAX) {
         tally_diag_set(diag,
                        "%s already contains %d damaged databases (db.damaged-N); check the "
-                       "disk, then remove them (see docs/operations.md)",
+                       "disk, then remove them (see docs/operations/troubleshooting.md)",
                        data, ASIDE_MAX);
         return TALLY_E_CORRUPT;
     }

@@ -16,7 +16,8 @@ enum { CONFIG_TEXT_SIZE = 4096 };
 /* name, data, key, address, address */
 static const char config_text[] =
     "# Configuration of node %s. Start the node with `tallyd run --config=FILE`, and\n"
-    "# validate this file with `tallyd config --config=FILE`. docs/operations.md describes\n"
+    "# validate this file with `tallyd config --config=FILE`. docs/reference/configuration.md "
+    "describes\n"
     "# every key. Relative paths are resolved from the directory of this file.\n"
     "\n"
     "# The data directory. Never start a node from a copy of it.\n"

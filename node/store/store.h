@@ -2,7 +2,7 @@
  * derived data.
  *
  * store_rocksdb.c implements it on disk, and store_mem.c in memory for the simulator and tests.
- * The same tests run against both. See docs/disk.md.
+ * The same tests run against both. See docs/internals/storage.md.
  *
  * The writer thread calls store_append() and the apply thread calls store_put(). There may be
  * one writer of the log and one of the families at a time. Any thread may read concurrently.

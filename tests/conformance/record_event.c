@@ -1,4 +1,4 @@
-/* A service that records events. docs/library.md shows the middle of main();
+/* A service that records events. docs/guides/c.md shows the middle of main();
  * tests/process/test_library.py runs this program against real nodes.
  *
  * record_event URLS CA KEY TRUST OUTBOX EVENT...

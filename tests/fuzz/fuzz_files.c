@@ -15,7 +15,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { WITNESS_DATA_SIZE = 153, KINDS = 7 }; /* docs/formats.md, "Witness file" */
+enum { WITNESS_DATA_SIZE = 153, KINDS = 7 }; /* docs/internals/storage.md */
 
 /* A file in memory; its path opens it anew. */
 static int file_of(struct bytes bytes, char ret_path[64])

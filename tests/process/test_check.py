@@ -16,7 +16,7 @@ import sys
 from support import Cluster, check, model, run, until
 
 PLACES = 40
-# Well, key file, other root, damaged, files of another node, of another ledger: docs/operations.md.
+# Well, key file, other root, damaged, files of another node, of another ledger: docs/reference/exit-codes.md.
 VERDICTS = (0, 2, 5, 6, 15, 19)
 
 
@@ -97,7 +97,7 @@ def log_of(cluster, start):
 
 
 def sign_another_root(path, size):
-    """Each of the witness's four copies as if another tree had been signed (docs/disk.md)."""
+    """Each of the witness's four copies as if another tree had been signed (docs/internals/storage.md)."""
     slot, end = 4096, 1 + 8 + 32 + 4 + 8 + 60 + 8 + 32
     with open(path, "r+b") as file:
         for copy_at in range(0, 4 * slot, slot):

@@ -25,7 +25,7 @@
 
 #include "core/node.h"
 
-/* What must hold; docs/testing.md says it in words. */
+/* What must hold; docs/internals/testing.md says it in words. */
 enum sim_check {
     CHECK_LEADERS,
     CHECK_COMMITTED,

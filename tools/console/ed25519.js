@@ -1,4 +1,4 @@
-// Signatures as docs/formats.md ("Ed25519 and key ids") fixes them: the browser's own code where it has Ed25519, else
+// Signatures as docs/reference/formats.md ("Ed25519 and key ids") fixes them: the browser's own code where it has Ed25519, else
 // that of noble-ed25519.js. What libraries disagree about is checked here.
 import { equal, hex, join } from './bytes.js';
 import { ExtendedPoint as Point } from './noble-ed25519.js';

@@ -1,4 +1,4 @@
-// The manifest root of a folder that was dropped on the page (docs/formats.md, "Manifest root"). Nothing leaves the
+// The manifest root of a folder that was dropped on the page (docs/reference/formats.md, "Manifest root"). Nothing leaves the
 // browser.
 import { encode, hex, join, number, refuse, sha256, tagged } from './bytes.js';
 
@@ -87,7 +87,7 @@ export async function manifestRoot(entries, tell = () => {}) {
   };
 }
 
-// The name of weights in one file, whatever is beside it: an alias of what was registered (docs/formats.md, "Events").
+// The name of weights in one file, whatever is beside it: an alias of what was registered (docs/reference/formats.md, "Events").
 export async function weightsName(file) {
   return hex(await tagged('tally/weights/v1', await sha256(new Uint8Array(await file.arrayBuffer()))));
 }

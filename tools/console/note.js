@@ -1,4 +1,4 @@
-// Signed checkpoints, and the trust files that say which ones to believe (docs/formats.md).
+// Signed checkpoints, and the trust files that say which ones to believe (docs/reference/formats.md).
 import { decimal, encode, equal, fromBase64, hex, refuse, sha256, tidy, unhex } from './bytes.js';
 import { verify } from './ed25519.js';
 

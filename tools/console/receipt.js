@@ -1,4 +1,4 @@
-// Checks a receipt: a record is in the ledger, somebody signed it, and so it was decided (docs/formats.md, "Receipts").
+// Checks a receipt: a record is in the ledger, somebody signed it, and so it was decided (docs/reference/formats.md, "Receipts").
 import { decimal, encode, equal, fromBase64, join, number, refuse, sha256, tagged, tidy } from './bytes.js';
 import { verify } from './ed25519.js';
 import { checkCheckpoint } from './note.js';

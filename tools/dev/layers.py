@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Who may include whom. Prints each include that breaks a rule as file:line; exit status 1 if there is one.
 
-The rules are those of docs/architecture.md. Every folder may include itself, lib/base and lib/include."""
+The rules are those of docs/internals/architecture.md. Every folder may include itself, lib/base and lib/include."""
 import pathlib
 import re
 import sys
@@ -44,7 +44,7 @@ MAY = {
     "node/core": LIB | {"raft", "store", "ledger", "net"},  # of net, the messages
     "node/run": LIB | NODE,
     "node": LIB | NODE,
-    # Of the node only ledger/replay.h: docs/decisions/audit-shares-apply.md.
+    # Of the node only ledger/replay.h: docs/internals/decisions/audit-shares-apply.md.
     "tools/tally/cli": LIB,
     "tools/tally/log": LIB | {"cli", "ledger"},
     "tools/tally/explain": LIB | {"cli", "log", "ledger"},

@@ -19,6 +19,7 @@ SOCKET = re.compile(r"\bnng_\w+0_open(_raw)?\s*\(")
 COMMENTED = re.compile(r"^\s*(//|/?\*).*\b(ck_assert\w*|ASSERT)\s*\(.*\)\s*;")
 EMPTY_TEST = re.compile(r"START_TEST\((\w+)\)\s*\{\s*\}")
 ERROR = re.compile(r"X\((\w+),\s*(\d+),")
+PAGE = re.compile(r"\bdocs/[\w/-]+\.md\b")
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 
 faults = []
@@ -49,6 +50,9 @@ def check_lines(path, text):
             fault(path, number, "do it now, or write it down in docs/ as what is not there")
         if MACHINE.search(line):
             fault(path, number, "a path of one machine")
+        for page in PAGE.findall(line):
+            if not (ROOT / page).exists() and path.parts[:2] != ("tests", "gate"):
+                fault(path, number, f"{page}: no such page")
         if in_tests and SLEEP.search(line):
             fault(path, number, "a sleep in a test: wait for the condition instead")
         if not in_tests and SOCKET.search(line):

@@ -41,7 +41,7 @@ RETIRED = {
     r"these bytes": "this artifact",
 }
 # Released values that programs compare as whole strings.
-FROZEN = {"set aside", "rests on what a stolen key signed"}
+FROZEN_COMMAND, FROZEN_VALUE = "set aside", "rests on what a stolen key signed"
 EXEMPT = ("tests/", "tools/dev/", "tools/console/noble-ed25519.js", "tools/tally/report/page_edition1.c")
 
 PATTERNS = {
@@ -54,7 +54,7 @@ SCRIPT_TEXT = {
     ".js": re.compile(rf"//[^\n]*|/\*.*?\*/|{STRING}|`(?:\\.|[^`\\])*`", re.DOTALL),
     ".py": re.compile(rf'#[^\n]*|""".*?"""|{STRING}', re.DOTALL),
 }
-QUOTED_CODE = re.compile(r"`[^`\n]+`|\]\([^)]*\)|\$?\{[^}]*\}")
+QUOTED_CODE = re.compile(r"`[^`\n]+`|\]\([^)]*\)|\$?\{[^}]*\}|" + FROZEN_VALUE)
 
 
 def prose_of(path: PurePosixPath, text: str) -> Iterator[tuple[int, str]]:
@@ -68,7 +68,7 @@ def prose_of(path: PurePosixPath, text: str) -> Iterator[tuple[int, str]]:
             if found[0][0] in "/#":
                 if path.suffix == ".h":
                     yield found.start(), found[0]
-            elif " " in found[0] and found[0][1:-1] not in FROZEN:  # one word is a key, not a message
+            elif " " in found[0] and found[0][1:-1] != FROZEN_COMMAND:  # one word is a key, not a message
                 yield found.start() + 1, found[0][1:-1]
 
 

@@ -14,7 +14,8 @@ enum {
 
 /* Kinds of numbers, by their place: so many bytes for a block of so many. Those with bytes 0
  * are not known here: their size is not checked. A size that is added later changes the weight
- * digest of tensors of that type whose data end with a zero byte (docs/formats.md). */
+ * digest of tensors of that type whose data end with a zero byte
+ * (docs/reference/formats.md). */
 static const struct number {
     uint16_t block, bytes;
     bool whole; /* not quantised */

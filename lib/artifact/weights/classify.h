@@ -1,7 +1,7 @@
 /* classify - Classifies a file of a model folder by its name and its first bytes.
  *
- * docs/artifacts.md, "Weight digests", lists the names and formats. Thread-safe: no shared
- * state. */
+ * docs/reference/model-folders.md, "Weight digests", lists the names and formats. Thread-safe:
+ * no shared state. */
 #ifndef ARTIFACT_CLASSIFY_H
 #define ARTIFACT_CLASSIFY_H
 

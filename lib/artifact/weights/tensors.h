@@ -1,7 +1,7 @@
 /* tensors - A table of the per-tensor digests of safetensors and GGUF files.
  *
  * The table is filled while a manifest is hashed. It takes 32 bytes for each tensor.
- * docs/formats.md, "Weight digests", defines the digest of a tensor. */
+ * docs/reference/formats.md, "Weight digests", defines the digest of a tensor. */
 #ifndef ARTIFACT_TENSORS_H
 #define ARTIFACT_TENSORS_H
 

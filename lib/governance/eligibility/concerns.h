@@ -7,7 +7,7 @@
 #include "governance/eligibility/inquiry.h"
 #include "governance/eligibility/provenance.h"
 
-/* In the order of their precedence; docs/eligibility.md defines them. */
+/* In the order of their precedence; docs/reference/eligibility.md defines them. */
 enum reason {
     REASON_UNKNOWN,
     REASON_REVOKED,

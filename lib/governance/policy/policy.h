@@ -3,7 +3,7 @@
  * A policy is a list of rules. A rule matches events by their type, subject and other facts,
  * and it holds if all of its clauses hold. An event is allowed when no matching FORBID holds,
  * every matching REQUIRE holds, and at least one matching PERMIT holds (policy_decide.h).
- * docs/governance-policy.md describes the language.
+ * docs/reference/policy-language.md describes the language.
  *
  * Encoding   proto/policy.proto, in canonical form: equal policies have equal encodings.
  * Ownership  A struct policy borrows from the arena in which it was decoded or built.

@@ -1,8 +1,9 @@
 /* rules - Lists the built-in rules by which an event can be denied.
  *
- * decide() reports which rules fail. Denial messages, 'tally help rules' and docs/rules.md are
- * generated from this table. Rule numbers are stored in the record of every denied event, so
- * neither a number nor a name may ever be reused. Thread-safe; static data. */
+ * decide() reports which rules fail. Denial messages, 'tally help rules' and
+ * docs/reference/rules.md are generated from this table. Rule numbers are stored in the record
+ * of every denied event, so neither a number nor a name may ever be reused. Thread-safe; static
+ * data. */
 #ifndef GOVERN_RULES_H
 #define GOVERN_RULES_H
 
@@ -142,7 +143,6 @@ struct rule_info {
     const char *name; /* such as "key_revoked"; used in messages and in JSON */
     enum rule_kind kind;
     const char *text;   /* completes the sentence "the event is denied because ..." */
-    const char *when;   /* NULL in every row; `text` is the only description of a rule */
     const char *remedy; /* how to fix it; NULL if there is no general remedy */
     uint32_t since;     /* the first feature level at which it is checked; 0: all */
     uint16_t unless[3]; /* it is not checked if one of these rules fails; ends at 0 */

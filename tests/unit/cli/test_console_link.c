@@ -1,5 +1,6 @@
 /* Goal: a link opens one console, to one name, until one time. Method: the known answer of
- * docs/formats.md, then the same with one thing changed; and the command that makes links. */
+ * docs/reference/formats.md, then the same with one thing changed; and the command that makes
+ * links. */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* tiles - Lays out a log as C2SP tlog-tiles files (docs/formats.md, "Export").
+/* tiles - Lays out a log as C2SP tlog-tiles files (docs/reference/formats.md, "Export").
  *
  * A tree of `size` leaves is divided into tiles of 256 hashes. Tile (level, index) holds the
  * hashes of the perfect subtrees of 256^level leaves, starting at subtree index * 256; level 0

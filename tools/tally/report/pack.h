@@ -1,8 +1,8 @@
 /* pack - Reads and verifies an evidence pack: a folder of records with their proofs.
  *
  * A pack contains evidence.html, which describes the records in prose, and
- * receipts/N.tlog-proof, the receipt of each record N (docs/formats.md). The receipt of the
- * ledger's newest record also proves for which subjects the pack is complete.
+ * receipts/N.tlog-proof, the receipt of each record N (docs/reference/formats.md). The receipt
+ * of the ledger's newest record also proves for which subjects the pack is complete.
  *
  * The page is generated only from the receipts and the question. A verifier generates it again,
  * and the result must be identical byte for byte. One thread. */

@@ -123,7 +123,7 @@ class Store(SqlAlchemyStore):  # type: ignore[misc]
             raise MlflowException("tally: models in workspaces are not supported")
         for name in ("TALLY_KEY", "TALLY_CLUSTER", "TALLY_TRUST"):
             if not setting(name):
-                raise MlflowException(f"tally: {name} is not set; see the README of tally-ledger")
+                raise MlflowException(f"tally: {name} is not set; see docs/guides/python.md")
         environments()
         super().__init__(store_uri.removeprefix("tally+"))
         self._sessions: Any = getattr(self, "ManagedSessionMaker", None)
