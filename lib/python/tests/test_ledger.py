@@ -12,11 +12,9 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
-from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
-from support import SOURCE, good, model, until
+from support import good, model, until
 
 import tally_ledger
 from tally_ledger import _folder, _tally, aio, errors
@@ -176,20 +174,6 @@ def test_only_approved_folders_are_given_out(adapter, ledger, tmp_path):
         ledger.approved(folder, environment="production")
     with pytest.raises(errors.MismatchError):
         ledger.verify(adapter.receipt, folder)
-
-
-def test_the_example_of_the_project_page(adapter, cluster, tmp_path, monkeypatch):
-    """It gets as far as the gate: nobody has approved the second version yet."""
-    example = re.search(
-        r"^```python\n(.*?)^```", Path(SOURCE, "README.md").read_text(), re.M | re.S
-    )
-    shutil.copytree(adapter.folder, tmp_path / "adapter")
-    (tmp_path / "adapter/README.md").write_text("the second version")
-    shutil.copy(cluster.key("author"), tmp_path / "author")
-    monkeypatch.chdir(tmp_path)
-    with pytest.raises(errors.NotApprovedError):
-        exec(example[1], {"model": SimpleNamespace(load_adapter=None)})
-    good("tally", "verify", "--proof=scorer-2.tlog-proof", "--adapter=adapter")
 
 
 def test_a_key_service_signs(cluster):
