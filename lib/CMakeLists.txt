@@ -29,12 +29,11 @@ foreach(payload ${payloads})
 endforeach()
 file(CONFIGURE OUTPUT ${generated}/event/event_type_table.h CONTENT "${table}\n" @ONLY)
 
-file(GLOB sources CONFIGURE_DEPENDS base/*.c crypto/*.c merkle/*.c note/*.c artifact/*.c artifact/*/*.c event/*.c event/*/*.c record/*.c receipt/*.c wire/*.c wire/*/*.c client/*.c service/*.c workflow/*.c
-  governance/policy/*.c governance/state/*.c governance/state/*/*.c governance/authority/*.c governance/eligibility/*.c
-  governance/eligibility/*/*.c governance/proof/*.c map/map_proof.c governance/rules/record.c governance/rules/rules.c)
-# What libtally does not have.
-file(GLOB inner_sources CONFIGURE_DEPENDS map/*.c config/*.c governance/rules/*.c governance/rules/*/*.c)
-list(REMOVE_ITEM inner_sources ${sources})
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS base/*.c crypto/*.c formats/*.c artifact/*.c governance/*.c wire/*.c client/*.c)
+# Only the programs need these; libtally does not have them.
+file(GLOB_RECURSE inner_sources CONFIGURE_DEPENDS config/*.c formats/state_tree/*.c governance/rules/*.c)
+list(FILTER inner_sources EXCLUDE REGEX "/(state_tree/map_proof|rules/record|rules/rules)\\.c$")
+list(REMOVE_ITEM sources ${inner_sources})
 add_library(tally_objects OBJECT ${sources})
 target_include_directories(tally_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/include)
 target_include_directories(tally_objects SYSTEM PUBLIC ${generated})

@@ -16,7 +16,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "crypto/hash.h"
-#include "merkle/merkle.h"
+#include "formats/merkle/merkle.h"
 
 enum {
     FILES_MAX = 10 * 1000 * 1000,

@@ -9,8 +9,8 @@
 #include "base/limits.h"
 #include "client/sign_batch.h"
 #include "crypto/keyfile.h"
-#include "event/draft.h"
-#include "receipt/receipt.h"
+#include "formats/event/draft.h"
+#include "formats/receipt/receipt.h"
 
 /* ---- signers ------------------------------------------------------------------------- */
 

@@ -10,7 +10,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "record/batch.h"
+#include "formats/record/batch.h"
 
 /* Checks that there are 1 to LIMIT_EVENT_SIGNERS signers, each with a name, a key, a callback
  * and a known meaning. Otherwise returns TALLY_E_INVALID, and `diag` identifies the signer. */

@@ -46,7 +46,7 @@ struct genesis_config {
     struct config_place place;
     struct config_text name;
     struct config_maps members; /* struct genesis_config_member; or `nodes` */
-    struct config_texts nodes;  /* lines that event/member_line.h reads */
+    struct config_texts nodes;  /* lines that formats/event/member_line.h reads */
     struct genesis_config_root root;
     struct config_maps principals;      /* struct genesis_config_principal */
     struct config_text policy;          /* text is NULL if absent */

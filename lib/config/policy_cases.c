@@ -6,7 +6,7 @@
 #include "base/duration.h"
 #include "config/policy_cases_raw.h"
 #include "config/policy_yaml.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 
 /* The time of every decision; all ages fit before it. */
 #define NOW_MS (2 * DURATION_MAX_MS)

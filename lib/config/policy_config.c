@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "config/policy_yaml.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 
 static const char segment_remedy[] =
     "a name must consist of at most 64 characters from a-z 0-9 . _ -";

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "config/policy_yaml.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 
 static const char *const inputs[] = {"if_any", "needed", NULL};
 static const char *const reviews[] = {"unreviewed", NULL};

@@ -11,7 +11,7 @@
 #include "base/lines.h"
 #include "crypto/certificate.h"
 #include "crypto/secret.h"
-#include "note/trust.h"
+#include "formats/note/trust.h"
 #include "wire/tls/config.h"
 
 enum { FILES = 3 };

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 
 enum {
     BACKLOG_BLOCKS_MAX = 512,    /* blocks that wait for our disk or our checks */

@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "core/node_internal.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 
 /* The handle of a request that has its answer and only keeps its place. */
 enum { ANSWERED = 0 };

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 
 /* ---- messages ---- */
 

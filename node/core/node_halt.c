@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "core/node_internal.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 
 enum { HEADER_HEX = 2 * BLOCK_HEADER_SIZE + 1, EVIDENCE_SIZE = 3 * HEADER_HEX + 512 };
 

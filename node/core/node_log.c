@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "core/node_internal.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 
 enum {
     APPLY_BLOCKS_MAX = 64, /* blocks in one APPLY job */

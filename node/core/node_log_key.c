@@ -6,8 +6,8 @@
 
 #include "base/assert.h"
 #include "core/node_internal.h"
-#include "event/ledger_config.h"
-#include "event/level.h"
+#include "formats/event/ledger_config.h"
+#include "formats/event/level.h"
 
 /* Does the Config in force name none, where it should? */
 static bool is_due(const struct node *node)

@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "core/node_internal.h"
-#include "event/ledger_config.h"
-#include "record/block.h"
+#include "formats/event/ledger_config.h"
+#include "formats/record/block.h"
 
 static const struct publish_member *known_find(const struct node *node, uint32_t id)
 {

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 
 enum { REPEAT_HEARTBEATS = 10 }; /* a published cosignature is repeated so rarely */
 

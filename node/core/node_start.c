@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 
 /* The blocks that the disk had: into the cache, and what the core needs to know of them. */
 static enum tally_err take_start(struct node *node, const struct node_start *start,

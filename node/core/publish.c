@@ -5,10 +5,10 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "note/checkpoint.h"
-#include "note/cosignature.h"
-#include "note/note.h"
-#include "note/trust.h"
+#include "formats/note/checkpoint.h"
+#include "formats/note/cosignature.h"
+#include "formats/note/note.h"
+#include "formats/note/trust.h"
 
 _Static_assert(PUBLISH_COSIGNATURE_BYTES == COSIGNATURE_BYTES, "one form of cosignature");
 

@@ -4,12 +4,12 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "core/publish.h"
-#include "event/ledger_config.h"
+#include "formats/event/ledger_config.h"
+#include "formats/note/checkpoint.h"
+#include "formats/note/cosignature.h"
+#include "formats/note/trust.h"
+#include "formats/receipt/config_proof.h"
 #include "ledger/ledger.h"
-#include "note/checkpoint.h"
-#include "note/cosignature.h"
-#include "note/trust.h"
-#include "receipt/config_proof.h"
 
 const struct publish_member *publish_member(const struct publish_config *config, uint32_t id)
 {

@@ -4,7 +4,7 @@
 #define CORE_PUBLISH_INTERNAL_H
 
 #include "core/publish.h"
-#include "note/trust.h"
+#include "formats/note/trust.h"
 
 /* The number of boundaries that can still collect cosignatures. A member that lags further
  * behind cosigns a later one. */

@@ -6,8 +6,8 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "formats/record/genesis.h"
 #include "ledger/ledger_internal.h"
-#include "record/genesis.h"
 
 enum { VOID_BLOCK_MALFORMED = 1, VOID_HEAD_SIZE = 64 };
 

@@ -31,9 +31,9 @@
 
 struct ledger;
 struct shelf;                 /* ledger/shelf.h */
-struct map;                   /* map/map.h */
-struct proof_extra;           /* record/proof_extra.h */
-struct batch;                 /* record/batch.h */
+struct map;                   /* formats/state_tree/map.h */
+struct proof_extra;           /* formats/record/proof_extra.h */
+struct batch;                 /* formats/record/batch.h */
 struct tally_approvals_query; /* these four: tally/client.h */
 struct tally_approvals_result;
 struct tally_live_query;
@@ -183,7 +183,7 @@ TALLY_NODISCARD enum tally_err ledger_read_next_member(struct store *store, uint
 TALLY_NODISCARD enum tally_err ledger_read_policy(struct store *store, uint64_t time_ms,
                                                   uint64_t *ret_version,
                                                   struct tally_diag *diag);
-/* The feature level of the next record (event/level.h). */
+/* The feature level of the next record (formats/event/level.h). */
 TALLY_NODISCARD enum tally_err ledger_read_level(struct store *store, uint32_t *ret_level,
                                                  struct tally_diag *diag);
 

@@ -5,6 +5,12 @@
 
 #include <stdatomic.h>
 
+#include "formats/merkle/merkle.h"
+#include "formats/record/batch.h"
+#include "formats/record/block.h"
+#include "formats/record/body.h"
+#include "formats/record/record.h"
+#include "formats/state_tree/map.h"
 #include "governance/rules/govern.h"
 #include "ledger/ledger.h"
 #include "ledger/ledger_codec.h"
@@ -13,12 +19,6 @@
 #include "ledger/locators.h"
 #include "ledger/map_keeper.h"
 #include "ledger/shelf.h"
-#include "map/map.h"
-#include "merkle/merkle.h"
-#include "record/batch.h"
-#include "record/block.h"
-#include "record/body.h"
-#include "record/record.h"
 
 /* Owned by the apply thread. */
 struct ledger {

@@ -1,6 +1,6 @@
-/* Stores and checks the feature level that a program must support (event/level.h), in META
+/* Stores and checks the feature level that a program must support (formats/event/level.h), in META
  * "level". */
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "ledger/ledger_internal.h"
 
 /* Does this program know the rules of the level? The store may keep its blocks as all programs

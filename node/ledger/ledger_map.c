@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/state/governance.h"
 #include "governance/state/shown.h"
 #include "ledger/ledger_internal.h"

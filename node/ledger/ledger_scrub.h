@@ -11,8 +11,8 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
+#include "formats/merkle/merkle.h"
 #include "ledger/ledger.h"
-#include "merkle/merkle.h"
 #include "store/store.h"
 
 struct ledger_scrub {

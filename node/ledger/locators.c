@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/state/governance.h"
 
 static uint64_t first_of(uint64_t index)

@@ -13,8 +13,8 @@
 #ifndef LEDGER_MAP_KEEPER_H
 #define LEDGER_MAP_KEEPER_H
 
+#include "formats/state_tree/map.h"
 #include "ledger/ledger_state.h"
-#include "map/map.h"
 
 /* The snapshot is updated after KEEPER_DUE changed leaves. Each keeper_note() counts as
  * KEEPER_NOTE_WEIGHT more. */

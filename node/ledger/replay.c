@@ -7,10 +7,10 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "formats/record/genesis.h"
 #include "governance/state/member.h"
 #include "ledger/ledger_internal.h"
 #include "ledger/replay_internal.h"
-#include "record/genesis.h"
 
 enum { FLUSH_RECORDS = 1024 }; /* about so many between two flushes */
 

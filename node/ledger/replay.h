@@ -25,13 +25,13 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "formats/record/batch.h"
+#include "formats/record/record.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/rules/decide.h"
-#include "record/batch.h"
-#include "record/record.h"
 
 struct ledger_replay;
-struct proof_extra; /* record/proof_extra.h */
+struct proof_extra; /* formats/record/proof_extra.h */
 
 /* A leaf, decoded. */
 struct replay_item {

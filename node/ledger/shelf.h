@@ -8,7 +8,7 @@
 #define LEDGER_SHELF_H
 
 #include "base/buffer.h"
-#include "record/body.h"
+#include "formats/record/body.h"
 
 enum { SHELF_PLACES = 128, SHELF_SIZE = 16 << 20 };
 

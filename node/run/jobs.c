@@ -6,13 +6,13 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "formats/note/checkpoint.h"
+#include "formats/note/note.h"
+#include "formats/receipt/receipt.h"
+#include "formats/record/batch.h"
+#include "formats/record/block.h"
+#include "formats/record/body.h"
 #include "ledger/shelf.h"
-#include "note/checkpoint.h"
-#include "note/note.h"
-#include "receipt/receipt.h"
-#include "record/batch.h"
-#include "record/block.h"
-#include "record/body.h"
 
 static const char checkpoint_key[] = "checkpoint"; /* in STORE_META */
 

@@ -15,8 +15,8 @@
 #include "base/arena.h"
 #include "core/node.h"
 #include "core/publish.h"
+#include "formats/record/block.h"
 #include "ledger/ledger.h"
-#include "record/block.h"
 #include "store/store.h"
 
 /* VERIFY: check the leader's signature, the body hash and all signatures in the block. If they

@@ -1,7 +1,7 @@
 /* Repairs a damaged block with a copy from another member. That member need not be trusted,
  * because the following block contains the hash. */
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "run/jobs.h"
 
 /* The hash that block `index` names for the one before it. */

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "run/jobs.h"
 
 /* What one look at the log reads. */

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "run/run_internal.h"
 
 enum { APPLY_BLOCKS = 32, SAY_EVERY_MS = 5000 };

@@ -15,7 +15,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "client/perform.h"
-#include "event/ledger_config.h"
+#include "formats/event/ledger_config.h"
 #include "run/run_internal.h"
 #include "wire/wire.h"
 

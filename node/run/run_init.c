@@ -9,7 +9,7 @@
 
 #include "base/file.h"
 #include "crypto/secret.h"
-#include "record/genesis.h"
+#include "formats/record/genesis.h"
 #include "run/run_internal.h"
 
 enum { KEY_FILE_SIZE_MAX = 64 * 1024 };

@@ -14,7 +14,7 @@
 #include "base/assert.h"
 #include "base/file.h"
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "run/run_internal.h"
 
 enum {

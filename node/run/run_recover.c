@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "run/run_internal.h"
 #include "store/witness.h"
 

@@ -4,8 +4,8 @@
 
 #include "base/clock.h"
 #include "crypto/hash.h"
+#include "formats/record/block.h"
 #include "ledger/ledger_scrub.h"
-#include "record/block.h"
 #include "run/run_internal.h"
 
 enum {

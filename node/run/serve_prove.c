@@ -1,6 +1,6 @@
 /* Serves receipts and status proofs. */
 #include "base/clock.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "run/run_internal.h"
 
 /* Bytes in one answer, and those of one more proof, which are below LIMIT_PROOF_FILE_SIZE. */

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "crypto/sign.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "run/run_internal.h"
 
 enum { TRANSFER_MS = 60 * 1000 }; /* a signed order to hand over is good for so long */

@@ -8,7 +8,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "crypto/keyfile.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 #include "run/run.h"
 
 enum { CONFIG_TEXT_SIZE = 4096 };

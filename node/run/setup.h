@@ -5,7 +5,7 @@
 #include <tally/err.h>
 
 #include "config/node_config.h"
-#include "event/member_line.h"
+#include "formats/event/member_line.h"
 
 /* Write a new node's configuration file `path` (NAME.yaml), and its key beside it (NAME.key)
  * unless that exists.

@@ -21,7 +21,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "ledger/ledger.h"
 #include "store/store_mem.h"
 #include "support/ledger/ledger_fixture.h"

@@ -20,7 +20,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "store/store.h"
 #include "support/command/cli_run.h"
 #include "support/command/ledger_cluster.h"

@@ -8,11 +8,11 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "event/draft.h"
-#include "event/level.h"
+#include "formats/event/draft.h"
+#include "formats/event/level.h"
+#include "formats/record/genesis.h"
 #include "governance/policy/policy.h"
 #include "governance/rules/rules.h"
-#include "record/genesis.h"
 #include "support/ledger/policy_run.h"
 
 enum { PEOPLE_MAX = 32, ROLES_MAX = 8, STEPS_MAX = 4096, NAME_SIZE = 16, HEX_SIZE = 65 };

@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 #include "eligibility/driver.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
 #include "ledger/ledger_entries.h"
 #include "support/ledger/paper_ledger.h"

@@ -8,12 +8,12 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "event/event_describe.h"
-#include "event/level.h"
+#include "formats/event/event_describe.h"
+#include "formats/event/level.h"
+#include "formats/merkle/merkle.h"
+#include "formats/record/record.h"
 #include "governance/policy/policy.h"
 #include "ledger/ledger.h"
-#include "merkle/merkle.h"
-#include "record/record.h"
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/policy_run.h"
 

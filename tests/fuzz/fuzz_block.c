@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "record/batch.h"
-#include "record/block.h"
-#include "record/record.h"
+#include "formats/record/batch.h"
+#include "formats/record/block.h"
+#include "formats/record/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

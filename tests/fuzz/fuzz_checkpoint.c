@@ -1,6 +1,6 @@
 /* Any bytes as the text of a checkpoint: what is accepted is written as the same bytes. */
 #include "base/assert.h"
-#include "note/checkpoint.h"
+#include "formats/note/checkpoint.h"
 #include <stdint.h>
 #include <stdlib.h>
 

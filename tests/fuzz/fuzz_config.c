@@ -9,7 +9,7 @@
 #include "base/limits.h"
 #include "config/genesis_config.h"
 #include "config/node_config.h"
-#include "event/member_line.h"
+#include "formats/event/member_line.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,8 +5,8 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "event/event.h"
-#include "event/event_json.h"
+#include "formats/event/event.h"
+#include "formats/event/event_json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

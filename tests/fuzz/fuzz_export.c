@@ -9,9 +9,9 @@
 
 #include "base/assert.h"
 #include "crypto/sign.h"
+#include "formats/merkle/merkle.h"
 #include "ledger/replay.h"
 #include "log/export_dir.h"
-#include "merkle/merkle.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,8 +3,8 @@
 #include <stdint.h>
 
 #include "base/assert.h"
-#include "record/block.h"
-#include "record/genesis.h"
+#include "formats/record/block.h"
+#include "formats/record/genesis.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

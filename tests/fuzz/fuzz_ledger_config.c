@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "event/ledger_config.h"
+#include "formats/event/ledger_config.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
 /* Any bytes: note_parse() refuses or splits them; what it accepts is made of the text and
  * lines that it names, so writing them again gives the same bytes. */
 #include "base/assert.h"
-#include "note/cosignature.h"
-#include "note/note.h"
+#include "formats/note/cosignature.h"
+#include "formats/note/note.h"
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/policy/policy_survey.h"
 #include "support/ledger/policy_random.h"
 

@@ -7,8 +7,8 @@
 #include <tally/receipt.h>
 
 #include "base/assert.h"
-#include "merkle/merkle.h"
-#include "record/proof_extra.h"
+#include "formats/merkle/merkle.h"
+#include "formats/record/proof_extra.h"
 #include "support/ledger/ledger_fixture.h"
 #include "support/ledger/paper_ledger.h"
 

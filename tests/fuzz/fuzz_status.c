@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "formats/record/proof_extra.h"
+#include "formats/record/record.h"
 #include "governance/proof/status.h"
 #include "governance/state/shown.h"
-#include "record/proof_extra.h"
-#include "record/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

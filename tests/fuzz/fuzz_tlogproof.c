@@ -1,7 +1,7 @@
 /* Any bytes as a proof file: what is accepted is written as the same bytes, into no more
  * room than tlogproof_size_max() promises. */
 #include "base/assert.h"
-#include "note/tlogproof.h"
+#include "formats/note/tlogproof.h"
 #include <stdint.h>
 #include <stdlib.h>
 

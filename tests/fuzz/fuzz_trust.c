@@ -1,7 +1,7 @@
 /* Any bytes as a trust file: what is accepted is valid, is written in at most
  * TRUST_TEXT_MAX bytes, and what is written parses to the same struct and the same bytes. */
 #include "base/assert.h"
-#include "note/trust.h"
+#include "formats/note/trust.h"
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

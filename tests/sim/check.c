@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "note/checkpoint.h"
-#include "note/note.h"
+#include "formats/note/checkpoint.h"
+#include "formats/note/note.h"
 #include "sim/world.h"
 
 void check_leader(struct world *world, uint64_t term, uint32_t id)

@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "record/record.h"
+#include "formats/record/record.h"
 #include "sim/world.h"
 #include "support/ledger/ledger_run.h"
 

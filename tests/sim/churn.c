@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "receipt/trust_file.h"
+#include "formats/receipt/trust_file.h"
 #include "sim/world.h"
 
 enum {

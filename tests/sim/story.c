@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "event/event.h"
+#include "formats/event/event.h"
 #include "governance/policy/policy.h"
 #include "sim/world.h"
 #include "support/ledger/policy_run.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 
 _Noreturn void world_violation(const struct world *world, enum sim_check check,
                                const char *format, ...)

@@ -18,7 +18,7 @@
 
 #include "base/buffer.h"
 #include "core/node.h"
-#include "event/ledger_config.h"
+#include "formats/event/ledger_config.h"
 #include "run/jobs.h"
 #include "sim/sim.h"
 #include "store/store_mem.h"

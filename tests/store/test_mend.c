@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "run/jobs.h"
 #include "store/store_mem.h"
 #include "support/check_main.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "run/jobs.h"
 #include "store/store_mem.h"
 #include "support/check_main.h"

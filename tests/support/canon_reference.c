@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/limits.h"
-#include "event/canon.h"
+#include "formats/event/canon.h"
 
 /* An arena as protobuf-c's allocator, with the limit of canon_unpack. */
 struct budget {

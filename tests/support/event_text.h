@@ -8,7 +8,7 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
-#include "event/event.h"
+#include "formats/event/event.h"
 
 /* The example of a type with its envelope filled in; json_decref() it. */
 json_t *event_text_example(enum event_type type, struct arena *arena);

@@ -7,7 +7,7 @@
 
 #include "base/arena.h"
 #include "crypto/sign.h"
-#include "record/genesis.h"
+#include "formats/record/genesis.h"
 
 enum { WORDS_ROOTS = 3, WORDS_STRANGER = WORDS_ROOTS, WORDS_PEOPLE = 2, WORDS_KEYS = 20 };
 

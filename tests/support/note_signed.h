@@ -2,7 +2,7 @@
 #ifndef SUPPORT_NOTE_SIGNED_H
 #define SUPPORT_NOTE_SIGNED_H
 
-#include "note/note.h"
+#include "formats/note/note.h"
 
 /* Sign `text` and add the line. `vkey` is of type VKEY_ED25519 and belongs to `key`. */
 static inline void note_put_signed(struct bytes_writer *writer, const struct vkey *vkey,

@@ -8,7 +8,7 @@
 
 #include "crypto/sign.h"
 #include "crypto/vkey.h"
-#include "note/trust.h"
+#include "formats/note/trust.h"
 
 enum {
     TRUST_TEXT_L1,

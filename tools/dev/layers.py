@@ -6,7 +6,7 @@ import pathlib
 import re
 import sys
 
-LIB = {"base", "crypto", "merkle", "map", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "workflow",
+LIB = {"base", "crypto", "merkle", "state_tree", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "workflow",
        "config", "policy", "state", "authority", "eligibility", "proof", "rules"}
 NODE = {"fastpath", "raft", "store", "ledger", "net", "core", "run"}
 TOOL = {"cli", "log", "explain", "submit", "report", "console", "command"}
@@ -16,30 +16,30 @@ TOOL = {"cli", "log", "explain", "submit", "report", "console", "command"}
 MAY = {
     "lib/base": set(),
     "lib/crypto": set(),
-    "lib/merkle": {"crypto"},
-    "lib/map": {"crypto"},
+    "lib/formats/merkle": {"crypto"},
+    "lib/formats/state_tree": {"crypto"},
     "lib/artifact": {"crypto", "merkle"},
-    "lib/event": {"crypto", "merkle"},
-    "lib/note": {"crypto", "merkle"},
+    "lib/formats/event": {"crypto", "merkle"},
+    "lib/formats/note": {"crypto", "merkle"},
     "lib/governance/policy": {"crypto", "event"},
-    "lib/record": {"crypto", "merkle", "event", "policy"},  # a genesis holds the first policy
-    "lib/receipt": {"crypto", "merkle", "note", "event", "record"},
-    "lib/governance/state": {"crypto", "map", "event"},
+    "lib/formats/record": {"crypto", "merkle", "event", "policy"},  # a genesis holds the first policy
+    "lib/formats/receipt": {"crypto", "merkle", "note", "event", "record"},
+    "lib/governance/state": {"crypto", "state_tree", "event"},
     "lib/governance/authority": {"crypto", "event", "policy", "state"},
     "lib/governance/eligibility": {"crypto", "event", "policy", "state", "authority"},
-    "lib/governance/proof": {"crypto", "map", "event", "record", "policy", "receipt", "note", "state", "authority", "eligibility"},
+    "lib/governance/proof": {"crypto", "state_tree", "event", "record", "policy", "receipt", "note", "state", "authority", "eligibility"},
     "lib/governance/rules": {"crypto", "event", "record", "policy", "receipt", "state", "authority", "eligibility"},
     "lib/wire": {"crypto", "merkle", "note"},
     "lib/client": {"crypto", "merkle", "note", "event", "record", "receipt", "wire"},
-    "lib/workflow": {"crypto", "merkle", "note", "artifact", "event", "record", "policy", "client"},
-    "lib/service": {"crypto", "note", "event", "record", "receipt", "client"},
+    "lib/client/workflow": {"crypto", "merkle", "note", "artifact", "event", "record", "policy", "client"},
+    "lib/client/service": {"crypto", "note", "event", "record", "receipt", "client"},
     "lib/config": {"policy", "event"},  # a policy as YAML
     "lib/include": set(),
     "lib/python": set(),
     "node/fastpath": {"crypto"},
     "node/raft": set(),
     "node/store": {"crypto"},
-    "node/ledger": {"crypto", "merkle", "map", "event", "record", "policy", "state", "authority", "eligibility", "proof", "rules", "store"},
+    "node/ledger": {"crypto", "merkle", "state_tree", "event", "record", "policy", "state", "authority", "eligibility", "proof", "rules", "store"},
     "node/net": LIB | {"store", "ledger", "raft"},  # peer_codec encodes the messages of raft.h
     "node/core": LIB | {"raft", "store", "ledger", "net"},  # of net, the messages
     "node/run": LIB | NODE,
@@ -53,7 +53,7 @@ MAY = {
     "tools/tally/console": LIB | {"cli", "log"},
     "tools/tally/command": LIB | TOOL,
     "tools/tally": {"cli"},
-    "tests": LIB | NODE | TOOL | {"support", "scenario", "sim"},
+    "tests": LIB | NODE | TOOL,
 }
 
 # The node's core is pure: no clock and no I/O. <stdlib.h> is for the memory that raft_open() takes, once.
@@ -66,15 +66,16 @@ THIRD = {
     "nng": r"lib/wire/\w+\.[ch]",
     "microhttpd.h": r"node/net/page_net\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
-    "jansson.h": r"(lib/(artifact/\w+|artifact|event|record|workflow)/\w+|tools/tally/\w+/\w+|node/main)\.c",
+    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/workflow)/[\w/]+|tools/tally/\w+/[\w/]+|node/main)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c",
     "yaml.h": r"lib/config/\w+\.c",
     "popt.h": r"tools/tally/cli/cli\.c|node/main\.c",
-    "protobuf-c": r"lib/event/(rows/)?\w+\.[ch]|(lib/record|lib/client|lib/governance/policy|node/net)/\w+\.c",
+    "protobuf-c": r"lib/formats/event/(rows/)?\w+\.[ch]|(lib/formats/record|lib/client|lib/governance/policy|node/net)/\w+\.c",
     "check.h": r"tests/.*",
 }
-GENERATED = r"(lib/event|lib/event/rows|lib/record|lib/client|lib/governance/policy|node/net)/\w+\.c"
+GENERATED = r"(lib/formats/event|lib/formats/event/rows|lib/formats/record|lib/client|lib/governance/policy|node/net)/\w+\.c"
 
+INCLUDE_ROOTS = ("lib", "node", "tools/tally", "tests")
 INCLUDE = re.compile(r'\s*#\s*include\s*([<"])([^>"]+)[>"]')
 
 
@@ -92,12 +93,12 @@ def folder_of(path):
 
 def fault(path, root, folder, kind, name):
     """What is wrong with this include, or None."""
-    first = name.removeprefix("governance/").split("/")[0]
+    first = name.split("/")[0]
     text = path.relative_to(root).as_posix()
     if name.endswith(".pb-c.h"):
         if folder == "tests" or re.fullmatch(GENERATED, text):
             return None
-        return "generated headers belong to .c files of lib/event, lib/record, lib/client, lib/governance/policy and node/net"
+        return "generated headers belong to .c files of lib/formats/event, lib/formats/record, lib/client, lib/governance/policy and node/net"
     if kind == "<":
         if first in THIRD and folder != "tests" and not re.fullmatch(THIRD[first], text):
             return f"<{first}> may be included by {THIRD[first]}"
@@ -107,7 +108,8 @@ def fault(path, root, folder, kind, name):
     if "/" not in name:
         return None if (path.parent / name).exists() else f'no "{name}" beside this file'
     own = folder.split("/")[-1]
-    if first in {own, "base"} or first in MAY[folder]:
+    homes = [folder_of(pathlib.PurePath(top, name)) for top in INCLUDE_ROOTS if (root / top / name).exists()]
+    if not homes or homes[0].split("/")[-1] in {own, "base"} | MAY[folder]:  # no home: it is generated
         return None
     return f"{folder} may include {', '.join(sorted(MAY[folder] | {own, 'base'}))}"
 

@@ -12,7 +12,7 @@
 #ifndef STANDING_DOUBT_H
 #define STANDING_DOUBT_H
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/state/governance.h"
 #include "governance/state/people.h"
 #include "governance/state/results.h"

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 
 /* ---- what roles let it do ---- */
 

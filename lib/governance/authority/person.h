@@ -3,7 +3,7 @@
 #ifndef STANDING_PERSON_H
 #define STANDING_PERSON_H
 
-#include "event/event.h"
+#include "formats/event/event.h"
 #include "governance/policy/policy.h"
 #include "governance/state/people.h"
 

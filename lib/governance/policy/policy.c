@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 
 static uint64_t name_bit(const char *const *names, uint32_t count, const char *name)
 {

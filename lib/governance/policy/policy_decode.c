@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "event.pb-c.h"
-#include "event/canon.h"
-#include "event/event_types.h"
+#include "formats/event/canon.h"
+#include "formats/event/event_types.h"
 #include "governance/policy/policy.h"
 #include "policy.pb-c.h"
 

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "event/canon.h"
+#include "formats/event/canon.h"
 #include "governance/policy/policy.h"
 #include "policy.pb-c.h"
 

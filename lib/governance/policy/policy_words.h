@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 
 /* RiskTier, VersionKind, DataClass, PrincipalKind and Meaning of event.proto. */
 #define POLICY_TIER_TABLE(X)                                                                   \

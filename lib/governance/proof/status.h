@@ -9,10 +9,10 @@
 #ifndef STATUS_STATUS_H
 #define STATUS_STATUS_H
 
+#include "formats/record/proof_extra.h"
+#include "formats/state_tree/map_proof.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/state/entry.h"
-#include "map/map_proof.h"
-#include "record/proof_extra.h"
 
 struct status_answer {
     struct eligibility eligibility;

@@ -3,12 +3,12 @@
 
 #include "base/clock.h"
 #include "crypto/hash.h"
+#include "formats/receipt/receipt.h"
+#include "formats/record/record.h"
 #include "governance/proof/status.h"
 #include "governance/state/governance.h"
 #include "governance/state/shown.h"
 #include "governance/state/subject.h"
-#include "receipt/receipt.h"
-#include "record/record.h"
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
 

@@ -14,6 +14,7 @@
 #ifndef GOVERN_GOVERN_H
 #define GOVERN_GOVERN_H
 
+#include "formats/record/batch.h"
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/legacy/inputs.h"
 #include "governance/rules/decide.h"
@@ -23,7 +24,6 @@
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
-#include "record/batch.h"
 
 /* Owned by one thread. */
 struct govern {

@@ -1,6 +1,6 @@
 #include "governance/rules/grounds.h"
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
 #include "governance/rules/artifacts/evidence.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/people/roots.h"
 #include "governance/state/governance.h"
 #include "governance/state/subject.h"

@@ -3,8 +3,8 @@
 #ifndef GOVERN_INGRESS_H
 #define GOVERN_INGRESS_H
 
+#include "formats/record/batch.h"
 #include "governance/state/entry.h"
-#include "record/batch.h"
 
 /* Authenticate a batch that passed batch_check(). Every signer's key must be enrolled; a
  * revoked key passes here and is denied by the rules. Each event's actor must have signed

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "formats/record/record_json.h"
 #include "governance/rules/rules.h"
-#include "record/record_json.h"
 
 enum tally_err tally_record_json(const void *record, size_t size, char **ret_json,
                                  struct tally_diag *diag)

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "event/event.h"
+#include "formats/event/event.h"
 #include "governance/state/entry.h"
 
 struct decide_facts;

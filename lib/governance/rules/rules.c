@@ -1,6 +1,6 @@
 #include "governance/rules/rules.h"
 
-#include "event/level.h"
+#include "formats/event/level.h"
 
 static const struct rule_info rules[] = {
     {RULE_KEY_REVOKED, "key_revoked", AUTHORITY,

@@ -2,8 +2,8 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "event/event_values.h"
-#include "event/level.h"
+#include "formats/event/event_values.h"
+#include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/legacy/view.h"

@@ -1,5 +1,5 @@
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/release/votes.h"
 #include "governance/rules/view.h"
 

@@ -1,7 +1,7 @@
 #include "governance/state/governance.h"
 
 #include "base/assert.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 
 enum { NOTE_SIZE = 8 + 32 + 8 };
 

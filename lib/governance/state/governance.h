@@ -11,7 +11,7 @@
 
 /* The feature level, the newest policy, and counters that affect every event. */
 struct governance {
-    uint32_t level;        /* feature level of the next record: event/level.h */
+    uint32_t level;        /* feature level of the next record: formats/event/level.h */
     uint32_t incidents[5]; /* open incidents, by Severity */
     uint32_t unreviewed;   /* emergencies that are not reviewed */
     uint32_t holds;        /* holds that are not released, even if expired */

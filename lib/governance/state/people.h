@@ -8,7 +8,7 @@
 #ifndef ENTRY_PEOPLE_H
 #define ENTRY_PEOPLE_H
 
-#include "event/roles.h"
+#include "formats/event/roles.h"
 #include "governance/state/entry.h"
 
 enum { PRINCIPAL_ROLES_MAX = 64, PRINCIPAL_PREFIX_SIZE = 10 /* "principal/" */ };

@@ -1,7 +1,7 @@
 #include "governance/state/shown.h"
 
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/state/subject.h"
 
 enum { HASH = 1 + TALLY_HASH_BYTES, GROUP_BYTES = 3 };

@@ -1,5 +1,5 @@
 /* shown - Defines the state entries that a status proof can contain. Each is a leaf of the
- * state tree (map/map.h).
+ * state tree (formats/state_tree/map.h).
  *
  * From feature level 3 on, the root of that tree is in the ledger's records. A key or a value
  * with another encoding therefore needs a new level; docs/internals/status-proofs.md describes
@@ -22,8 +22,8 @@
 #ifndef ENTRY_SHOWN_H
 #define ENTRY_SHOWN_H
 
+#include "formats/state_tree/map_proof.h"
 #include "governance/state/entry.h"
-#include "map/map_proof.h"
 
 /* The letters with which the keys of these entries begin. */
 static const char shown_letters[] = "NOPTUVWXYafglrsvxy";

@@ -3,7 +3,7 @@
 #include <tally/client.h>
 
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/state/terms.h"
 #include "ledger/answers/gate.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_serving.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "support/command/cli_run.h"
 #include "support/command/ledger_cluster.h"
 

@@ -5,8 +5,8 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "cli/cli.h"
+#include "formats/record/batch.h"
 #include "log/cluster.h"
-#include "record/batch.h"
 #include "support/command/cli_run.h"
 
 struct fake_cluster fake;

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "event/level.h"
+#include "formats/event/level.h"
+#include "formats/record/batch.h"
 #include "log/cluster.h"
-#include "record/batch.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024, RULES_OF_ONE = 256 };
 

@@ -6,8 +6,8 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "event.pb-c.h"
-#include "event/level.h"
-#include "record/genesis.h"
+#include "formats/event/level.h"
+#include "formats/record/genesis.h"
 
 static const char *const names[FIXTURE_PEOPLE] = {
     "admin", "author", "evaluator", "approver", "everyone", "nobody", "stranger", "second",

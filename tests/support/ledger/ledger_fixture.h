@@ -16,10 +16,10 @@
 #include "base/limits.h"
 #include "crypto/keyfile.h"
 #include "crypto/sign.h"
-#include "event/event.h"
-#include "event/ledger_config.h"
-#include "record/batch.h"
-#include "record/block.h"
+#include "formats/event/event.h"
+#include "formats/event/ledger_config.h"
+#include "formats/record/batch.h"
+#include "formats/record/block.h"
 #include "store/store.h"
 
 /* Principal principal/<name> of each: see fixture_name(). */

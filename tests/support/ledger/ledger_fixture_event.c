@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "event.pb-c.h"
-#include "event/canon.h"
+#include "formats/event/canon.h"
 #include "support/ledger/ledger_fixture_example.h"
 
 static void *must_alloc(struct fixture *fixture, size_t count, size_t size)

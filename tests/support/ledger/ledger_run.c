@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "ledger/replay.h"
 
 static void must(enum tally_err err, const struct tally_diag *diag)

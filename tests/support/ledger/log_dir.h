@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
-#include "record/record.h"
+#include "formats/record/record.h"
 #include "store/store.h"
 #include "support/ledger/ledger_fixture.h"
 

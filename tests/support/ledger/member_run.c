@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 
 static struct tally_diag diag;
 static struct ledger_run *run;

@@ -4,9 +4,9 @@
 #ifndef SUPPORT_MEMBER_RUN_H
 #define SUPPORT_MEMBER_RUN_H
 
-#include "event/ledger_config.h"
+#include "formats/event/ledger_config.h"
+#include "formats/record/record.h"
 #include "governance/rules/rules.h"
-#include "record/record.h"
 #include "support/ledger/ledger_run.h"
 
 enum { MEMBER_RUN_BLOCKS = 32 };

@@ -7,14 +7,14 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "crypto/vkey.h"
-#include "merkle/merkle.h"
-#include "note/checkpoint.h"
-#include "note/cosignature.h"
-#include "note/note.h"
-#include "note/trust.h"
-#include "receipt/receipt.h"
-#include "receipt/trust_file.h"
-#include "record/genesis.h"
+#include "formats/merkle/merkle.h"
+#include "formats/note/checkpoint.h"
+#include "formats/note/cosignature.h"
+#include "formats/note/note.h"
+#include "formats/note/trust.h"
+#include "formats/receipt/receipt.h"
+#include "formats/receipt/trust_file.h"
+#include "formats/record/genesis.h"
 
 static void must(enum tally_err err, const struct tally_diag *diag)
 {

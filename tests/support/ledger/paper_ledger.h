@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
-#include "record/proof_extra.h"
-#include "record/record.h"
+#include "formats/record/proof_extra.h"
+#include "formats/record/record.h"
 #include "support/ledger/ledger_fixture.h"
 
 enum { PAPER_RECORDS_MAX = 32, PAPER_EVERYBODY = (1 << LIMIT_VOTERS) - 1 };

@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "config/policy_config.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/rules.h"
 
 static struct bytes compiled(struct arena *arena, struct config *config)

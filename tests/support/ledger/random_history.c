@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/policy/policy.h"
 #include "support/ledger/policy_random.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/policy/policy.h"
 #include "governance/rules/rules.h"
 

@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "ledger/ledger.h"
 #include "support/ledger/status_run.h"
 

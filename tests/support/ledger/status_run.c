@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "event/level.h"
-#include "receipt/receipt.h"
+#include "formats/event/level.h"
+#include "formats/receipt/receipt.h"
 #include "support/ledger/paper_ledger.h"
 
 static void must(enum tally_err err, const struct tally_diag *diag)

@@ -5,7 +5,7 @@
 
 #include <tally/status.h>
 
-#include "record/proof_extra.h"
+#include "formats/record/proof_extra.h"
 #include "support/ledger/ledger_run.h"
 
 /* End a checkpoint, which all members cosign, and let the node answer the question by it. The

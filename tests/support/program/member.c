@@ -12,7 +12,7 @@
 
 #include "base/assert.h"
 #include "crypto/keyfile.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "ledger/ledger.h"
 #include "store/store_mem.h"
 #include "support/ledger/ledger_run.h"

@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "command/bench.h"
 #include "crypto/secret.h"
-#include "record/batch.h"
+#include "formats/record/batch.h"
 
 enum { CLIENTS_MAX = 64, EVENT_SIZE = 512 };
 

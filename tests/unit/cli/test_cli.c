@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "client/workflow/workflow.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
-#include "workflow/workflow.h"
 
 static bool said(const char *text)
 {

@@ -6,7 +6,8 @@
 #include <tally/manifest.h>
 
 #include "base/clock.h"
-#include "event/level.h"
+#include "client/workflow/out_values.h"
+#include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
@@ -14,7 +15,6 @@
 #include "support/command/ledger_cluster.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/status_run.h"
-#include "workflow/out_values.h"
 
 #define CHECK  "check --environment=production "
 #define VERIFY "verify --trust=trust --environment=production "

@@ -1,7 +1,7 @@
 /* Goal: grace periods, tiers and the end of approvals are as docs/reference/eligibility.md
  * says, also after an upgrade from feature level 3. Method: commands under the default policy;
  * the node, a status proof and 'tally check' must give each answer. */
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"

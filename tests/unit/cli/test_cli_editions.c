@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "event/level.h"
 #include "explain/packs.h"
+#include "formats/event/level.h"
 #include "governance/rules/rules.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 

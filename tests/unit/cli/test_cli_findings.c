@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "event/level.h"
+#include "client/workflow/out_values.h"
+#include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
-#include "workflow/out_values.h"
 
 #define TEST     "--category=safety --suite=jailbreaks --tests=bytes"
 #define OVERRIDE "set aside --subject=model/m/version/1 --file=report"

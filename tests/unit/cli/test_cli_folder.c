@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "formats/record/record_json.h"
 #include "governance/rules/rules.h"
-#include "record/record_json.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/command/fake_cluster.h"

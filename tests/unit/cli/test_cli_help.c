@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "cli/cli_sections.h"
+#include "client/workflow/workflow.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
-#include "workflow/workflow.h"
 
 /* Find a formatted text in the output, at or after `from`. */
 __attribute__((format(printf, 2, 3))) static const char *find(const char *from,

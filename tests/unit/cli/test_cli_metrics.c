@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
+#include "formats/record/record_json.h"
 #include "governance/rules/rules.h"
-#include "record/record_json.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"

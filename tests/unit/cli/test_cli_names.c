@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"

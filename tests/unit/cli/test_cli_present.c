@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "cli/cli.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "log/cluster.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"

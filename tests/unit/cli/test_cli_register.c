@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "client/workflow/differences.h"
+#include "client/workflow/history.h"
 #include "crypto/hash.h"
 #include "log/cluster.h"
 #include "support/check_main.h"
@@ -15,8 +17,6 @@
 #include "support/command/cli_run.h"
 #include "support/command/ledger_cluster.h"
 #include "support/weights.h"
-#include "workflow/differences.h"
-#include "workflow/history.h"
 
 #define REGISTER "register --model=m --base=base/b "
 

@@ -4,8 +4,9 @@
 #include <string.h>
 #include <tally/eligibility.h>
 
+#include "client/workflow/out_values.h"
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/state/serving.h"
 #include "ledger/ledger_entries.h"
 #include "support/check_main.h"
@@ -13,7 +14,6 @@
 #include "support/command/cli_run.h"
 #include "support/command/cli_serving.h"
 #include "support/command/ledger_cluster.h"
-#include "workflow/out_values.h"
 
 static struct ledger_run *const run = &ledger_cluster.run;
 

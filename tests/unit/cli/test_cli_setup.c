@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "crypto/keyfile.h"
-#include "event/level.h"
-#include "event/member_line.h"
+#include "formats/event/level.h"
+#include "formats/event/member_line.h"
+#include "formats/record/genesis.h"
 #include "governance/policy/policy.h"
 #include "ledger/ledger.h"
-#include "record/genesis.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 

@@ -11,17 +11,17 @@
 #include "artifact/file_list.h"
 #include "artifact/manifest.h"
 #include "base/disk.h"
+#include "client/workflow/commitment.h"
+#include "client/workflow/metrics.h"
 #include "config/config.h"
 #include "config/node_config.h"
 #include "crypto/keyfile.h"
 #include "crypto/pem.h"
-#include "event/draft.h"
+#include "formats/event/draft.h"
 #include "log/export_dir.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/ledger/paper_ledger.h"
-#include "workflow/commitment.h"
-#include "workflow/metrics.h"
 
 enum { TEXT_SIZE = 64 * 1024 };
 

@@ -7,7 +7,7 @@
 
 #include "base/arena.h"
 #include "crypto/keyfile.h"
-#include "record/batch.h"
+#include "formats/record/batch.h"
 #include "support/check_main.h"
 #include "support/folder.h"
 #include "support/trust_text.h"

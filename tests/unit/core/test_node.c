@@ -3,7 +3,7 @@
  * disk, workers and peers, and looks at what the node does between any two of their moves. */
 #include <stdlib.h>
 
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "support/check_main.h"
 #include "support/net/lone_node.h"
 

@@ -3,7 +3,7 @@
  * workers and peers. */
 #include <string.h>
 
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "support/check_main.h"
 #include "support/net/lone_node.h"
 

@@ -1,15 +1,15 @@
 /* Goal: canon_unpack takes the canonical form and nothing else. Method: what protobuf-c would
  * write (canon_reference.h) is the answer for honest messages of all kinds, and for each of
  * them with one bit turned, one byte lost, or one byte doubled. */
-#include "event/canon.h"
+#include "formats/event/canon.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/limits.h"
 #include "event.pb-c.h"
+#include "formats/record/record.h"
 #include "ledger.pb-c.h"
-#include "record/record.h"
 #include "support/canon_reference.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"

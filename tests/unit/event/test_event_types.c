@@ -7,9 +7,9 @@
 
 #include "base/limits.h"
 #include "event.pb-c.h"
-#include "event/event.h"
-#include "event/event_describe.h"
-#include "event/event_fields.h"
+#include "formats/event/event.h"
+#include "formats/event/event_describe.h"
+#include "formats/event/event_fields.h"
 #include "support/check_main.h"
 #include "support/event_text.h"
 

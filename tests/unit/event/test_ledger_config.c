@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "event/ledger_config.h"
+#include "formats/event/ledger_config.h"
 #include "support/check_main.h"
 
 static struct arena *arena;

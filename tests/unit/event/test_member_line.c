@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "crypto/keyfile.h"
-#include "event/member_line.h"
+#include "formats/event/member_line.h"
 #include "support/check_main.h"
 
 static struct ledger_member member;

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "formats/record/genesis.h"
+#include "formats/record/record.h"
 #include "governance/rules/rules.h"
 #include "ledger/ledger.h"
-#include "record/genesis.h"
-#include "record/record.h"
 #include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"

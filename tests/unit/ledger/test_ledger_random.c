@@ -7,9 +7,9 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "formats/record/batch.h"
+#include "formats/record/block.h"
 #include "ledger/ledger.h"
-#include "record/batch.h"
-#include "record/block.h"
 #include "support/check_main.h"
 #include "support/ledger/random_history.h"
 

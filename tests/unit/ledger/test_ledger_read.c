@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "formats/merkle/merkle.h"
+#include "formats/record/record.h"
 #include "ledger/ledger.h"
 #include "ledger/ledger_codec.h"
-#include "merkle/merkle.h"
-#include "record/record.h"
 #include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_history.h"

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "store/store_internal.h"
 #include "support/check_main.h"
 #include "support/folder.h"

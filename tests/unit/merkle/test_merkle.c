@@ -4,7 +4,7 @@
  * by code and reference can hide. */
 #include "base/bytes.h"
 #include "crypto/hash.h"
-#include "merkle/merkle.h"
+#include "formats/merkle/merkle.h"
 #include "support/check_main.h"
 #include <check.h>
 

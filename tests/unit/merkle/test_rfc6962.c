@@ -3,7 +3,7 @@
  * test reads them from $TALLY_SHARED/vectors/rfc6962 and says so when they are not there. */
 #include "base/base64.h"
 #include "crypto/hash.h"
-#include "merkle/merkle.h"
+#include "formats/merkle/merkle.h"
 #include "support/check_main.h"
 #include <check.h>
 #include <dirent.h>

@@ -1,6 +1,6 @@
 /* Goal: one checkpoint has one text. Method: a table of texts with one thing changed; what
  * is accepted is written again and compared. */
-#include "note/checkpoint.h"
+#include "formats/note/checkpoint.h"
 #include "support/check_main.h"
 #include <check.h>
 #include <string.h>

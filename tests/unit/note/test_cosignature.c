@@ -1,7 +1,7 @@
 /* Goal: a cosignature binds text, time and key. Method: a known answer from a separate
  * implementation; then one thing changed per row. */
 #include "base/base64.h"
-#include "note/cosignature.h"
+#include "formats/note/cosignature.h"
 #include "support/check_main.h"
 #include <check.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Goal: a note is split at one place only, signatures of known keys count and bad ones
  * reject it, and everything else is refused or ignored as C2SP signed-note says. Method: one
  * note made by a separate implementation, then a table of notes with one thing changed. */
-#include "note/note.h"
+#include "formats/note/note.h"
 #include "support/check_main.h"
 #include "support/note_signed.h"
 #include <check.h>

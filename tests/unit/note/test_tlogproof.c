@@ -1,7 +1,7 @@
 /* Goal: one proof has one file. Method: a table of files with one thing changed; what is
  * accepted is written again and compared. */
 #include "base/limits.h"
-#include "note/tlogproof.h"
+#include "formats/note/tlogproof.h"
 #include "support/check_main.h"
 #include <check.h>
 #include <stdio.h>

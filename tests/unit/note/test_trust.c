@@ -1,6 +1,6 @@
 /* Goal: a trust file means one thing or is refused with the line that is wrong. Method: texts
  * with one thing changed; support/trust_text.h says what $L1 and the like stand for. */
-#include "note/trust.h"
+#include "formats/note/trust.h"
 #include "support/check_main.h"
 #include "support/trust_text.h"
 #include <check.h>

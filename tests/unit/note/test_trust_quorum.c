@@ -1,9 +1,9 @@
 /* Goal: a checkpoint is believed exactly when the trust file says so. Method: quorums against
  * truth tables, overlaps against brute force, and checkpoints with one thing changed in who
  * signed them. support/trust_text.h says what $L1 and the like stand for. */
-#include "note/cosignature.h"
-#include "note/note.h"
-#include "note/trust.h"
+#include "formats/note/cosignature.h"
+#include "formats/note/note.h"
+#include "formats/note/trust.h"
 #include "support/check_main.h"
 #include "support/note_signed.h"
 #include "support/trust_text.h"

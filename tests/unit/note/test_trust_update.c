@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "note/trust.h"
+#include "formats/note/trust.h"
 #include "support/check_main.h"
 
 enum { TEXT_SIZE = 8192 };

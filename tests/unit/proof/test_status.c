@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "event/level.h"
-#include "note/tlogproof.h"
-#include "record/proof_extra.h"
+#include "formats/event/level.h"
+#include "formats/note/tlogproof.h"
+#include "formats/record/proof_extra.h"
 #include "support/check_main.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/standing_run.h"

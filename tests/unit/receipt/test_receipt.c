@@ -8,7 +8,7 @@
 
 #include "base/limits.h"
 #include "crypto/hash.h"
-#include "receipt/receipt.h"
+#include "formats/receipt/receipt.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
 #include "support/ledger/paper_ledger.h"

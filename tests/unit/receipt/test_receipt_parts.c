@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "merkle/merkle.h"
-#include "receipt/receipt.h"
-#include "receipt/trust_file.h"
-#include "record/proof_extra.h"
+#include "formats/merkle/merkle.h"
+#include "formats/receipt/receipt.h"
+#include "formats/receipt/trust_file.h"
+#include "formats/record/proof_extra.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
 

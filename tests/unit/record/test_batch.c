@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "record/batch.h"
+#include "formats/record/batch.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/limits.h"
 #include "crypto/hash.h"
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "support/check_main.h"
 
 static struct sign_key key;

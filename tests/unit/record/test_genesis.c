@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "record/block.h"
-#include "record/genesis.h"
-#include "record/record.h"
+#include "formats/record/block.h"
+#include "formats/record/genesis.h"
+#include "formats/record/record.h"
 #include "support/check_main.h"
 #include "support/genesis_words.h"
 

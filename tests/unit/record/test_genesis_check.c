@@ -3,11 +3,11 @@
 #include <check.h>
 #include <string.h>
 
-#include "event/canon.h"
-#include "event/level.h"
+#include "formats/event/canon.h"
+#include "formats/event/level.h"
+#include "formats/record/genesis.h"
 #include "governance/policy/policy.h"
 #include "ledger.pb-c.h"
-#include "record/genesis.h"
 #include "support/check_main.h"
 #include "support/genesis_words.h"
 

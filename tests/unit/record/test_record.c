@@ -5,7 +5,7 @@
 #include <tally/record.h>
 
 #include "crypto/hash.h"
-#include "record/record.h"
+#include "formats/record/record.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
 

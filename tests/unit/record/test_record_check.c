@@ -3,9 +3,9 @@
 #include <check.h>
 #include <string.h>
 
-#include "event/canon.h"
+#include "formats/event/canon.h"
+#include "formats/record/record.h"
 #include "ledger.pb-c.h"
-#include "record/record.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
 

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "crypto/hash.h"
+#include "formats/merkle/merkle.h"
 #include "governance/rules/rules.h"
 #include "log/tiles.h"
-#include "merkle/merkle.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/ledger/log_dir.h"

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "report/pack.h"
 #include "support/check_main.h"
 #include "support/command/audit_rows.h"

@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 
 #include "crypto/hash.h"
+#include "formats/merkle/merkle.h"
 #include "log/export_dir.h"
 #include "log/tiles.h"
-#include "merkle/merkle.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 

@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "event/roles.h"
+#include "formats/event/roles.h"
 #include "governance/rules/decide.h"
 #include "governance/rules/rules.h"
 #include "support/check_main.h"

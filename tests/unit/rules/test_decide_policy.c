@@ -2,7 +2,7 @@
  * fact changed, and names exactly the rules that must then fail. */
 #include <check.h>
 
-#include "event/roles.h"
+#include "formats/event/roles.h"
 #include "governance/rules/decide.h"
 #include "governance/rules/rules.h"
 #include "support/check_main.h"

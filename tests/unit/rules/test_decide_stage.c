@@ -3,7 +3,7 @@
  * names exactly the rules that must then fail. */
 #include <check.h>
 
-#include "event/roles.h"
+#include "formats/event/roles.h"
 #include "governance/rules/decide.h"
 #include "governance/rules/rules.h"
 #include "support/check_main.h"

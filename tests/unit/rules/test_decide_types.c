@@ -4,7 +4,7 @@
  * policies are about. */
 #include <check.h>
 
-#include "event/roles.h"
+#include "formats/event/roles.h"
 #include "governance/rules/decide.h"
 #include "governance/rules/rules.h"
 #include "support/check_main.h"

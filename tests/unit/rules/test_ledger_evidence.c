@@ -3,7 +3,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/policy/policy_decide.h"
 #include "governance/rules/rules.h"
 #include "ledger/ledger.h"

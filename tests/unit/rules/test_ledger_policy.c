@@ -3,10 +3,10 @@
 #include <check.h>
 #include <string.h>
 
+#include "formats/record/record.h"
 #include "governance/policy/policy.h"
 #include "governance/rules/rules.h"
 #include "ledger/ledger.h"
-#include "record/record.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/policy_run.h"

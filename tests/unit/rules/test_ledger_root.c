@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "event/level.h"
+#include "formats/event/level.h"
+#include "formats/record/genesis.h"
 #include "governance/rules/rules.h"
 #include "governance/state/basis.h"
 #include "ledger/ledger.h"
 #include "ledger/replay.h"
-#include "record/genesis.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_run.h"
 #include "support/ledger/trust_run.h"

@@ -3,9 +3,9 @@
 #include <check.h>
 #include <string.h>
 
+#include "formats/record/record.h"
 #include "governance/rules/rules.h"
 #include "ledger/ledger.h"
-#include "record/record.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_run.h"
 #include "support/ledger/trust_run.h"

@@ -3,7 +3,7 @@
  * ends one that is there. */
 #include <check.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/rules.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"

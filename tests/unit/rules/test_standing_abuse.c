@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <tally/client.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/rules.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"

@@ -2,7 +2,7 @@
  * void, without the right to it; thieves among them. */
 #include <check.h>
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/rules.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "record/block.h"
+#include "formats/record/block.h"
 #include "run/run_internal.h"
 #include "support/check_main.h"
 #include "support/net/lone_node.h"

@@ -9,8 +9,8 @@
 #include <tally/service.h>
 #include <unistd.h>
 
+#include "client/service/service_internal.h"
 #include "crypto/sign.h"
-#include "service/service_internal.h"
 #include "support/check_main.h"
 #include "support/folder.h"
 #include "support/net/endpoints.h"

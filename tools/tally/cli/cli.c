@@ -88,7 +88,7 @@ __attribute__((format(printf, 3, 4))) static int usage(FILE *err,
     return CLI_USAGE;
 }
 
-/* ---- callbacks for lib/workflow, which prints nothing itself ------------------------- */
+/* ---- callbacks for lib/client/workflow, which prints nothing itself ------------------------- */
 
 static void say(void *context, enum tally_err err, const char *text)
 {
@@ -118,7 +118,7 @@ static void show(void *context, uint64_t done, uint64_t total)
     progress_show(&cli->progress, done, total);
 }
 
-/* Set up the context for lib/workflow, after the options are parsed. */
+/* Set up the context for lib/client/workflow, after the options are parsed. */
 static void begin_talk(struct cli *cli)
 {
     const bool watched = begin_progress(cli).to != NULL;

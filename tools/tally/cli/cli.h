@@ -19,7 +19,7 @@
 #include <tally/workflow.h>
 
 #include "cli/progress.h"
-#include "workflow/talk.h"
+#include "client/workflow/talk.h"
 
 enum {
     CLI_USAGE = 64, /* exit status of an invalid command line */
@@ -74,7 +74,7 @@ struct cli {
     struct tally_option options[CLI_OPTIONS_MAX];
     const char *arguments[CLI_ARGUMENTS_MAX];
     uint32_t arguments_count;
-    struct talk talk;         /* the same options, for lib/workflow */
+    struct talk talk;         /* the same options, for lib/client/workflow */
     struct progress progress; /* shown while the command hashes files */
 };
 

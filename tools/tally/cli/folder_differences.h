@@ -6,7 +6,7 @@
 #include <tally/manifest.h>
 
 #include "cli/cli.h"
-#include "event/event.h"
+#include "formats/event/event.h"
 
 /* Prints a note for each of the first 20 files that differ between `manifest` and `recorded`,
  * the artifact in the record. `receipt` is the path of the receipt; the recorded file list

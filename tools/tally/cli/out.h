@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "cli/cli.h"
-#include "workflow/out_values.h"
+#include "client/workflow/out_values.h"
 
 struct json_t;
 

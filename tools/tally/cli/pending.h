@@ -15,8 +15,8 @@
 #include "base/arena.h"
 #include "base/limits.h"
 #include "crypto/sign.h"
-#include "event/event.h"
-#include "record/batch.h"
+#include "formats/event/event.h"
+#include "formats/record/batch.h"
 
 struct pending {
     struct event event; /* decoded */

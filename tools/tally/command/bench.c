@@ -12,9 +12,9 @@
 #include "base/disk.h"
 #include "base/limits.h"
 #include "crypto/secret.h"
-#include "event/event.h"
+#include "formats/event/event.h"
+#include "formats/record/batch.h"
 #include "log/cluster.h"
-#include "record/batch.h"
 
 enum {
     SAMPLES_MAX = 4 * 1000 * 1000,

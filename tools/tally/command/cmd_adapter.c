@@ -2,8 +2,8 @@
 
 #include "artifact/manifest.h"
 #include "cli/out.h"
+#include "client/workflow/folder.h"
 #include "command/commands.h"
-#include "workflow/folder.h"
 
 static json_t *json_files(const struct tally_manifest *manifest)
 {

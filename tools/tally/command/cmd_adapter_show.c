@@ -4,9 +4,9 @@
 #include "base/arena.h"
 #include "cli/adapter_print.h"
 #include "cli/out.h"
+#include "client/workflow/adapter_text.h"
+#include "client/workflow/folder.h"
 #include "command/commands.h"
-#include "workflow/adapter_text.h"
-#include "workflow/folder.h"
 
 static enum tally_err show(struct cli *cli, const struct tally_manifest *manifest,
                            struct arena *arena)

@@ -4,7 +4,7 @@
 #include "base/disk.h"
 #include "base/limits.h"
 #include "command/commands.h"
-#include "event/draft.h"
+#include "formats/event/draft.h"
 #include "submit/signers.h"
 
 /* The JSON may be larger than the event that it describes, because hex doubles every byte. */

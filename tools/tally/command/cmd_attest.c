@@ -8,13 +8,13 @@
 #include "base/file.h"
 #include "cli/attest_text.h"
 #include "cli/out.h"
+#include "client/workflow/folder.h"
 #include "command/commands.h"
 #include "crypto/hash.h"
 #include "crypto/pem.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 #include "log/cluster.h"
 #include "submit/signers.h"
-#include "workflow/folder.h"
 
 /* The verifier's name in the record also shows whether the files were compared. */
 static const char verifier[] = "tally-" TALLY_VERSION;

@@ -8,7 +8,7 @@
 #include "command/bench.h"
 #include "command/commands.h"
 #include "crypto/hash.h"
-#include "event/draft.h"
+#include "formats/event/draft.h"
 #include "log/cluster.h"
 
 enum {

@@ -5,12 +5,12 @@
 #include "base/disk.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "client/workflow/folder.h"
+#include "client/workflow/same_weights.h"
 #include "command/commands.h"
 #include "command/present.h"
 #include "command/question.h"
 #include "log/cluster.h"
-#include "workflow/folder.h"
-#include "workflow/same_weights.h"
 
 struct check {
     struct cli *cli;

@@ -8,9 +8,9 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "command/workflow_table.h"
-#include "event/event.h"
-#include "event/event_describe.h"
-#include "event/roles.h"
+#include "formats/event/event.h"
+#include "formats/event/event_describe.h"
+#include "formats/event/roles.h"
 
 enum { ARENA_SIZE_MAX = 4 * 1024 * 1024, WHO_SIZE = 256 };
 

@@ -9,8 +9,8 @@
 #include "config/config.h"
 #include "crypto/hash.h"
 #include "crypto/keyfile.h"
-#include "note/trust.h"
-#include "record/genesis.h"
+#include "formats/note/trust.h"
+#include "formats/record/genesis.h"
 #include "submit/genesis_build.h"
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };

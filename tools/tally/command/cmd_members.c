@@ -7,10 +7,10 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "crypto/keyfile.h"
-#include "event/level.h"
-#include "event/member_line.h"
+#include "formats/event/level.h"
+#include "formats/event/member_line.h"
+#include "formats/receipt/trust_file.h"
 #include "log/cluster.h"
-#include "receipt/trust_file.h"
 #include "submit/members.h"
 #include "submit/signers.h"
 

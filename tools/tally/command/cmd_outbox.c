@@ -6,11 +6,11 @@
 #include "base/disk.h"
 #include "base/limits.h"
 #include "cli/out.h"
+#include "client/service/outbox.h"
 #include "command/commands.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
+#include "formats/record/batch.h"
 #include "log/cluster.h"
-#include "record/batch.h"
-#include "service/outbox.h"
 
 /* Accumulates the events that were listed or sent. */
 struct shown {

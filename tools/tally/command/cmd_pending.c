@@ -5,14 +5,14 @@
 #include <string.h>
 
 #include "cli/out.h"
+#include "client/workflow/workflow.h"
 #include "command/commands.h"
 #include "crypto/keyfile.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 #include "governance/eligibility/notice.h"
 #include "log/cluster.h"
 #include "report/dossier.h"
 #include "report/request_print.h"
-#include "workflow/workflow.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 

@@ -9,12 +9,12 @@
 #include "cli/pool.h"
 #include "command/commands.h"
 #include "command/present.h"
-#include "event/event_types.h"
 #include "explain/denial.h"
+#include "formats/event/event_types.h"
+#include "formats/record/record.h"
+#include "formats/record/record_json.h"
 #include "governance/rules/rules.h"
 #include "log/cluster.h"
-#include "record/record.h"
-#include "record/record_json.h"
 
 enum {
     ARENA_SIZE_MAX = 32 * 1024 * 1024,

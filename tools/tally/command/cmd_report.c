@@ -6,11 +6,11 @@
 #include "base/duration.h"
 #include "base/moment.h"
 #include "cli/out.h"
+#include "client/workflow/workflow.h"
 #include "command/commands.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 #include "log/audit.h"
 #include "report/report.h"
-#include "workflow/workflow.h"
 
 enum { THRESHOLD_S = 300, DAY_MS = 24 * 60 * 60 * 1000 };
 #define MAX_AGE "90d"

@@ -11,8 +11,8 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "crypto/keyfile.h"
-#include "event/level.h"
-#include "event/member_line.h"
+#include "formats/event/level.h"
+#include "formats/event/member_line.h"
 #include "submit/genesis_build.h"
 
 enum {

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "cli/out.h"
+#include "client/workflow/workflow.h"
 #include "command/commands.h"
 #include "command/present.h"
 #include "command/question.h"
@@ -14,7 +15,6 @@
 #include "crypto/keyfile.h"
 #include "explain/packs.h"
 #include "log/cluster.h"
-#include "workflow/workflow.h"
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024, FILES_MAX = 1024 };
 

@@ -8,8 +8,8 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "crypto/sign.h"
+#include "formats/receipt/trust_file.h"
 #include "log/audit.h"
-#include "receipt/trust_file.h"
 
 /* The members and root keys as of the most recently replayed record. */
 struct renewal {

@@ -6,7 +6,7 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "command/serving.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "log/cluster.h"
 #include "submit/members.h"
 #include "submit/signers.h"

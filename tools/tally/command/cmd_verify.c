@@ -8,14 +8,14 @@
 #include "base/limits.h"
 #include "cli/folder_differences.h"
 #include "cli/out.h"
+#include "client/workflow/folder.h"
 #include "command/commands.h"
 #include "command/present.h"
 #include "command/question.h"
-#include "event/event_types.h"
-#include "receipt/receipt.h"
-#include "record/record.h"
+#include "formats/event/event_types.h"
+#include "formats/receipt/receipt.h"
+#include "formats/record/record.h"
 #include "report/pack.h"
-#include "workflow/folder.h"
 
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, TEXT_SIZE = 2048, MAX_AGE_MS = 24 * 3600 * 1000 };
 

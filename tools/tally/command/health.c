@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "receipt/trust_file.h"
+#include "formats/receipt/trust_file.h"
 
 enum { SILENT_MS = 1000, ARENA_SIZE_MAX = 4 * 1024 * 1024, NAMES_SIZE = 256 };
 

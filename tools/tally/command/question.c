@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/disk.h"
-#include "workflow/folder.h"
-#include "workflow/workflow.h"
+#include "client/workflow/folder.h"
+#include "client/workflow/workflow.h"
 
 /* The subject that an option names; *ret_subject stays NULL if the option was not given. */
 static enum tally_err take_subject(struct cli *cli, const char *option,

@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "cli/out.h"
-#include "event/roles.h"
+#include "formats/event/roles.h"
 #include "submit/signers.h"
 #include "submit/submit_workflow.h"
 

@@ -1,5 +1,5 @@
 /* workflow_command - Generates a command, with its options, help and implementation, from each
- * row of the workflow table in lib/workflow. */
+ * row of the workflow table in lib/client/workflow. */
 #ifndef COMMAND_WORKFLOW_COMMAND_H
 #define COMMAND_WORKFLOW_COMMAND_H
 

@@ -4,8 +4,8 @@
 
 #include "base/assert.h"
 #include "cli/cli.h"
-#include "event/event.h"
-#include "workflow/workflow.h"
+#include "client/workflow/workflow.h"
+#include "formats/event/event.h"
 
 enum { TEXT_SIZE = 512 };
 

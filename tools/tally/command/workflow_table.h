@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 #include "governance/policy/policy.h"
 
 /* Returns the name of the command that records this event type, such as "model create", or NULL

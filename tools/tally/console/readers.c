@@ -7,9 +7,9 @@
 #include "base/clock.h"
 #include "base/disk.h"
 #include "base/text.h"
+#include "client/workflow/out_values.h"
 #include "console/link.h"
 #include "crypto/keyfile.h"
-#include "workflow/out_values.h"
 
 /* Browsers take a cookie of this name over https alone, and from nobody but this host. */
 #define COOKIE "__Host-tally="

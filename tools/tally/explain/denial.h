@@ -6,8 +6,8 @@
 
 #include "base/arena.h"
 #include "cli/cli.h"
-#include "record/record.h"
-#include "workflow/history.h"
+#include "client/workflow/history.h"
+#include "formats/record/record.h"
 
 struct json_t;
 

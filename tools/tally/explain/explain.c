@@ -9,9 +9,9 @@
 #include "cli/out.h"
 #include "cli/pending.h"
 #include "crypto/keyfile.h"
-#include "event/draft.h"
 #include "explain/policy_why.h"
 #include "explain/rule_text.h"
+#include "formats/event/draft.h"
 #include "governance/rules/rules.h"
 #include "log/audit.h"
 

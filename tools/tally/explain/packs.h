@@ -5,8 +5,8 @@
 #ifndef EXPLAIN_PACKS_H
 #define EXPLAIN_PACKS_H
 
+#include "client/workflow/history.h"
 #include "explain/policy_load.h"
-#include "workflow/history.h"
 
 struct json_t;
 

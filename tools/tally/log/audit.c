@@ -9,9 +9,9 @@
 #include "base/clock.h"
 #include "cli/progress.h"
 #include "crypto/hash.h"
+#include "formats/record/genesis.h"
 #include "log/audit_window.h"
 #include "log/tiles.h"
-#include "record/genesis.h"
 
 enum { WINDOWS = 3 };
 

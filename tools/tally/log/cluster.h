@@ -9,7 +9,7 @@
 #include <tally/err.h>
 
 #include "cli/cli.h"
-#include "workflow/cluster.h"
+#include "client/workflow/cluster.h"
 
 enum { CLUSTER_TIMEOUT_S = 30 };
 

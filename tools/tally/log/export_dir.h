@@ -11,8 +11,8 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "formats/note/export_checkpoint.h"
 #include "log/tiles.h"
-#include "note/export_checkpoint.h"
 
 /* Reads the `width` hashes of a tile. Errors: TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the file
  * has the wrong size), TALLY_E_IO, TALLY_E_NO_MEMORY. */

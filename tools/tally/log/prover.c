@@ -5,8 +5,8 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "merkle/merkle.h"
-#include "receipt/receipt.h"
+#include "formats/merkle/merkle.h"
+#include "formats/receipt/receipt.h"
 
 enum { LEVEL_BITS = 8, ROOM_MIN = 1024, PAGES = 16 };
 

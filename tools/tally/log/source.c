@@ -7,8 +7,8 @@
 
 #include "base/clock.h"
 #include "base/disk.h"
+#include "formats/note/tlogproof.h"
 #include "log/cluster.h"
-#include "note/tlogproof.h"
 #include "wire/wire.h"
 
 enum {

@@ -13,8 +13,8 @@
 
 #include "base/arena.h"
 #include "cli/cli.h"
+#include "formats/note/trust.h"
 #include "log/export_dir.h"
-#include "note/trust.h"
 
 /* The options that select a source and the trust file that it must satisfy. */
 #define SOURCE_FROM_LOG                                                                        \

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "client/perform.h"
+#include "formats/receipt/config_proof.h"
+#include "formats/receipt/trust_file.h"
 #include "log/source.h"
-#include "receipt/config_proof.h"
-#include "receipt/trust_file.h"
 
 /* Applies one membership change to `known`. Returns false if the known members did not sign it,
  * or if its publication policy tolerates fewer than `stolen_keys` compromised keys. */

@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "merkle/merkle.h"
+#include "formats/merkle/merkle.h"
 
 enum { LEVEL_BITS = 8, GROUP = 1000, GROUPS_MAX = 7 };
 

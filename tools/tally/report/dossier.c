@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "cli/out.h"
+#include "client/workflow/history.h"
 #include "crypto/hash.h"
-#include "event/event_values.h"
+#include "formats/event/event_values.h"
 #include "log/cluster.h"
-#include "workflow/history.h"
 
 enum { RESULTS_MAX = 64, VALUES_MAX = 32, TEXT_SIZE = 512 };
 

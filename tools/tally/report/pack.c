@@ -15,10 +15,10 @@
 #include "base/file.h"
 #include "cli/progress.h"
 #include "crypto/hash.h"
-#include "event/event_types.h"
-#include "note/tlogproof.h"
-#include "receipt/receipt.h"
-#include "record/record.h"
+#include "formats/event/event_types.h"
+#include "formats/note/tlogproof.h"
+#include "formats/receipt/receipt.h"
+#include "formats/record/record.h"
 #include "report/page_edition.h"
 
 enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8, PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };

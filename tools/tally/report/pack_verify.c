@@ -8,7 +8,7 @@
 #include "base/disk.h"
 #include "base/file.h"
 #include "cli/out.h"
-#include "event/event_types.h"
+#include "formats/event/event_types.h"
 #include "report/pack.h"
 
 enum {

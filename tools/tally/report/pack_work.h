@@ -2,8 +2,8 @@
 #ifndef REPORT_PACK_WORK_H
 #define REPORT_PACK_WORK_H
 
+#include "formats/record/proof_extra.h"
 #include "log/prover.h"
-#include "record/proof_extra.h"
 #include "report/pack.h"
 #include "report/report.h"
 

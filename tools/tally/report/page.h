@@ -5,11 +5,11 @@
 #ifndef REPORT_PAGE_H
 #define REPORT_PAGE_H
 
-#include "event/event.h"
+#include "client/workflow/out_values.h"
+#include "formats/event/event.h"
 #include "report/pack.h"
 #include "report/page_edition.h"
 #include "report/report.h"
-#include "workflow/out_values.h"
 
 struct page_event {
     uint64_t index, time_ms;

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "event/event.h"
+#include "formats/event/event.h"
 
 enum {
     PAGE_COLUMNS = 4,   /* of the lineage diagram: inputs, runs, versions, endpoints */

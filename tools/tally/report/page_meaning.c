@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "event/event_values.h"
-#include "event/level.h"
+#include "formats/event/event_values.h"
+#include "formats/event/level.h"
 #include "report/page.h"
 
 enum meaning {

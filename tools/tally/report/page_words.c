@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "event/event_values.h"
+#include "formats/event/event_values.h"
 #include "report/html.h"
 #include "report/page.h"
 

@@ -13,8 +13,8 @@
 #include "base/arena.h"
 #include "base/limits.h"
 #include "cli/cli.h"
+#include "client/workflow/history.h"
 #include "ledger/replay.h"
-#include "workflow/history.h"
 
 struct json_t;
 

@@ -8,13 +8,13 @@
 #include "config/genesis_config.h"
 #include "config/policy_config.h"
 #include "crypto/keyfile.h"
-#include "event/event_types.h"
-#include "event/level.h"
-#include "event/member_line.h"
-#include "event/roles.h"
 #include "explain/packs.h"
+#include "formats/event/event_types.h"
+#include "formats/event/level.h"
+#include "formats/event/member_line.h"
+#include "formats/event/roles.h"
+#include "formats/receipt/trust_file.h"
 #include "governance/policy/policy_gate.h"
-#include "receipt/trust_file.h"
 
 static const char segment_rule[] =
     "'%.80s' is not a valid name; use only a-z 0-9 . _ -, and not dots alone";

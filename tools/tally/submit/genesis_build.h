@@ -9,8 +9,8 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "config/config.h"
-#include "note/trust.h"
-#include "record/genesis.h"
+#include "formats/note/trust.h"
+#include "formats/record/genesis.h"
 
 /* Interprets the YAML and loads the public keys that it names. Every error in the YAML is added
  * to `config` with its position.

@@ -8,7 +8,7 @@
 #include <tally/client.h>
 #include <tally/err.h>
 
-#include "event/ledger_config.h"
+#include "formats/event/ledger_config.h"
 #include "submit/submit.h"
 
 enum {

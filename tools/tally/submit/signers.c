@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "event/draft.h"
-#include "event/event.h"
+#include "formats/event/draft.h"
+#include "formats/event/event.h"
 
 /* Opens one FILE or FILE:MEANING. A public key lists a signer; a secret key also signs. */
 static enum tally_err open_one(struct cli *cli, char *text, struct signer *signer)

@@ -29,7 +29,7 @@ struct json_t;
 
 /* One signer from --with. */
 struct signer {
-    const char *meaning; /* NULL: the default meaning (event/draft.h) */
+    const char *meaning; /* NULL: the default meaning (formats/event/draft.h) */
     bool signs_now;      /* the secret key is available */
     uint8_t public_key[SIGN_PUBLIC_BYTES];
     struct user_key key; /* secret; wiped by signers_close() */

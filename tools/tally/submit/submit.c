@@ -7,9 +7,9 @@
 #include "base/limits.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
-#include "event/draft.h"
+#include "formats/event/draft.h"
+#include "formats/note/trust.h"
 #include "log/cluster.h"
-#include "note/trust.h"
 #include "submit/submit_ask.h"
 #include "submit/submit_receipt.h"
 

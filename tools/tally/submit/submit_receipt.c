@@ -8,8 +8,8 @@
 #include "base/limits.h"
 #include "cli/out.h"
 #include "explain/denial.h"
+#include "formats/receipt/receipt.h"
 #include "log/cluster.h"
-#include "receipt/receipt.h"
 
 enum { WAIT_MS_MAX = 10 * 1000, TEXT_SIZE = 2048 };
 

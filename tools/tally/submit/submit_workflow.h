@@ -1,10 +1,10 @@
-/* submit_workflow - Prepares the submission of an event that lib/workflow builds from a command
+/* submit_workflow - Prepares the submission of an event that lib/client/workflow builds from a command
  * line. */
 #ifndef SUBMIT_SUBMIT_WORKFLOW_H
 #define SUBMIT_SUBMIT_WORKFLOW_H
 
+#include "client/workflow/workflow.h"
 #include "submit/submit.h"
-#include "workflow/workflow.h"
 
 struct submit_workflow {
     struct submit submit;

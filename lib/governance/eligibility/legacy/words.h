@@ -10,7 +10,7 @@
 #ifndef STANDING_WORDS_H
 #define STANDING_WORDS_H
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/state/legacy/weights.h"
 
 enum reach {

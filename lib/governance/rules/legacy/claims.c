@@ -1,7 +1,7 @@
 #include "governance/rules/legacy/claims.h"
 
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/legacy/weights.h"

@@ -1,7 +1,7 @@
 #include "governance/rules/legacy/marks.h"
 
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/eligibility/legacy/standing.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/legacy/claims.h"

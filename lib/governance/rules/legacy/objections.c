@@ -1,7 +1,7 @@
 #include "governance/rules/legacy/objections.h"
 
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/legacy/marks.h"
 

@@ -4,14 +4,14 @@
 
 #include "base/assert.h"
 #include "crypto/sign.h"
-#include "event/ledger_config.h"
-#include "event/level.h"
+#include "formats/event/ledger_config.h"
+#include "formats/event/level.h"
+#include "formats/receipt/trust_file.h"
+#include "formats/record/genesis.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 #include "governance/state/governance.h"
 #include "governance/state/member.h"
-#include "receipt/trust_file.h"
-#include "record/genesis.h"
 
 /* Does the policy name only voters that there are, and can it be satisfied? */
 static enum tally_err check_policy(struct govern *govern, struct bytes name,

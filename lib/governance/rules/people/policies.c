@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/authority/officers.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"

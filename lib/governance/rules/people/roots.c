@@ -2,7 +2,7 @@
 
 #include "crypto/hash.h"
 #include "crypto/sign.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 #include "governance/state/member.h"

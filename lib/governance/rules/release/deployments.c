@@ -1,7 +1,7 @@
 #include "governance/rules/release/deployments.h"
 
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"

@@ -1,7 +1,7 @@
 #include "governance/rules/release/stages.h"
 
 #include "crypto/hash.h"
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
 #include "governance/rules/failures.h"

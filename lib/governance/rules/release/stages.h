@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <tally/err.h>
 
-#include "event/event.h"
+#include "formats/event/event.h"
 
 struct facts;
 struct failures;

@@ -1,6 +1,6 @@
 #include "governance/rules/release/votes.h"
 
-#include "event/level.h"
+#include "formats/event/level.h"
 #include "governance/authority/person.h"
 
 /* The transition is asked about as if only this person had voted; who will carry it out is not

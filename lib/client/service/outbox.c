@@ -1,0 +1,430 @@
+/* Implements the outbox file.
+ *
+ * Each batch costs one fdatasync, which makes its frame, the header and all earlier writes
+ * durable. The header field `sure` is the offset up to which an earlier sync had made the file
+ * durable. A bad frame below that offset is corruption; one above it was truncated by a crash.
+ *
+ * The header is one sector. If it is torn nevertheless, every batch in the file is sent again.
+ *
+ * A file that never becomes empty is compacted when it is full and at least half of it has been
+ * recorded. */
+#include "client/service/outbox.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/own_file.h"
+#include "crypto/hash.h"
+
+enum {
+    HEAD_SIZE = 512,
+    TEXT_SIZE = 256,  /* of the head: for people, and to know the file */
+    CHECK_SIZE = 8,   /* of a SHA-256 */
+    FRAME_BEGIN = 13, /* size, time, loose */
+    FRAME_EXTRA = FRAME_BEGIN + CHECK_SIZE,
+    PATH_SIZE = PATH_MAX + 16, /* with an ending */
+};
+
+/* What the head says. */
+struct head {
+    struct tally_hash ledger_id;
+    uint64_t first, sure; /* places in the file: the oldest frame; see above */
+    struct outbox_seen seen;
+};
+
+struct outbox {
+    int fd;
+    struct head head;
+    uint64_t end, size_max;
+    char path[PATH_MAX];
+};
+
+static enum tally_err refuse(const char *path, const char *why, enum tally_err err,
+                             struct tally_diag *diag)
+{
+    tally_diag_set(diag, "%s: %s", path, why);
+    return err;
+}
+
+static void check_of(const void *data, size_t size, uint8_t ret_check[CHECK_SIZE])
+{
+    struct tally_hash hash;
+
+    hash_sha256(data, size, &hash);
+    memcpy(ret_check, hash.bytes, CHECK_SIZE);
+}
+
+/* ---- the head ------------------------------------------------------------------------ */
+
+static void head_encode(const struct head *head, uint8_t to[HEAD_SIZE])
+{
+    struct bytes_writer writer = bytes_writer(to + TEXT_SIZE, HEAD_SIZE - TEXT_SIZE);
+    char hex[2 * TALLY_HASH_BYTES + 1];
+
+    memset(to, 0, HEAD_SIZE);
+    bytes_hex(head->ledger_id.bytes, TALLY_HASH_BYTES, hex);
+    (void)snprintf((char *)to, TEXT_SIZE, "tally outbox 1\n%s\n", hex);
+    bytes_put_u64(&writer, head->first);
+    bytes_put_u64(&writer, head->sure);
+    bytes_put_u64(&writer, head->seen.size);
+    bytes_put(&writer, head->seen.root.bytes, TALLY_HASH_BYTES);
+    check_of(to + TEXT_SIZE, writer.at, to + TEXT_SIZE + writer.at);
+}
+
+static bool head_decode(const uint8_t from[HEAD_SIZE], struct head *ret_head)
+{
+    static const char begin[] = "tally outbox 1\n";
+    const char *hex = (const char *)from + sizeof begin - 1;
+    struct bytes_reader reader = bytes_reader(from + TEXT_SIZE, HEAD_SIZE - TEXT_SIZE);
+    uint8_t check[CHECK_SIZE];
+
+    *ret_head = (struct head){.first = HEAD_SIZE, .sure = HEAD_SIZE};
+    if (memcmp(from, begin, sizeof begin - 1) != 0 ||
+        !bytes_unhex(hex, 2 * TALLY_HASH_BYTES, ret_head->ledger_id.bytes, TALLY_HASH_BYTES))
+        return false;
+    const uint64_t first = bytes_get_u64(&reader), sure = bytes_get_u64(&reader);
+    struct outbox_seen seen = {.size = bytes_get_u64(&reader)};
+    bytes_get_copy(&reader, seen.root.bytes, TALLY_HASH_BYTES);
+    check_of(from + TEXT_SIZE, reader.at, check);
+    if (memcmp(check, from + TEXT_SIZE + reader.at, CHECK_SIZE) != 0 || first < HEAD_SIZE)
+        return true; /* all that is in the file is sent again */
+    ret_head->first = first;
+    ret_head->sure = sure;
+    ret_head->seen = seen;
+    return true;
+}
+
+/* ---- reading ------------------------------------------------------------------------- */
+
+/* Is this the head of the file still? Else its user went on meanwhile. */
+static bool is_still(int fd, const struct head *head)
+{
+    uint8_t bytes[HEAD_SIZE];
+    struct head now;
+
+    return file_read_at(fd, bytes, sizeof bytes, 0) && head_decode(bytes, &now) &&
+           now.first == head->first && now.sure == head->sure;
+}
+
+/* Visit the frames from `head->first` on. *ret_end: behind the last good one. */
+static enum tally_err read_frames(int fd, const char *path, const struct head *head,
+                                  uint64_t file_size, outbox_visit *visit, void *context,
+                                  uint64_t *ret_end, struct tally_diag *diag)
+{
+    uint8_t *frame = malloc(FRAME_EXTRA + LIMIT_REQUEST_SIZE);
+    uint64_t at = head->first;
+    enum tally_err err = frame == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    while (err == TALLY_OK && at < file_size) {
+        uint8_t check[CHECK_SIZE];
+        uint32_t size = 0;
+        bool good = file_read_at(fd, frame, FRAME_BEGIN, at);
+
+        if (good) {
+            struct bytes_reader reader = bytes_reader(frame, FRAME_BEGIN);
+
+            size = bytes_get_u32(&reader);
+            good = size > 0 && size <= LIMIT_REQUEST_SIZE &&
+                   file_read_at(fd, frame + FRAME_BEGIN, size + CHECK_SIZE, at + FRAME_BEGIN);
+        }
+        if (good) {
+            check_of(frame, FRAME_BEGIN + size, check);
+            good = memcmp(check, frame + FRAME_BEGIN + size, CHECK_SIZE) == 0;
+        }
+        if (!good && at < head->sure && is_still(fd, head)) {
+            tally_diag_set(diag,
+                           "outbox '%.120s' is damaged at byte %llu; rename the file to start "
+                           "a new outbox, and keep the damaged one",
+                           path, (unsigned long long)at);
+            err = TALLY_E_CORRUPT;
+        }
+        if (!good) break; /* a crash cut it off: nobody was told that it is here */
+        struct bytes_reader reader = bytes_reader(frame + 4, FRAME_BEGIN - 4);
+        const struct outbox_batch batch = {.bytes = bytes_of(frame + FRAME_BEGIN, size),
+                                           .time_ms = bytes_get_u64(&reader),
+                                           .loose = bytes_get_u8(&reader) != 0};
+        if (visit != NULL) err = visit(context, &batch);
+        at += FRAME_EXTRA + size;
+    }
+    free(frame);
+    *ret_end = at;
+    return err;
+}
+
+/* The head and the size of an open file. */
+static enum tally_err read_head(int fd, const char *path, struct head *ret_head,
+                                uint64_t *ret_size, struct tally_diag *diag)
+{
+    uint8_t bytes[HEAD_SIZE];
+    struct stat status;
+
+    if (fstat(fd, &status) != 0) return refuse(path, strerror(errno), TALLY_E_IO, diag);
+    *ret_size = (uint64_t)status.st_size;
+    if (!S_ISREG(status.st_mode) || !file_read_at(fd, bytes, sizeof bytes, 0) ||
+        !head_decode(bytes, ret_head))
+        return refuse(path, "the file is not a Tally outbox", TALLY_E_MALFORMED, diag);
+    if (ret_head->first >= *ret_size) ret_head->first = ret_head->sure = HEAD_SIZE;
+    return TALLY_OK;
+}
+
+enum tally_err outbox_read(const char *path, struct tally_hash *ret_ledger_id,
+                           struct outbox_seen *ret_seen, outbox_visit *visit, void *context,
+                           struct tally_diag *diag)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    uint64_t size = 0, end = 0;
+    struct head head;
+
+    if (fd < 0)
+        return refuse(path, strerror(errno), errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO,
+                      diag);
+    enum tally_err err = read_head(fd, path, &head, &size, diag);
+    if (err == TALLY_OK) err = read_frames(fd, path, &head, size, visit, context, &end, diag);
+    if (err == TALLY_OK && ret_ledger_id != NULL) *ret_ledger_id = head.ledger_id;
+    if (err == TALLY_OK && ret_seen != NULL) *ret_seen = head.seen;
+    (void)close(fd);
+    return err;
+}
+
+/* ---- writing ------------------------------------------------------------------------- */
+
+static bool write_at(int fd, const uint8_t *data, size_t size, uint64_t at)
+{
+    while (size > 0) {
+        const ssize_t done = pwrite(fd, data, size, (off_t)at);
+
+        if (done < 0 && errno == EINTR) continue;
+        if (done <= 0) return false;
+        data += done;
+        size -= (size_t)done;
+        at += (uint64_t)done;
+    }
+    return true;
+}
+
+static bool write_head(int fd, const struct head *head)
+{
+    uint8_t bytes[HEAD_SIZE];
+
+    head_encode(head, bytes);
+    return write_at(fd, bytes, sizeof bytes, 0);
+}
+
+/* Open and lock the file that has this name now. */
+static enum tally_err open_locked(const char *path, int *ret_fd, struct tally_diag *diag)
+{
+    for (;;) {
+        const int fd = own_file_open(path, O_RDWR | O_CREAT, 0600);
+        struct stat own, named;
+
+        if (fd < 0) return refuse(path, strerror(errno), TALLY_E_IO, diag);
+        if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+            own_file_close(fd);
+            return refuse(
+                path, "another process is using this outbox; give each process its own file",
+                TALLY_E_BUSY, diag);
+        }
+        if (fstat(fd, &own) == 0 && stat(path, &named) == 0 && own.st_ino == named.st_ino &&
+            own.st_dev == named.st_dev) {
+            *ret_fd = fd;
+            return TALLY_OK;
+        }
+        own_file_close(fd); /* its previous user has replaced the file in the meantime */
+    }
+}
+
+static enum tally_err begin(struct outbox *outbox, const struct tally_hash *ledger_id,
+                            struct tally_diag *diag)
+{
+    struct stat status;
+
+    if (fstat(outbox->fd, &status) != 0 || status.st_size > 0) return TALLY_OK;
+    outbox->head =
+        (struct head){.ledger_id = *ledger_id, .first = HEAD_SIZE, .sure = HEAD_SIZE};
+    if (!write_head(outbox->fd, &outbox->head) || fsync(outbox->fd) != 0)
+        return refuse(outbox->path, strerror(errno), TALLY_E_IO, diag);
+    return file_sync_directory(outbox->path, diag);
+}
+
+enum tally_err outbox_open(const char *path, const struct tally_hash *ledger_id,
+                           uint64_t size_max, struct outbox **ret_outbox,
+                           struct tally_diag *diag)
+{
+    struct outbox *outbox = calloc(1, sizeof *outbox);
+    uint64_t size = 0;
+
+    if (outbox == NULL) return TALLY_E_NO_MEMORY;
+    outbox->fd = -1;
+    outbox->size_max = size_max;
+    enum tally_err err = open_locked(path, &outbox->fd, diag);
+    /* The file itself, behind links and whatever folder the program is in later. */
+    if (err == TALLY_OK && realpath(path, outbox->path) == NULL)
+        err = refuse(path, strerror(errno), TALLY_E_IO, diag);
+    if (err == TALLY_OK) err = begin(outbox, ledger_id, diag);
+    if (err == TALLY_OK) err = read_head(outbox->fd, path, &outbox->head, &size, diag);
+    if (err == TALLY_OK && !hash_equal(&outbox->head.ledger_id, ledger_id))
+        err = refuse(path, "this outbox belongs to a different ledger", TALLY_E_WRONG_LEDGER,
+                     diag);
+    if (err == TALLY_OK)
+        err =
+            read_frames(outbox->fd, path, &outbox->head, size, NULL, NULL, &outbox->end, diag);
+    if (err == TALLY_OK && outbox->end < size && ftruncate(outbox->fd, (off_t)outbox->end) != 0)
+        err = refuse(path, strerror(errno), TALLY_E_IO, diag);
+    if (err != TALLY_OK) {
+        outbox_close(outbox);
+        return err;
+    }
+    *ret_outbox = outbox;
+    return TALLY_OK;
+}
+
+void outbox_close(struct outbox *outbox)
+{
+    if (outbox == NULL) return;
+    own_file_close(outbox->fd);
+    free(outbox);
+}
+
+uint64_t outbox_waiting(const struct outbox *outbox)
+{
+    return outbox->end - outbox->head.first;
+}
+
+/* Copies the pending frames to the start of another file. */
+static bool copy_waiting(const struct outbox *outbox, int to)
+{
+    uint8_t *part = malloc(LIMIT_REQUEST_SIZE);
+    bool good = part != NULL;
+
+    for (uint64_t at = outbox->head.first; good && at < outbox->end;) {
+        const uint64_t left = outbox->end - at;
+        const size_t size = left < LIMIT_REQUEST_SIZE ? (size_t)left : LIMIT_REQUEST_SIZE;
+
+        good = file_read_at(outbox->fd, part, size, at) &&
+               write_at(to, part, size, HEAD_SIZE + at - outbox->head.first);
+        at += size;
+    }
+    free(part);
+    return good;
+}
+
+/* Rewrites the file without the batches that are recorded. An error leaves it unchanged. */
+static enum tally_err write_anew(struct outbox *outbox, struct tally_diag *diag)
+{
+    char path[PATH_SIZE];
+    struct head head = outbox->head;
+
+    (void)snprintf(path, sizeof path, "%s.new", outbox->path);
+    const int fd = own_file_open(path, O_RDWR | O_CREAT | O_TRUNC, 0600);
+    head.first = HEAD_SIZE;
+    head.sure = HEAD_SIZE + outbox_waiting(outbox);
+    if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) != 0 || !write_head(fd, &head) ||
+        !copy_waiting(outbox, fd) || fsync(fd) != 0 || rename(path, outbox->path) != 0) {
+        const enum tally_err err = refuse(path, strerror(errno), TALLY_E_IO, diag);
+
+        own_file_close(fd);
+        (void)unlink(path);
+        return err;
+    }
+    own_file_close(outbox->fd);
+    outbox->fd = fd;
+    outbox->head = head;
+    outbox->end = head.sure;
+    return file_sync_directory(outbox->path, diag);
+}
+
+/* Make room for a frame. */
+static enum tally_err make_room(struct outbox *outbox, uint64_t size, struct tally_diag *diag)
+{
+    const uint64_t done = outbox->head.first - HEAD_SIZE;
+
+    if (outbox_waiting(outbox) == 0 || outbox->end + size <= outbox->size_max) return TALLY_OK;
+    if (done >= outbox_waiting(outbox) && outbox->end + size - done <= outbox->size_max)
+        return write_anew(outbox, diag);
+    tally_diag_set(diag,
+                   "outbox '%.140s' is full: %llu bytes of events are waiting to be recorded",
+                   outbox->path, (unsigned long long)outbox_waiting(outbox));
+    return TALLY_E_BUSY;
+}
+
+enum tally_err outbox_add(struct outbox *outbox, const struct outbox_batch *batch,
+                          struct tally_diag *diag)
+{
+    const size_t size = FRAME_EXTRA + batch->bytes.size;
+    enum tally_err err = make_room(outbox, size, diag);
+    uint8_t *frame = err == TALLY_OK ? malloc(size) : NULL;
+    struct bytes_writer writer = bytes_writer(frame, size);
+
+    if (err != TALLY_OK) return err;
+    if (frame == NULL) return TALLY_E_NO_MEMORY;
+    bytes_put_u32(&writer, (uint32_t)batch->bytes.size);
+    bytes_put_u64(&writer, batch->time_ms);
+    bytes_put_u8(&writer, batch->loose ? 1 : 0);
+    bytes_put(&writer, batch->bytes.data, batch->bytes.size);
+    check_of(frame, writer.at, frame + writer.at);
+    outbox->head.sure = outbox->end;
+    if (!write_at(outbox->fd, frame, size, outbox->end) ||
+        !write_head(outbox->fd, &outbox->head) || fdatasync(outbox->fd) != 0) {
+        err = refuse(outbox->path, strerror(errno), TALLY_E_IO, diag);
+        (void)ftruncate(outbox->fd, (off_t)outbox->end);
+    } else {
+        outbox->end += size;
+    }
+    free(frame);
+    return err;
+}
+
+void outbox_done(struct outbox *outbox, uint32_t count, const struct outbox_seen *seen)
+{
+    uint8_t size[4];
+
+    outbox->head.seen = *seen;
+    for (uint32_t i = 0; i < count; i++) {
+        struct bytes_reader reader = bytes_reader(size, sizeof size);
+
+        ASSERT(outbox->head.first < outbox->end);
+        if (!file_read_at(outbox->fd, size, sizeof size, outbox->head.first)) break;
+        outbox->head.first += FRAME_EXTRA + bytes_get_u32(&reader);
+    }
+    if (outbox->head.first >= outbox->end)
+        outbox->head.first = outbox->head.sure = outbox->end = HEAD_SIZE;
+    /* Not synced, and no matter if it fails: then a batch is sent once more. */
+    (void)write_head(outbox->fd, &outbox->head);
+    if (outbox->end == HEAD_SIZE) (void)ftruncate(outbox->fd, HEAD_SIZE);
+}
+
+enum tally_err outbox_refuse(struct outbox *outbox, const struct outbox_batch *batch,
+                             struct tally_diag *diag)
+{
+    static const char ending[] = ".refused";
+    const size_t length = strlen(outbox->path);
+    struct outbox *refused = NULL;
+    char path[PATH_SIZE];
+
+    if (length >= sizeof ending &&
+        strcmp(outbox->path + length + 1 - sizeof ending, ending) == 0)
+        return outbox_add(outbox, batch, diag);
+    (void)snprintf(path, sizeof path, "%s%s", outbox->path, ending);
+    enum tally_err err = outbox_open(path, &outbox->head.ledger_id, UINT64_MAX, &refused, diag);
+    if (err == TALLY_OK) err = outbox_add(refused, batch, diag);
+    outbox_close(refused);
+    return err;
+}
+
+enum tally_err outbox_forget(struct outbox *outbox, struct tally_diag *diag)
+{
+    outbox->head.seen = (struct outbox_seen){0};
+    return write_head(outbox->fd, &outbox->head) && fdatasync(outbox->fd) == 0
+               ? TALLY_OK
+               : refuse(outbox->path, strerror(errno), TALLY_E_IO, diag);
+}

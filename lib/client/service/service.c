@@ -1,0 +1,240 @@
+/* Opens and closes a service, and reports its state. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "client/service/service_internal.h"
+#include "client/sign_batch.h"
+
+enum {
+    TIMEOUT_MS_DEFAULT = 30 * 1000,
+    LETTERS_MAX_DEFAULT = 16384,
+    OUTBOX_MAX_DEFAULT = 64 * 1024 * 1024,
+};
+
+void service_trouble(struct tally_service *service, const struct tally_diag *diag)
+{
+    pthread_mutex_lock(&service->lock);
+    if (service->refused == TALLY_OK) /* else there is nothing worse to say */
+        memcpy(service->trouble, diag->text, TROUBLE_SIZE);
+    pthread_mutex_unlock(&service->lock);
+}
+
+/* ---- opening and closing ------------------------------------------------------------- */
+
+static void service_free(struct tally_service *service)
+{
+    tally_client_close(service->sender);
+    tally_client_close(service->prover);
+    receipt_judge_close(service->judge);
+    outbox_close(service->outbox);
+    pthread_cond_destroy(&service->changed);
+    pthread_cond_destroy(&service->room);
+    pthread_mutex_destroy(&service->lock);
+    pthread_mutex_destroy(&service->outbox_lock);
+    free(service->signers);
+    free(service);
+}
+
+static enum tally_err open_clients(struct tally_service *service,
+                                   const struct tally_service_options *options,
+                                   struct tally_diag *diag)
+{
+    const struct tally_client_options client = {.urls = options->urls,
+                                                .ca_file = options->ca_file,
+                                                .timeout_ms = CALL_MS,
+                                                .fresh = true};
+    const enum tally_err err = tally_client_open(&client, &service->sender, diag);
+
+    return err == TALLY_OK ? tally_client_open(&client, &service->prover, diag) : err;
+}
+
+static enum tally_err take_signers(struct tally_service *service,
+                                   const struct tally_service_options *options,
+                                   struct tally_diag *diag)
+{
+    const size_t count = options->signers_count;
+
+    if (count == 0) return TALLY_OK;
+    const enum tally_err err = sign_batch_check(options->signers, count, diag);
+    if (err != TALLY_OK) return err;
+    service->signers = calloc(count, sizeof *service->signers);
+    if (service->signers == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(service->signers, options->signers, count * sizeof *service->signers);
+    service->signers_count = (uint32_t)count;
+    return TALLY_OK;
+}
+
+static enum tally_err take_trust(struct tally_service *service,
+                                 const struct tally_service_options *options,
+                                 struct tally_diag *diag)
+{
+    const enum tally_err err = receipt_judge_open(bytes_of(options->trust, options->trust_size),
+                                                  &service->judge, diag);
+
+    if (err != TALLY_OK) return err;
+    const struct trust *trust = receipt_judge_trust(service->judge);
+    service->ledger_id = trust->ledger_id;
+    if (trust->has_checkpoint)
+        service->seen = (struct outbox_seen){trust->checkpoint_size, trust->checkpoint_root};
+    return TALLY_OK;
+}
+
+struct left_over {
+    struct tally_service *service;
+    const struct tally_service_options *options;
+    struct tally_diag *diag;
+};
+
+/* A batch that an earlier process left. */
+static enum tally_err take_left_over(void *context, const struct outbox_batch *batch)
+{
+    struct left_over *left = context;
+    struct tally_service *service = left->service;
+    const uint64_t now_ms = clock_wall_ms();
+    const uint64_t age_ms = now_ms > batch->time_ms ? now_ms - batch->time_ms : 0;
+    struct parcel *parcel = NULL;
+    const enum tally_err err =
+        parcel_of_batch(service, batch->bytes, batch->loose, left->options->left_over,
+                        left->options->left_over_context, &parcel, left->diag);
+
+    if (err != TALLY_OK) return err;
+    parcel->kept = 1;
+    for (struct letter *letter = parcel->first; letter != NULL; letter = letter->next) {
+        letter_link(service, letter);
+        letter->taken_ms -= age_ms < letter->taken_ms ? age_ms : letter->taken_ms;
+    }
+    parcels_push(&service->packed, parcel);
+    return TALLY_OK;
+}
+
+static enum tally_err open_outbox(struct tally_service *service,
+                                  const struct tally_service_options *options,
+                                  struct tally_diag *diag)
+{
+    struct left_over left = {service, options, diag};
+    struct outbox_seen seen = {0};
+
+    if (options->outbox == NULL) return TALLY_OK;
+    enum tally_err err =
+        outbox_open(options->outbox, &service->ledger_id,
+                    options->outbox_max == 0 ? OUTBOX_MAX_DEFAULT : options->outbox_max,
+                    &service->outbox, diag);
+    if (err == TALLY_OK)
+        err = outbox_read(options->outbox, NULL, &seen, take_left_over, &left, diag);
+    if (err == TALLY_OK && seen.size > service->seen.size) service->seen = seen;
+    return err;
+}
+
+static enum tally_err start(struct tally_service *service)
+{
+    static void *(*const mains[])(void *) = {service_send, service_prove, service_pack};
+    const size_t count = service->outbox == NULL ? 2 : 3;
+
+    for (size_t i = 0; i < count; i++) {
+        if (pthread_create(&service->threads[i], NULL, mains[i], service) != 0)
+            return TALLY_E_NO_MEMORY;
+        service->threads_count++;
+    }
+    return TALLY_OK;
+}
+
+/* Stops the threads, and reports an unknown outcome for each remaining event. */
+static void stop(struct tally_service *service)
+{
+    static const struct tally_diag why = {
+        "the service was closed before the outcome of the event was known"};
+    struct parcels *const lists[] = {&service->sent, &service->packed, &service->posted};
+
+    pthread_mutex_lock(&service->lock);
+    service->stop = true;
+    pthread_cond_broadcast(&service->changed);
+    pthread_mutex_unlock(&service->lock);
+    for (uint32_t i = 0; i < service->threads_count; i++)
+        (void)pthread_join(service->threads[i], NULL);
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+        struct parcel *parcel;
+
+        while ((parcel = parcels_pop(lists[i])) != NULL)
+            parcel_end(service, parcel, TALLY_E_TIMEOUT, &why);
+    }
+}
+
+enum tally_err tally_service_open(const struct tally_service_options *options,
+                                  struct tally_service **ret_service, struct tally_diag *diag)
+{
+    struct tally_service *service = calloc(1, sizeof *service);
+
+    if (service == NULL) return TALLY_E_NO_MEMORY;
+    service->pid = getpid();
+    service->timeout_ms = options->timeout_ms == 0 ? TIMEOUT_MS_DEFAULT : options->timeout_ms;
+    service->together = PARCEL_LETTERS_MAX;
+    service->letters_max = options->events_max == 0 ? LETTERS_MAX_DEFAULT : options->events_max;
+    pthread_mutex_init(&service->lock, NULL);
+    pthread_mutex_init(&service->outbox_lock, NULL);
+    clock_condition_init(&service->changed);
+    clock_condition_init(&service->room);
+    enum tally_err err = take_trust(service, options, diag);
+    if (err == TALLY_OK) err = take_signers(service, options, diag);
+    if (err == TALLY_OK) err = open_clients(service, options, diag);
+    if (err == TALLY_OK) err = open_outbox(service, options, diag);
+    if (err == TALLY_OK) err = start(service);
+    if (err != TALLY_OK) {
+        struct parcel *parcel;
+
+        while (service->threads_count == 0 && (parcel = parcels_pop(&service->packed)) != NULL)
+            parcel_free(parcel); /* it stays in the outbox */
+        stop(service);
+        service_free(service);
+        return err;
+    }
+    *ret_service = service;
+    return TALLY_OK;
+}
+
+void tally_service_close(struct tally_service *service)
+{
+    if (service == NULL || service->pid != getpid()) return; /* a child has no threads to end */
+    const struct timespec until = clock_deadline(service->timeout_ms);
+
+    pthread_mutex_lock(&service->lock);
+    service->closing = true;
+    while (service->outbox == NULL && service->letters_count > 0 &&
+           service->refused == TALLY_OK)
+        if (pthread_cond_timedwait(&service->room, &service->lock, &until) != 0) break;
+    pthread_mutex_unlock(&service->lock);
+    stop(service);
+    service_free(service);
+}
+
+enum tally_err tally_service_wait(struct tally_service *service, uint32_t timeout_ms)
+{
+    const struct timespec until = clock_deadline(timeout_ms);
+
+    if (service->pid != getpid()) return TALLY_E_INVALID;
+    pthread_mutex_lock(&service->lock);
+    while (service->letters_count > 0)
+        if (pthread_cond_timedwait(&service->room, &service->lock, &until) != 0) break;
+    const bool over = service->letters_count == 0;
+    pthread_mutex_unlock(&service->lock);
+    return over ? TALLY_OK : TALLY_E_TIMEOUT;
+}
+
+void tally_service_status(struct tally_service *service,
+                          struct tally_service_status *ret_status)
+{
+    *ret_status = (struct tally_service_status){0};
+    if (service->pid != getpid()) return;
+    pthread_mutex_lock(&service->lock);
+    ret_status->waiting = service->letters_count;
+    if (service->oldest != NULL)
+        ret_status->oldest_ms = clock_monotonic_ms() - service->oldest->taken_ms;
+    ret_status->recorded = service->recorded;
+    memcpy(ret_status->trouble, service->trouble, sizeof ret_status->trouble);
+    pthread_mutex_unlock(&service->lock);
+    if (service->outbox == NULL) return;
+    pthread_mutex_lock(&service->outbox_lock);
+    ret_status->outbox_bytes = outbox_waiting(service->outbox);
+    pthread_mutex_unlock(&service->outbox_lock);
+}

@@ -1,0 +1,153 @@
+/* service_internal - The data structures and threads behind tally/service.h.
+ *
+ * Each queued event belongs to a batch of events that are sent together. A batch passes through
+ * these threads:
+ *   pack   Signs the newly posted events and writes them to the outbox. This thread runs only
+ *          if there is an outbox.
+ *   send   Merges the batch with those queued behind it, and appends it to the ledger.
+ *   prove  Fetches and verifies the receipts, and reports the outcome of each event.
+ *
+ * The service's `lock` protects all lists. */
+#ifndef SERVICE_SERVICE_INTERNAL_H
+#define SERVICE_SERVICE_INTERNAL_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+#include <tally/service.h>
+
+#include "base/buffer.h"
+#include "base/limits.h"
+#include "client/service/outbox.h"
+#include "formats/event/event.h"
+#include "formats/receipt/receipt.h"
+
+enum {
+    PARCEL_LETTERS_MAX = 64,      /* a node's work for one receipt grows with the batch */
+    PARCEL_SIZE_MAX = 512 * 1024, /* the total size of a batch's events, in bytes */
+    CALL_MS = 2000,               /* the timeout of one call, which is then retried */
+    TROUBLE_SIZE = sizeof((struct tally_service_status *)0)->trouble,
+};
+
+/* A caller that is blocked until another thread completes its work. */
+struct waiter {
+    pthread_cond_t changed;
+    bool over;
+    enum tally_err err;
+    struct tally_diag diag;
+};
+
+struct letter {
+    struct letter *next;          /* in its batch */
+    struct letter *older, *newer; /* in the list of all accepted events */
+    uint64_t taken_ms;            /* monotonic */
+    struct waiter *taking;        /* the caller that waits for the outbox, or NULL */
+    tally_done *done;             /* or NULL */
+    void *context;
+    struct tally_hash hash;
+    enum tally_err err;                    /* why it will not be recorded */
+    struct tally_diag *why;                /* or NULL */
+    uint64_t index;                        /* of its record, unless err */
+    size_t event_size;                     /* 0 unless its batch is loose */
+    uint8_t meanings[LIMIT_EVENT_SIGNERS]; /* the meanings of its signatures */
+    uint8_t event[];
+};
+
+struct parcel {
+    struct parcel *next;
+    struct letter *first, *last;
+    uint32_t count;
+    size_t size;          /* bytes of its events */
+    struct buffer *batch; /* NULL: to be signed */
+    bool loose;           /* the service may regroup its events and sign them again */
+    uint32_t kept;        /* the number of outbox frames that it contains */
+    bool awaited;         /* its caller is still blocked, so other batches may overtake it */
+};
+
+struct parcels {
+    struct parcel *first, *last;
+};
+
+struct tally_service {
+    pid_t pid;
+    struct tally_signer *signers;
+    uint32_t signers_count;
+    struct tally_hash ledger_id;
+    uint32_t timeout_ms, letters_max;
+
+    pthread_mutex_t lock;
+    pthread_cond_t changed;              /* for the threads */
+    pthread_cond_t room;                 /* for callers */
+    struct parcels posted, packed, sent; /* the input queue of each thread */
+    bool closing, stop;
+    struct letter *oldest, *newest;
+    uint32_t letters_count;
+    uint64_t recorded;
+    uint64_t room_made;     /* counts how often space was freed in the outbox or the queue */
+    enum tally_err refused; /* why the ledger is not trusted, or TALLY_OK */
+    char trouble[TROUBLE_SIZE];
+
+    pthread_mutex_t outbox_lock;
+    struct outbox *outbox; /* or NULL */
+
+    /* Each of these fields is used by only one thread. */
+    struct tally_client *sender, *prover;
+    struct receipt_judge *judge;
+    struct outbox_seen seen; /* the newest verified checkpoint */
+    uint32_t together;       /* how many receipts one request asks for */
+    uint32_t cosigners;      /* how many cosignatures a checkpoint is known to need */
+    uint32_t missing;        /* consecutive responses that lacked an acknowledged record */
+    bool plain;              /* the leader does not support tally_client_prove_many() */
+
+    uint32_t threads_count;
+    pthread_t threads[3];
+};
+
+/* The three threads; `context` is the service. */
+void *service_pack(void *context);
+void *service_send(void *context);
+void *service_prove(void *context);
+
+/* Under the lock. */
+void parcels_push(struct parcels *parcels, struct parcel *parcel);
+struct parcel *parcels_pop(struct parcels *parcels); /* NULL: there is none */
+/* Removes the oldest batch and merges compatible later batches into it. They may overtake
+ * batches whose callers are still blocked. */
+struct parcel *parcels_pop_many(struct parcels *parcels);
+void service_room_made(struct tally_service *service);
+/* Wakes a blocked caller, whose call then returns `err`. */
+void waiter_end(struct waiter *waiter, enum tally_err err, const struct tally_diag *diag);
+/* Stores why the queue is stalled, until it makes progress again. Acquires the lock. */
+void service_trouble(struct tally_service *service, const struct tally_diag *diag);
+
+/* Add an event to the list of accepted events, or remove it. The caller holds the lock. */
+void letter_link(struct tally_service *service, struct letter *letter);
+void letter_unlink(struct tally_service *service, struct letter *letter);
+
+/* Creates a queued event, with a copy of the encoded event if `loose` is set. Returns NULL if
+ * an allocation fails. */
+struct letter *letter_of_event(const struct event *event, bool loose, tally_done *done,
+                               void *context);
+void letter_free(struct letter *letter);
+void parcel_add(struct parcel *parcel, struct letter *letter); /* takes ownership */
+void parcel_free(struct parcel *parcel); /* frees its events too, without their callbacks */
+/* Creates a queued batch from a signed one. `loose` allows its events to be regrouped. The
+ * errors are those of batch_check(). */
+TALLY_NODISCARD enum tally_err parcel_of_batch(const struct tally_service *service,
+                                               struct bytes bytes, bool loose, tally_done *done,
+                                               void *context, struct parcel **ret_parcel,
+                                               struct tally_diag *diag);
+
+/* Marks an event as one that will not be recorded. */
+void letter_fail(struct letter *letter, enum tally_err err, const struct tally_diag *diag);
+/* Reports the outcome of an event to its callback, and frees the event. The caller must not
+ * hold the lock. `receipt` is NULL and `proof` is empty unless the event's `err` is
+ * TALLY_OK. */
+void letter_end(struct tally_service *service, struct letter *letter,
+                const struct tally_receipt *receipt, struct bytes proof);
+/* Reports `err` for each remaining event of a batch, and frees the batch. */
+void parcel_end(struct tally_service *service, struct parcel *parcel, enum tally_err err,
+                const struct tally_diag *diag);
+
+#endif

@@ -1,0 +1,269 @@
+/* Accepts events into the queue, and lets callers wait for their outcomes. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "client/service/service_internal.h"
+#include "client/sign_batch.h"
+#include "crypto/hash.h"
+#include "formats/event/draft.h"
+
+/* ---- posting ------------------------------------------------------------------------- */
+
+static enum tally_err check_process(const struct tally_service *service,
+                                    struct tally_diag *diag)
+{
+    if (service->pid == getpid()) return TALLY_OK;
+    tally_diag_set(diag, "cannot use a service that was opened before this process was forked; "
+                         "open the service after the fork");
+    return TALLY_E_INVALID;
+}
+
+/* Checks that `count` more events can be accepted. The caller holds the lock. */
+static enum tally_err check_room(const struct tally_service *service, uint32_t count,
+                                 struct tally_diag *diag)
+{
+    if (service->refused != TALLY_OK) {
+        tally_diag_set(diag, "%s", service->trouble);
+        return service->refused;
+    }
+    if (service->closing) {
+        tally_diag_set(diag, "the service is being closed");
+        return TALLY_E_INVALID;
+    }
+    if (service->outbox != NULL || service->letters_count == 0 ||
+        service->letters_count + count <= service->letters_max)
+        return TALLY_OK;
+    tally_diag_set(diag, "the queue is full: %u events are waiting to be recorded%s%.150s",
+                   service->letters_count, service->trouble[0] == '\0' ? "" : ": ",
+                   service->trouble);
+    return TALLY_E_BUSY;
+}
+
+static tally_done recording_done;
+
+/* Passes a batch to the threads. With an outbox, waits until the batch is on disk. */
+static enum tally_err post(struct tally_service *service, struct parcel *parcel,
+                           struct tally_diag *diag)
+{
+    struct waiter waiter = {.over = service->outbox == NULL};
+
+    pthread_mutex_lock(&service->lock);
+    enum tally_err err = check_room(service, parcel->count, diag);
+    if (err != TALLY_OK) {
+        pthread_mutex_unlock(&service->lock);
+        parcel_free(parcel);
+        return err;
+    }
+    clock_condition_init(&waiter.changed);
+    parcel->awaited = !waiter.over || parcel->first->done == recording_done;
+    if (!waiter.over) parcel->first->taking = &waiter;
+    for (struct letter *letter = parcel->first; letter != NULL; letter = letter->next)
+        letter_link(service, letter);
+    parcels_push(service->outbox == NULL ? &service->packed : &service->posted, parcel);
+    pthread_cond_broadcast(&service->changed);
+    while (!waiter.over) pthread_cond_wait(&waiter.changed, &service->lock);
+    pthread_mutex_unlock(&service->lock);
+    pthread_cond_destroy(&waiter.changed);
+    if (waiter.err != TALLY_OK) tally_diag_set(diag, "%s", waiter.diag.text);
+    return waiter.err;
+}
+
+/* The encoded event, signed by our signers in the meanings that it asks for. */
+static enum tally_err letter_of_json(const struct tally_service *service, const char *json,
+                                     struct arena *arena, struct letter **ret_letter,
+                                     struct tally_diag *diag)
+{
+    const struct draft_fill fill = {.signers = service->signers,
+                                    .signers_count = service->signers_count,
+                                    .ledger_id = &service->ledger_id,
+                                    .time_ms = clock_wall_ms()};
+    struct bytes bytes = {0};
+    struct event event;
+    enum tally_err err =
+        draft_text_encode(bytes_of(json, strlen(json)), &fill, arena, &bytes, diag);
+
+    if (err == TALLY_OK) err = event_decode(bytes, arena, &event, diag);
+    if (err == TALLY_OK)
+        err = sign_batch_fits(&event, service->signers, service->signers_count, diag);
+    if (err == TALLY_OK && !hash_equal(&event.ledger_id, &service->ledger_id)) {
+        tally_diag_set(diag, "the event's ledger_id does not match the trust file");
+        err = TALLY_E_WRONG_LEDGER;
+    }
+    if (err != TALLY_OK) return err;
+    *ret_letter = letter_of_event(&event, true, NULL, NULL);
+    return *ret_letter == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+enum tally_err tally_service_post(struct tally_service *service, const char *event,
+                                  tally_done *done, void *context, uint8_t ret_event_hash[32],
+                                  struct tally_diag *diag)
+{
+    struct parcel *parcel = NULL;
+    struct letter *letter = NULL;
+    struct arena *arena = NULL;
+    enum tally_err err = check_process(service, diag);
+
+    if (err == TALLY_OK) err = arena_open(0, &arena);
+    if (err == TALLY_OK) err = letter_of_json(service, event, arena, &letter, diag);
+    arena_close(arena);
+    if (err != TALLY_OK) return err;
+    letter->done = done;
+    letter->context = context;
+    if (ret_event_hash != NULL) memcpy(ret_event_hash, letter->hash.bytes, TALLY_HASH_BYTES);
+    parcel = calloc(1, sizeof *parcel);
+    if (parcel == NULL) {
+        letter_free(letter);
+        return TALLY_E_NO_MEMORY;
+    }
+    parcel->loose = true;
+    parcel_add(parcel, letter);
+    return post(service, parcel, diag);
+}
+
+enum tally_err tally_service_post_batch(struct tally_service *service,
+                                        const struct tally_batch *batch, tally_done *done,
+                                        void *context, struct tally_diag *diag)
+{
+    struct parcel *parcel = NULL;
+    enum tally_err err = check_process(service, diag);
+
+    if (err == TALLY_OK)
+        err = parcel_of_batch(service, bytes_of(batch->data, batch->size), false, done, context,
+                              &parcel, diag);
+    return err == TALLY_OK ? post(service, parcel, diag) : err;
+}
+
+bool tally_service_cancel(struct tally_service *service, const uint8_t event_hash[32])
+{
+    struct parcel *found = NULL;
+
+    if (service->pid != getpid()) return false;
+    pthread_mutex_lock(&service->lock);
+    for (struct parcel **at = &service->packed.first, *last = NULL; *at != NULL;
+         last = *at, at = &(*at)->next) {
+        if ((*at)->count != 1 || (*at)->kept > 0 ||
+            memcmp((*at)->first->hash.bytes, event_hash, TALLY_HASH_BYTES) != 0)
+            continue;
+        found = *at;
+        *at = found->next;
+        if (found->next == NULL) service->packed.last = last;
+        letter_unlink(service, found->first);
+        break;
+    }
+    pthread_mutex_unlock(&service->lock);
+    if (found != NULL) parcel_free(found);
+    return found != NULL;
+}
+
+/* ---- recording ----------------------------------------------------------------------- */
+
+/* A call of tally_service_record(). Whoever ends last, the call or its event, frees it. */
+struct recording {
+    struct waiter waiter;
+    struct tally_service *service;
+    struct tally_recorded *recorded;
+    bool left; /* the call did not wait any longer */
+};
+
+/* A copy that is one piece of memory; NULL without any. */
+static struct tally_recorded *copy_recorded(const struct tally_recorded *from)
+{
+    const size_t rules = from->failed_rules_count * sizeof *from->failed_rules;
+    const size_t why = strlen(from->why) + 1;
+    struct tally_recorded *to = malloc(sizeof *to + rules + from->receipt.size + why);
+
+    if (to == NULL) return NULL;
+    uint8_t *at = (uint8_t *)(to + 1);
+    *to = *from;
+    if (rules > 0) to->failed_rules = memcpy(at, from->failed_rules, rules);
+    at += rules;
+    if (from->receipt.size > 0)
+        to->receipt.data = memcpy(at, from->receipt.data, from->receipt.size);
+    to->why = memcpy(at + from->receipt.size, from->why, why);
+    return to;
+}
+
+static void recording_free(struct recording *recording)
+{
+    pthread_cond_destroy(&recording->waiter.changed);
+    free(recording->recorded);
+    free(recording);
+}
+
+static void recording_done(void *context, const struct tally_recorded *recorded)
+{
+    struct recording *recording = context;
+    struct tally_service *service = recording->service;
+
+    recording->recorded = copy_recorded(recorded);
+    pthread_mutex_lock(&service->lock);
+    const bool left = recording->left;
+    waiter_end(&recording->waiter,
+               recording->recorded == NULL ? TALLY_E_NO_MEMORY : recorded->err, NULL);
+    pthread_mutex_unlock(&service->lock);
+    if (left) recording_free(recording);
+}
+
+/* Post, and wait for room where there is none. */
+static enum tally_err post_in_time(struct tally_service *service, const char *event,
+                                   struct recording *recording, const struct timespec *until,
+                                   struct tally_diag *diag)
+{
+    for (;;) {
+        pthread_mutex_lock(&service->lock);
+        const uint64_t before = service->room_made;
+        pthread_mutex_unlock(&service->lock);
+        const enum tally_err err =
+            tally_service_post(service, event, recording_done, recording, NULL, diag);
+        bool late = false;
+
+        if (err != TALLY_E_BUSY) return err;
+        pthread_mutex_lock(&service->lock);
+        while (service->room_made == before && !late)
+            late = pthread_cond_timedwait(&service->room, &service->lock, until) != 0;
+        pthread_mutex_unlock(&service->lock);
+        if (late) return err;
+    }
+}
+
+enum tally_err tally_service_record(struct tally_service *service, const char *event,
+                                    const struct tally_recorded **ret_recorded,
+                                    struct tally_diag *diag)
+{
+    enum tally_err err = check_process(service, diag);
+    struct recording *recording = err == TALLY_OK ? calloc(1, sizeof *recording) : NULL;
+
+    if (err != TALLY_OK) return err;
+    if (recording == NULL) return TALLY_E_NO_MEMORY;
+    const struct timespec until = clock_deadline(service->timeout_ms);
+    recording->service = service;
+    clock_condition_init(&recording->waiter.changed);
+    err = post_in_time(service, event, recording, &until, diag);
+    if (err != TALLY_OK) {
+        recording_free(recording);
+        return err;
+    }
+    pthread_mutex_lock(&service->lock);
+    while (!recording->waiter.over)
+        if (pthread_cond_timedwait(&recording->waiter.changed, &service->lock, &until) != 0)
+            break;
+    recording->left = !recording->waiter.over;
+    if (recording->left)
+        tally_diag_set(diag, "the receipt has not arrived yet%s%.180s",
+                       service->trouble[0] == '\0' ? "" : ": ", service->trouble);
+    pthread_mutex_unlock(&service->lock);
+    if (recording->left) return TALLY_E_TIMEOUT;
+    err = recording->waiter.err;
+    if (recording->recorded != NULL) tally_diag_set(diag, "%s", recording->recorded->why);
+    *ret_recorded = recording->recorded;
+    recording->recorded = NULL;
+    recording_free(recording);
+    return err;
+}
+
+void tally_recorded_free(const struct tally_recorded *recorded)
+{
+    free((void *)(uintptr_t)recorded);
+}

@@ -1,0 +1,475 @@
+/* The service's three threads, which sign, send and prove events; see service_internal.h. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/clock.h"
+#include "client/service/service_internal.h"
+#include "client/sign_batch.h"
+#include "crypto/hash.h"
+
+enum {
+    PROOF_WAIT_MS = 1000, /* at the node, for a checkpoint */
+    PAUSE_MS = 250,       /* after an answer that is of no use */
+    MISSING_MAX = 40,     /* times that the leader may not have a record it had acknowledged */
+};
+
+/* Rest for a moment. True: the service ends, or the ledger was refused. */
+static bool pause_or_stop(struct tally_service *service, uint64_t ms)
+{
+    const struct timespec until = clock_deadline(ms);
+
+    pthread_mutex_lock(&service->lock);
+    while (!service->stop && service->refused == TALLY_OK)
+        if (pthread_cond_timedwait(&service->changed, &service->lock, &until) != 0) break;
+    const bool stop = service->stop || service->refused != TALLY_OK;
+    pthread_mutex_unlock(&service->lock);
+    return stop;
+}
+
+/* Without an outbox nobody waits for ever. */
+static bool too_late(const struct tally_service *service, const struct letter *letter)
+{
+    return service->outbox == NULL &&
+           clock_monotonic_ms() >= letter->taken_ms + service->timeout_ms;
+}
+
+/* Signs `count` events as one batch. Returns NULL on error. */
+static struct buffer *sign(const struct tally_service *service, const struct letter *letter,
+                           uint32_t count, enum tally_err *ret_err, struct tally_diag *diag)
+{
+    struct buffer *signed_batch = NULL;
+    struct arena *arena = NULL;
+    struct batch batch;
+
+    *ret_err = arena_open(0, &arena);
+    if (*ret_err != TALLY_OK) return NULL;
+    struct bytes *events = arena_zalloc(arena, count, sizeof *events);
+    for (uint32_t i = 0; i < count && events != NULL; i++, letter = letter->next)
+        events[i] = bytes_of(letter->event, letter->event_size);
+    *ret_err = events == NULL
+                   ? TALLY_E_NO_MEMORY
+                   : sign_batch(events, count, service->signers, service->signers_count,
+                                &service->ledger_id, arena, &batch, diag);
+    if (*ret_err == TALLY_OK && (signed_batch = buffer_copy(batch.bytes)) == NULL)
+        *ret_err = TALLY_E_NO_MEMORY;
+    arena_close(arena);
+    return signed_batch;
+}
+
+/* ---- pack ---------------------------------------------------------------------------- */
+
+static enum tally_err pack(struct tally_service *service, struct parcel *parcel,
+                           struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (parcel->batch == NULL)
+        parcel->batch = sign(service, parcel->first, parcel->count, &err, diag);
+    if (err != TALLY_OK) return err;
+    const struct outbox_batch batch = {.bytes = buffer_bytes(parcel->batch),
+                                       .time_ms = clock_wall_ms(),
+                                       .loose = parcel->loose};
+    pthread_mutex_lock(&service->outbox_lock);
+    err = outbox_add(service->outbox, &batch, diag);
+    pthread_mutex_unlock(&service->outbox_lock);
+    parcel->kept = err == TALLY_OK ? 1 : 0;
+    parcel->awaited = false; /* the order of the file holds */
+    return err;
+}
+
+/* Tell the callers who wait. They may return at once, and with an error `done` is not
+ * called. */
+static void end_taking(struct tally_service *service, struct parcel *parcel, enum tally_err err,
+                       const struct tally_diag *diag)
+{
+    pthread_mutex_lock(&service->lock);
+    for (struct letter *letter = parcel->first; letter != NULL; letter = letter->next) {
+        if (err != TALLY_OK) letter->done = NULL;
+        if (letter->taking == NULL) continue;
+        waiter_end(letter->taking, err, diag);
+        letter->taking = NULL;
+    }
+    pthread_mutex_unlock(&service->lock);
+}
+
+/* It ends when nobody waits for it: the end of an event may be posting another one. */
+void *service_pack(void *context)
+{
+    struct tally_service *service = context;
+
+    pthread_mutex_lock(&service->lock);
+    for (;;) {
+        struct tally_diag diag = {""};
+
+        while (!service->stop && service->posted.first == NULL)
+            pthread_cond_wait(&service->changed, &service->lock);
+        if (service->posted.first == NULL) break;
+        struct parcel *parcel = parcels_pop_many(&service->posted);
+        pthread_mutex_unlock(&service->lock);
+        const enum tally_err err = pack(service, parcel, &diag);
+        end_taking(service, parcel, err, &diag);
+        if (err != TALLY_OK) parcel_end(service, parcel, err, &diag);
+        pthread_mutex_lock(&service->lock);
+        if (err != TALLY_OK) continue;
+        parcels_push(&service->packed, parcel);
+        pthread_cond_broadcast(&service->changed);
+    }
+    pthread_mutex_unlock(&service->lock);
+    return NULL;
+}
+
+/* ---- send ---------------------------------------------------------------------------- */
+
+/* The events of a batch that are sent in one request: all of them, or a part. */
+struct part {
+    struct letter *first;
+    uint32_t count;
+    struct buffer *batch; /* NULL: to be signed */
+};
+
+/* Returns true if the error is a permanent refusal of the events. Any other error is a
+ * temporary fault of a node, the network, this process or a key service. With an outbox, events
+ * also wait until a wrong cluster address is corrected. */
+static bool is_verdict(const struct tally_service *service, enum tally_err err)
+{
+    return err == TALLY_E_MALFORMED || err == TALLY_E_TOO_LARGE || err == TALLY_E_CONFLICT ||
+           err == TALLY_E_UNKNOWN_KEY || err == TALLY_E_SIGNERS || err == TALLY_E_SIGNATURE ||
+           (err == TALLY_E_WRONG_LEDGER && service->outbox == NULL);
+}
+
+static enum tally_err append(struct tally_service *service, const struct part *part,
+                             struct tally_diag *diag)
+{
+    const struct tally_append_result *result = NULL;
+    struct letter *letter = part->first;
+    const enum tally_err err =
+        tally_client_append(service->sender, part->batch->data, part->batch->size,
+                            TALLY_ACK_COMMITTED, &result, diag);
+
+    if (err != TALLY_OK) return err;
+    const bool fits = result->outcomes_count == part->count;
+    for (uint32_t i = 0; fits && i < part->count; i++, letter = letter->next)
+        letter->index = result->outcomes[i].index;
+    tally_client_result_free(result);
+    if (fits) return TALLY_OK;
+    tally_diag_set(diag, "a node returned the wrong number of outcomes for the batch");
+    return TALLY_E_TIMEOUT;
+}
+
+/* Appends a part, sending the same batch again while its outcome is unknown, and stores the
+ * index of each event. Returns TALLY_E_TIMEOUT, with the last failure in `diag`, if the time
+ * limit passes or the service stops. Any other error is a permanent refusal. */
+static enum tally_err deliver(struct tally_service *service, struct part *part,
+                              struct tally_diag *diag)
+{
+    for (;;) {
+        enum tally_err err = TALLY_OK;
+
+        if (part->batch == NULL)
+            part->batch = sign(service, part->first, part->count, &err, diag);
+        if (part->batch != NULL) {
+            err = append(service, part, diag);
+            if (err == TALLY_OK || is_verdict(service, err)) return err;
+        }
+        service_trouble(service, diag);
+        if (pause_or_stop(service, PAUSE_MS) || too_late(service, part->first))
+            return TALLY_E_TIMEOUT;
+    }
+}
+
+/* Keep what the ledger will not take beside the outbox. False: the service ends before. */
+static bool keep_refused(struct tally_service *service, const struct part *part, bool loose)
+{
+    const struct outbox_batch batch = {
+        .bytes = buffer_bytes(part->batch), .time_ms = clock_wall_ms(), .loose = loose};
+    struct tally_diag diag = {""};
+
+    for (;;) {
+        pthread_mutex_lock(&service->outbox_lock);
+        const enum tally_err err = outbox_refuse(service->outbox, &batch, &diag);
+        pthread_mutex_unlock(&service->outbox_lock);
+        if (err == TALLY_OK) return true;
+        service_trouble(service, &diag);
+        if (pause_or_stop(service, PAUSE_MS)) return false;
+    }
+}
+
+/* Sends a batch. To isolate an event that the ledger refuses, it sends parts, halving their
+ * size after each refusal and doubling it after each success. Returns false if it gave up. */
+static bool send_parcel(struct tally_service *service, struct parcel *parcel)
+{
+    struct part part = {parcel->first, parcel->count, parcel->batch};
+    struct tally_diag diag = {""};
+    uint32_t left = parcel->count;
+    bool over = true;
+
+    parcel->batch = NULL;
+    while (left > 0 && over) {
+        const enum tally_err err = deliver(service, &part, &diag);
+
+        if (err == TALLY_E_TIMEOUT) {
+            over = false;
+        } else if (err != TALLY_OK && err != TALLY_E_UNKNOWN_KEY && parcel->loose &&
+                   part.count > 1) {
+            part.count /= 2;
+        } else {
+            if (err != TALLY_OK && parcel->kept > 0)
+                over = keep_refused(service, &part, parcel->loose);
+            left -= part.count;
+            for (uint32_t i = 0; i < part.count; i++, part.first = part.first->next)
+                if (err != TALLY_OK) letter_fail(part.first, err, &diag);
+            part.count = 2 * part.count < left ? 2 * part.count : left;
+        }
+        buffer_release(part.batch);
+        part.batch = NULL;
+    }
+    if (!over) parcel_end(service, parcel, TALLY_E_TIMEOUT, &diag);
+    return over;
+}
+
+/* NULL: the service ends, or the ledger was refused. */
+static struct parcel *next_to_send(struct tally_service *service)
+{
+    while (!service->stop && service->refused == TALLY_OK && service->packed.first == NULL)
+        pthread_cond_wait(&service->changed, &service->lock);
+    return service->stop || service->refused != TALLY_OK ? NULL
+                                                         : parcels_pop_many(&service->packed);
+}
+
+void *service_send(void *context)
+{
+    struct tally_service *service = context;
+    struct parcel *parcel = NULL;
+
+    pthread_mutex_lock(&service->lock);
+    while ((parcel = next_to_send(service)) != NULL) {
+        pthread_mutex_unlock(&service->lock);
+        const bool over = send_parcel(service, parcel);
+        pthread_mutex_lock(&service->lock);
+        if (over) parcels_push(&service->sent, parcel);
+        pthread_cond_broadcast(&service->changed);
+    }
+    pthread_mutex_unlock(&service->lock);
+    return NULL;
+}
+
+/* ---- prove --------------------------------------------------------------------------- */
+
+/* Stops trusting the ledger. The service accepts no more events. */
+static void refuse_ledger(struct tally_service *service, enum tally_err err,
+                          const struct tally_diag *diag)
+{
+    pthread_mutex_lock(&service->lock);
+    service->refused = err;
+    memcpy(service->trouble, diag->text, sizeof service->trouble);
+    pthread_cond_broadcast(&service->changed);
+    pthread_mutex_unlock(&service->lock);
+}
+
+/* Checks that a verified receipt's checkpoint extends the newest one seen before it. */
+static enum tally_err check_growth(struct tally_service *service,
+                                   const struct tally_receipt *receipt,
+                                   const struct tally_prove_result *result,
+                                   struct tally_diag *diag)
+{
+    struct outbox_seen *seen = &service->seen;
+    struct tally_hash root;
+
+    memcpy(root.bytes, receipt->root, sizeof root.bytes);
+    if (receipt->size == seen->size && hash_equal(&root, &seen->root)) return TALLY_OK;
+    if (receipt->size < seen->size && service->plain) return TALLY_OK; /* it names no `since` */
+    const bool grew =
+        seen->size == 0 ||
+        (receipt->size > seen->size &&
+         (service->plain ||
+          tally_verify_consistency(seen->size, &seen->root, receipt->size, &root,
+                                   result->growth, result->growth_count) == TALLY_OK));
+    if (!grew) {
+        tally_diag_set(
+            diag,
+            "the ledger's tree of %llu records does not extend the tree of %llu records that "
+            "was verified earlier; keep your receipts and trust file as evidence",
+            (unsigned long long)receipt->size, (unsigned long long)seen->size);
+        return TALLY_E_SPLIT_VIEW;
+    }
+    *seen = (struct outbox_seen){receipt->size, root};
+    return TALLY_OK;
+}
+
+/* Verifies the receipt of the batch's first event, and completes that event. */
+static enum tally_err take_receipt(struct tally_service *service, struct parcel *parcel,
+                                   const struct tally_prove_result *result,
+                                   struct tally_bytes bytes, struct tally_diag *diag)
+{
+    const struct bytes proof = bytes_of(bytes.data, bytes.size);
+    enum tally_verdict verdict = TALLY_VERDICT_NONE;
+    struct letter *letter = parcel->first;
+    struct tally_receipt *receipt = NULL;
+    enum tally_err err = receipt_judge(service->judge, proof, NULL, &verdict, &receipt, diag);
+
+    if (err == TALLY_E_QUORUM) { /* more than now, and than the members it knows */
+        const uint32_t known = receipt_judge_cosigners(service->judge);
+
+        service->cosigners = (known > service->cosigners ? known : service->cosigners) + 1;
+    }
+    if (err != TALLY_OK) return err;
+    if (receipt->index != letter->index ||
+        memcmp(receipt->event_hash, letter->hash.bytes, TALLY_HASH_BYTES) != 0) {
+        tally_diag_set(diag, "a node sent the receipt of a different event");
+        err = TALLY_E_MISMATCH;
+    }
+    if (err == TALLY_OK) err = check_growth(service, receipt, result, diag);
+    if (err == TALLY_OK) {
+        parcel->first = letter->next;
+        letter_end(service, letter, receipt, proof);
+    }
+    tally_receipt_free(receipt);
+    return err;
+}
+
+/* A ledger that has fewer records than were seen has lost some. */
+static enum tally_err check_size(struct tally_service *service, struct tally_diag *diag)
+{
+    const struct tally_status_result *status = NULL;
+
+    if (service->seen.size == 0 ||
+        tally_client_status(service->prover, &status, NULL) != TALLY_OK)
+        return TALLY_OK;
+    const uint64_t records = status->records;
+    tally_client_result_free(status);
+    if (records >= service->seen.size) return TALLY_OK;
+    tally_diag_set(diag,
+                   "the ledger has lost records: it has %llu, but an earlier checkpoint had "
+                   "%llu; keep your receipts and trust file as evidence",
+                   (unsigned long long)records, (unsigned long long)service->seen.size);
+    return TALLY_E_SPLIT_VIEW;
+}
+
+/* Fetches the receipts of the batch's first events, as many as one response contains. */
+static enum tally_err get_receipts(struct tally_service *service, struct parcel *parcel,
+                                   struct tally_diag *diag)
+{
+    const struct tally_prove_result *result = NULL;
+    struct tally_prove_query query = {.index = parcel->first->index,
+                                      .cosignatures_min = service->cosigners,
+                                      .wait_ms = PROOF_WAIT_MS};
+
+    for (const struct letter *letter = parcel->first;
+         letter != NULL && letter->err == TALLY_OK &&
+         letter->index == query.index + query.count && query.count < service->together;
+         letter = letter->next)
+        query.count++;
+    query.since = service->seen.size;
+    if (service->plain)
+        query = (struct tally_prove_query){.index = query.index,
+                                           .cosignatures_min = query.cosignatures_min,
+                                           .wait_ms = PROOF_WAIT_MS};
+    enum tally_err err = tally_client_prove_many(service->prover, &query, &result, diag);
+    if (err == TALLY_E_MALFORMED && !service->plain) {
+        service->plain = true;
+        return TALLY_OK;
+    }
+    if (err == TALLY_E_TIMEOUT) /* fewer may be ready in time */
+        service->together = query.count > 1 ? query.count / 2 : 1;
+    if (err == TALLY_E_QUORUM) {
+        if (service->cosigners > 0)
+            tally_diag_set(
+                diag, "the ledger's checkpoints have fewer cosignatures than the trust file "
+                      "requires; if the membership has changed, run 'tally trust update'");
+        service->cosigners = 0; /* others may do */
+        const enum tally_err worse = check_size(service, diag);
+        return worse == TALLY_OK ? err : worse;
+    }
+    if (err == TALLY_E_NOT_FOUND && !service->plain && ++service->missing > MISSING_MAX) {
+        tally_diag_set(diag,
+                       "the ledger has lost record %llu, which it had acknowledged; keep your "
+                       "receipts and trust file as evidence",
+                       (unsigned long long)query.index);
+        return TALLY_E_SPLIT_VIEW;
+    }
+    if (err != TALLY_OK) return err;
+    service->missing = 0;
+    service->together =
+        2 * service->together < PARCEL_LETTERS_MAX ? 2 * service->together : PARCEL_LETTERS_MAX;
+    err = take_receipt(service, parcel, result, result->proof, diag);
+    for (size_t i = 0; i < result->more_count && i + 1 < query.count && err == TALLY_OK; i++)
+        err = take_receipt(service, parcel, result, result->more[i], diag);
+    tally_client_result_free(result);
+    return err;
+}
+
+/* Obtains the receipts of a batch. Returns false if it gave up. */
+static bool prove_parcel(struct tally_service *service, struct parcel *parcel)
+{
+    if (service->refused != TALLY_OK) { /* by this thread */
+        struct tally_diag why;
+
+        memcpy(why.text, service->trouble, sizeof why.text);
+        parcel_end(service, parcel, service->refused, &why);
+        return false;
+    }
+    service->plain = false; /* the leader may be another one */
+    while (parcel->first != NULL) {
+        struct letter *letter = parcel->first;
+        struct tally_diag diag = {""};
+
+        if (letter->err != TALLY_OK) {
+            parcel->first = letter->next;
+            letter_end(service, letter, NULL, (struct bytes){0});
+            continue;
+        }
+        const enum tally_err err = get_receipts(service, parcel, &diag);
+        if (err == TALLY_OK) continue;
+        if (err == TALLY_E_SPLIT_VIEW || err == TALLY_E_WRONG_LEDGER) {
+            refuse_ledger(service, err, &diag);
+            parcel_end(service, parcel, err, &diag);
+            return false;
+        }
+        const bool wants_more = err == TALLY_E_QUORUM && service->cosigners > 0;
+        if (!wants_more) service_trouble(service, &diag);
+        if (pause_or_stop(service, wants_more ? 0 : PAUSE_MS) || too_late(service, letter)) {
+            parcel_end(service, parcel, TALLY_E_TIMEOUT, &diag);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns NULL when the service stops. Once the ledger is not trusted, all queued batches come
+ * here to be failed. */
+static struct parcel *next_to_prove(struct tally_service *service)
+{
+    while (!service->stop) {
+        struct parcel *parcel = parcels_pop(&service->sent);
+
+        if (parcel == NULL && service->refused != TALLY_OK)
+            parcel = parcels_pop(&service->packed);
+        if (parcel != NULL) return parcel;
+        pthread_cond_wait(&service->changed, &service->lock);
+    }
+    return NULL;
+}
+
+void *service_prove(void *context)
+{
+    struct tally_service *service = context;
+    struct parcel *parcel = NULL;
+
+    pthread_mutex_lock(&service->lock);
+    while ((parcel = next_to_prove(service)) != NULL) {
+        pthread_mutex_unlock(&service->lock);
+        const uint32_t kept = parcel->kept;
+        const bool over = prove_parcel(service, parcel);
+        if (over && kept > 0) {
+            pthread_mutex_lock(&service->outbox_lock);
+            outbox_done(service->outbox, kept, &service->seen);
+            pthread_mutex_unlock(&service->outbox_lock);
+        }
+        if (over) parcel_end(service, parcel, TALLY_OK, NULL);
+        pthread_mutex_lock(&service->lock);
+        if (over && kept > 0) service_room_made(service);
+    }
+    pthread_mutex_unlock(&service->lock);
+    return NULL;
+}

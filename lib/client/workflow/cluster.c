@@ -1,0 +1,76 @@
+#include "client/workflow/cluster.h"
+
+/* A node can decode every query that it supports, so TALLY_E_MALFORMED means an older node. */
+static enum tally_err unheard(enum tally_err err, struct tally_diag *diag)
+{
+    if (err != TALLY_E_MALFORMED) return err;
+    tally_diag_set(diag, "the node runs an older tallyd that does not support this query; "
+                         "upgrade the node, or use the tally of the same release");
+    return TALLY_E_LEVEL;
+}
+
+static enum tally_err check(struct tally_client *client, const struct tally_check_query *query,
+                            const struct tally_check_result **ret_result,
+                            struct tally_diag *diag)
+{
+    return unheard(tally_client_check(client, query, ret_result, diag), diag);
+}
+
+static enum tally_err live(struct tally_client *client, const struct tally_live_query *query,
+                           const struct tally_live_result **ret_result, struct tally_diag *diag)
+{
+    return unheard(tally_client_live(client, query, ret_result, diag), diag);
+}
+
+static enum tally_err approvals(struct tally_client *client,
+                                const struct tally_approvals_query *query,
+                                const struct tally_approvals_result **ret_result,
+                                struct tally_diag *diag)
+{
+    return unheard(tally_client_approvals(client, query, ret_result, diag), diag);
+}
+
+const struct cluster_calls cluster_client_calls = {
+    .open = tally_client_open,
+    .close = tally_client_close,
+    .append = tally_client_append,
+    .prove = tally_client_prove,
+    .status = tally_client_status,
+    .subject = tally_client_subject,
+    .event = tally_client_get_event,
+    .log = tally_client_log,
+    .check = check,
+    .live = live,
+    .answer = tally_client_answer,
+    .serving = tally_client_serving,
+    .approvals = approvals,
+    .ask = tally_client_ask,
+    .free_result = tally_client_result_free,
+};
+
+enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
+                             struct tally_diag *diag)
+{
+    const struct tally_status_result *status = NULL;
+    const enum tally_err err = cluster.calls->status(cluster.client, &status, diag);
+
+    if (err != TALLY_OK) return err;
+    *ret_level = status->feature_level;
+    cluster.calls->free_result(status);
+    return TALLY_OK;
+}
+
+enum tally_err cluster_refused(const struct talk *talk, enum tally_err err,
+                               const struct tally_diag *diag)
+{
+    (void)talk_fail(talk, err, diag);
+    if (err == TALLY_E_UNKNOWN_KEY)
+        talk_note(talk, "the key must be enrolled first, either in the genesis event or with "
+                        "'tally key enrol'");
+    if (err == TALLY_E_WRONG_LEDGER)
+        talk_note(
+            talk,
+            "--cluster and --trust (or ledger_id in the event) refer to different ledgers");
+    if (err == TALLY_E_BUSY) talk_note(talk, "nothing was recorded; try again");
+    return err;
+}

@@ -1,0 +1,73 @@
+/* cluster - A client together with a table of the functions of tally/client.h.
+ *
+ * Workflows query the nodes through this table, so that tests can replace it. */
+#ifndef WORKFLOW_CLUSTER_H
+#define WORKFLOW_CLUSTER_H
+
+#include <tally/client.h>
+#include <tally/eligibility.h>
+#include <tally/err.h>
+
+#include "client/workflow/talk.h"
+
+/* Tests substitute a ledger in memory for these functions. */
+struct cluster_calls {
+    enum tally_err (*open)(const struct tally_client_options *options,
+                           struct tally_client **ret_client, struct tally_diag *diag);
+    void (*close)(struct tally_client *client);
+    enum tally_err (*append)(struct tally_client *client, const uint8_t *batch,
+                             size_t batch_size, enum tally_ack ack,
+                             const struct tally_append_result **ret_result,
+                             struct tally_diag *diag);
+    enum tally_err (*prove)(struct tally_client *client, uint64_t index,
+                            uint32_t cosignatures_min, uint32_t wait_ms,
+                            const struct tally_prove_result **ret_result,
+                            struct tally_diag *diag);
+    enum tally_err (*status)(struct tally_client *client,
+                             const struct tally_status_result **ret_result,
+                             struct tally_diag *diag);
+    enum tally_err (*subject)(struct tally_client *client, const char *subject,
+                              const struct tally_subject_result **ret_result,
+                              struct tally_diag *diag);
+    enum tally_err (*event)(struct tally_client *client, const uint8_t event_hash[32],
+                            const struct tally_get_result **ret_result,
+                            struct tally_diag *diag);
+    enum tally_err (*log)(struct tally_client *client, const struct tally_log_query *query,
+                          const struct tally_log_result **ret_result, struct tally_diag *diag);
+    enum tally_err (*check)(struct tally_client *client, const struct tally_check_query *query,
+                            const struct tally_check_result **ret_result,
+                            struct tally_diag *diag);
+    enum tally_err (*live)(struct tally_client *client, const struct tally_live_query *query,
+                           const struct tally_live_result **ret_result,
+                           struct tally_diag *diag);
+    enum tally_err (*answer)(struct tally_client *client, const struct tally_question *question,
+                             const struct tally_answer **ret_answer, struct tally_diag *diag);
+    enum tally_err (*serving)(struct tally_client *client,
+                              const struct tally_serving_query *query,
+                              const struct tally_serving_result **ret_result,
+                              struct tally_diag *diag);
+    enum tally_err (*approvals)(struct tally_client *client,
+                                const struct tally_approvals_query *query,
+                                const struct tally_approvals_result **ret_result,
+                                struct tally_diag *diag);
+    enum tally_err (*ask)(struct tally_client *client, const uint8_t *event, size_t event_size,
+                          const struct tally_ask_result **ret_result, struct tally_diag *diag);
+    void (*free_result)(const void *result);
+};
+extern const struct cluster_calls cluster_client_calls; /* the real client */
+
+struct cluster {
+    const struct cluster_calls *calls;
+    struct tally_client *client;
+};
+
+/* Get the ledger's feature level from the node that responds. Errors: those of
+ * tally_client_status(). */
+TALLY_NODISCARD enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
+                                             struct tally_diag *diag);
+
+/* Report why a call failed, with a remedy if one is known. Returns `err`. */
+enum tally_err cluster_refused(const struct talk *talk, enum tally_err err,
+                               const struct tally_diag *diag);
+
+#endif

@@ -1,0 +1,155 @@
+#include "client/workflow/metrics.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/decimal.h"
+#include "formats/event/level.h"
+
+enum {
+    DIGITS_MAX = 18,    /* significant ones; a double needs 17 */
+    EXPONENT_MAX = 400, /* doubles reach 5e-324 */
+    NUMBER_SIZE = 128,
+};
+
+/* e21, e+21 or e-03, from behind the "e". */
+static bool parse_power(const char *text, json_int_t *ret_power)
+{
+    const bool down = *text == '-';
+    uint64_t power = 0;
+
+    if (down || *text == '+') text++;
+    while (text[0] == '0' && text[1] != '\0') text++;
+    if (!decimal_parse(text, strlen(text), EXPONENT_MAX, &power)) return false;
+    *ret_power = down ? -(json_int_t)power : (json_int_t)power;
+    return true;
+}
+
+json_t *metrics_decimal(const char *text)
+{
+    const bool minus = *text == '-';
+    const char *first = text + (minus ? 1 : 0), *at = first;
+    json_int_t value = 0, exponent = 0, power = 0;
+    size_t digits = 0;
+    bool fraction = false;
+
+    for (; *at != '\0' && *at != 'e' && *at != 'E'; at++) {
+        if (*at == '.' && !fraction && at > first) {
+            fraction = true;
+            continue;
+        }
+        if (*at < '0' || *at > '9' || (digits == DIGITS_MAX && *at != '0')) return NULL;
+        exponent -= fraction ? 1 : 0;
+        if (digits == DIGITS_MAX) { /* further zeros move into the exponent */
+            exponent++;
+            continue;
+        }
+        value = value * 10 + (*at - '0');
+        digits += value > 0 ? 1 : 0;
+    }
+    if (at == first || at[-1] == '.' || (*at != '\0' && !parse_power(at + 1, &power)))
+        return NULL;
+    return json_pack("{s:I, s:I}", "value", minus ? -value : value, "exponent",
+                     exponent + power);
+}
+
+/* Copy `size` characters without the spaces around them. False: they do not fit. */
+static bool copy_trimmed(const char *text, size_t size, char *to, size_t room)
+{
+    for (; size > 0 && text[0] == ' '; size--) text++;
+    while (size > 0 && text[size - 1] == ' ') size--;
+    (void)snprintf(to, room, "%.*s", (int)size, text);
+    return size < room;
+}
+
+static bool is_not_finite(const char *number)
+{
+    const char *word = number + strspn(number, "+-");
+
+    return strcasecmp(word, "nan") == 0 || strcasecmp(word, "inf") == 0 ||
+           strcasecmp(word, "infinity") == 0;
+}
+
+/* Older nodes take other names than path segments for malformed. If the nodes do not answer
+ * now, they will decide when the event is sent. */
+static enum tally_err check_level(struct workflow_run *run, const char *option,
+                                  const char *name)
+{
+    const struct tally_status_result *status = NULL;
+
+    if (run->cluster.calls->status(run->cluster.client, &status, NULL) != TALLY_OK)
+        return TALLY_OK;
+    const uint32_t level = status->feature_level;
+
+    run->cluster.calls->free_result(status);
+    if (level >= LEVEL_ELIGIBILITY) return TALLY_OK;
+    return talk_failf(
+        run->talk, TALLY_E_INVALID,
+        "--%s: the name '%s' needs feature level %d, and this ledger has level %u; use "
+        "only a-z 0-9 . _ - (at most %d characters), or run 'tally cluster upgrade'",
+        option, name, LEVEL_ELIGIBILITY, (unsigned)level, LIMIT_NAME_SIZE);
+}
+
+/* Append the metric that starts at *at, and move behind it. */
+static enum tally_err add_metric(const struct talk *talk, const char *option, const char **at,
+                                 json_t *list)
+{
+    const char *text = *at, *equals = strchr(text, '=');
+    const size_t leading = strspn(text, "0123456789");
+    char name[LIMIT_METRIC_NAME_SIZE + 1], number[NUMBER_SIZE];
+
+    /* In acc=0,93,f1=1 the second name would be "93,f1". */
+    if (equals == NULL || equals == text || text[leading] == ',')
+        return talk_failf(
+            talk, TALLY_E_INVALID,
+            "--%s=%.200s: the value must be NAME=VALUE[,...], such as accuracy=0.93", option,
+            talk_text(talk, option));
+    if (!copy_trimmed(text, (size_t)(equals - text), name, sizeof name) ||
+        !event_text_printable(name))
+        return talk_failf(
+            talk, TALLY_E_INVALID,
+            "--%s: the name of metric %zu must have 1 to %d printable ASCII characters", option,
+            json_array_size(list) + 1, LIMIT_METRIC_NAME_SIZE);
+    const size_t size = strcspn(equals + 1, ",");
+    json_t *value =
+        copy_trimmed(equals + 1, size, number, sizeof number) ? metrics_decimal(number) : NULL;
+
+    if (is_not_finite(number))
+        return talk_failf(
+            talk, TALLY_E_INVALID,
+            "--%s: %s is %s, and only finite numbers can be recorded; leave this metric out",
+            option, name, number);
+    if (value == NULL)
+        return talk_failf(talk, TALLY_E_INVALID,
+                          "--%s: %s=%s: the value must be a number of at most %d significant "
+                          "digits, such as accuracy=0.93 or loss=1.5e-05",
+                          option, name, number, DIGITS_MAX);
+    *at = equals + 1 + size + (equals[1 + size] == ',' ? 1 : 0);
+    return json_array_append_new(list, json_pack("{s:s, s:o}", "name", name, "value", value)) ==
+                   0
+               ? TALLY_OK
+               : talk_fail(talk, TALLY_E_NO_MEMORY, NULL);
+}
+
+enum tally_err metrics_parse(struct workflow_run *run, const char *option, const char *text,
+                             struct json_t **ret_list)
+{
+    json_t *list = json_array();
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK && *text != '\0') err = add_metric(run->talk, option, &text, list);
+    for (size_t i = 0; err == TALLY_OK && i < json_array_size(list); i++) {
+        const char *name = json_string_value(json_object_get(json_array_get(list, i), "name"));
+
+        if (event_segment_valid(name)) continue;
+        err = check_level(run, option, name);
+        break;
+    }
+    if (err == TALLY_OK)
+        *ret_list = list;
+    else
+        json_decref(list);
+    return err;
+}

@@ -1,0 +1,277 @@
+#include "client/workflow/workflow.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/disk.h"
+#include "base/text.h"
+#include "client/workflow/commitment.h"
+#include "client/workflow/history.h"
+#include "client/workflow/out_values.h"
+#include "client/workflow/register.h"
+#include "client/workflow/workflow_find.h"
+#include "client/workflow/workflow_folder.h"
+#include "formats/event/event_describe.h"
+#include "formats/event/event_json.h"
+#include "formats/event/level.h"
+
+/* ---- the payload --------------------------------------------------------------------- */
+
+bool workflow_has(const struct workflow_run *run, const char *field)
+{
+    return json_object_get(run->payload, field) != NULL;
+}
+
+enum tally_err workflow_set(struct workflow_run *run, const char *field, struct json_t *value)
+{
+    return json_object_set_new(run->payload, field, value) == 0
+               ? TALLY_OK
+               : talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+}
+
+enum tally_err workflow_set_hash(struct workflow_run *run, const char *field,
+                                 const uint8_t hash[32])
+{
+    return workflow_set(run, field, out_json_hex(hash, TALLY_HASH_BYTES));
+}
+
+/* "none" leaves a field out that the command would fill. */
+static bool is_none(const struct workflow *row, const struct event_field *field,
+                    const char *text)
+{
+    return field->optional && workflow_word_in(row->filled, field->name) &&
+           strcmp(text, "none") == 0;
+}
+
+/* Set the payload fields that the options give. */
+static enum tally_err take_options(struct workflow_run *run)
+{
+    for (size_t i = 0; i < run->fields->fields_count; i++) {
+        const struct event_field *field = &run->fields->fields[i];
+        char option[WORKFLOW_OPTION_SIZE];
+        json_t *value = NULL;
+
+        if (workflow_word_in(run->row->found, field->name)) continue;
+        const char *text = talk_text(run->talk, workflow_option(field->name, option));
+        if (text == NULL || is_none(run->row, field, text)) continue;
+        enum tally_err err = TALLY_OK;
+        if (workflow_is_add(field)) {
+            err = find_require_level(run, LEVEL_ELIGIBILITY, "--add");
+            text = "add";
+        }
+        if (err == TALLY_OK) err = workflow_value(run, field, option, text, &value);
+        if (err == TALLY_OK) err = workflow_set(run, field->name, value);
+        if (err != TALLY_OK) return err;
+    }
+    return TALLY_OK;
+}
+
+/* Add the artifact that the subject is registered with, from a directory or a manifest root. */
+static enum tally_err take_bytes(struct workflow_run *run)
+{
+    const char *role = event_type_info(run->row->type)->artifact;
+    const char *text = run->talk->directory;
+    uint8_t root[TALLY_HASH_BYTES];
+
+    if (role == NULL) return TALLY_OK;
+    if (!bytes_unhex(text, strlen(text), root, sizeof root))
+        return workflow_folder(run, role, NULL);
+    return json_object_set_new(
+               run->event, "artifacts",
+               json_pack("[{s:s, s:s}]", "role", role, "manifest_root", text)) == 0
+               ? TALLY_OK
+               : talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+}
+
+/* Commit to the files of --commit. Their salts are made once, so that the same command makes
+ * the same event. */
+static enum tally_err take_commitments(struct workflow_run *run)
+{
+    const char *at = talk_text(run->talk, "commit");
+    json_t *list = json_array();
+    enum tally_err err = TALLY_OK;
+    char path[DISK_PATH_MAX];
+
+    while (err == TALLY_OK && text_part(&at, path, sizeof path)) {
+        struct tally_diag diag = {""};
+        struct tally_hash hash;
+
+        err = commitment_of(path, true, &hash, &diag);
+        if (err != TALLY_OK) (void)talk_fail(run->talk, err, &diag);
+        if (err == TALLY_OK)
+            (void)json_array_append_new(list,
+                                        json_pack("{s:s, s:o}", "kind", "file", "hash",
+                                                  out_json_hex(hash.bytes, sizeof hash.bytes)));
+    }
+    if (err == TALLY_OK && json_array_size(list) > 0 &&
+        json_object_set(run->event, "commitments", list) != 0)
+        err = talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+    json_decref(list);
+    return err;
+}
+
+/* ---- what is found ------------------------------------------------------------------- */
+
+/* Everything that the command found at its earlier try, so that the event is the same one. */
+static enum tally_err find_again(struct workflow_run *run)
+{
+    static const char *const around[] = {"expected_head", "refs"};
+    char name[EVENT_PAYLOAD_NAME_SIZE];
+    const json_t *payload =
+        json_object_get(run->earlier, event_payload_name(run->row->type, name));
+    int status = 0;
+
+    for (size_t i = 0; i < run->fields->fields_count; i++) {
+        const char *field = run->fields->fields[i].name;
+        json_t *value = json_object_get(payload, field);
+
+        if (value != NULL && !workflow_has(run, field) &&
+            (workflow_word_in(run->row->found, field) ||
+             workflow_word_in(run->row->filled, field)))
+            status |= json_object_set(run->payload, field, value);
+    }
+    for (size_t i = 0; i < sizeof around / sizeof around[0]; i++) {
+        json_t *value = json_object_get(run->earlier, around[i]);
+
+        if (value != NULL) status |= json_object_set(run->event, around[i], value);
+    }
+    return status == 0 ? TALLY_OK : talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+}
+
+/* Is it an event that the row's type answers, and did none of that type do so? */
+static bool is_waiting(const struct workflow_run *run, const struct history *history,
+                       const struct event *event)
+{
+    return event->type == run->row->answers && strcmp(event->subject, run->subject) == 0 &&
+           !history_is_answered(history, &event->hash, run->row->type);
+}
+
+/* The one event that waits for an answer. */
+static enum tally_err find_answered(struct workflow_run *run)
+{
+    const char *field = run->row->answers_field;
+    const struct history_event *found = NULL;
+    char option[WORKFLOW_OPTION_SIZE], nothing[64];
+    struct find_choice choice = {0};
+    struct history history;
+    enum tally_err err = find_history(run, run->subject, 0, &history);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < history.count; i++)
+        if (is_waiting(run, &history, &history.events[i].event))
+            find_add(&choice, &history.events[i]);
+    (void)snprintf(nothing, sizeof nothing, "there is no open %s event",
+                   event_type_info(run->row->answers)->name);
+    err = find_choose(run, &choice, workflow_option(field, option), nothing, &found);
+    return err == TALLY_OK ? workflow_set_hash(run, field, found->event.hash.bytes) : err;
+}
+
+/* Look up the subject's manifest root and newest change, if the event needs them. */
+static enum tally_err find_subject(struct workflow_run *run)
+{
+    const bool wants_root = workflow_word_in(run->row->found, "manifest_root") &&
+                            !workflow_has(run, "manifest_root");
+    const bool wants_head = event_type_info(run->row->type)->head == HEAD_CLAIMED;
+    const struct tally_subject_result *result = NULL;
+    struct tally_diag diag = {""};
+
+    if (!wants_root && !wants_head) return TALLY_OK;
+    enum tally_err err =
+        run->cluster.calls->subject(run->cluster.client, run->subject, &result, &diag);
+    if (err == TALLY_E_NOT_FOUND)
+        return talk_failf(run->talk, err, "%s is not registered", run->subject);
+    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (wants_root) err = workflow_set_hash(run, "manifest_root", result->manifest_root);
+    if (err == TALLY_OK && wants_head &&
+        json_object_set_new(run->event, "expected_head",
+                            out_json_hex(result->head, TALLY_HASH_BYTES)) != 0)
+        err = talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+    run->cluster.calls->free_result(result);
+    return err;
+}
+
+static enum tally_err find_all(struct workflow_run *run)
+{
+    const struct workflow *row = run->row;
+    enum tally_err err = TALLY_OK;
+
+    if (run->earlier != NULL) return find_again(run);
+    if (row->answers_field != NULL && !workflow_has(run, row->answers_field))
+        err = find_answered(run);
+    if (err == TALLY_OK && row->find != NULL) err = row->find(run);
+    if (err == TALLY_OK) err = find_emergency(run);
+    return err == TALLY_OK ? find_subject(run) : err;
+}
+
+/* ---- one event ----------------------------------------------------------------------- */
+
+enum tally_err workflow_begin(struct workflow_run *run)
+{
+    const enum event_subject_kind kind = event_type_info(run->row->type)->subject;
+    const char *option = event_subject_word(kind);
+
+    if (run->row == &workflow_register) return register_subject(run);
+    return workflow_subject(run->talk, option, kind, talk_text(run->talk, option),
+                            run->subject);
+}
+
+/* The event of an earlier try, if it may be this one. */
+static enum tally_err take_earlier(struct workflow_run *run)
+{
+    struct tally_diag diag = {""};
+    struct bytes json = {0};
+
+    if (run->before == NULL || run->before->type != run->row->type ||
+        strcmp(run->before->subject, run->subject) != 0)
+        return TALLY_OK;
+    const enum tally_err err =
+        event_json_encode(run->before->bytes, false, run->arena, &json, &diag);
+    if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+    run->earlier = json_loadb((const char *)json.data, json.size, 0, NULL);
+    run->now_ms = run->before->claimed_time_ms;
+    return run->earlier == NULL ? talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
+}
+
+static enum tally_err begin_event(struct workflow_run *run)
+{
+    const bool by_root =
+        run->row->type == EVENT_ROOT_ROTATED || talk_flag(run->talk, "as-root");
+    char payload[EVENT_PAYLOAD_NAME_SIZE];
+
+    run->now_ms = clock_wall_ms();
+    run->fields = event_payload(run->row->type);
+    const enum tally_err err = take_earlier(run);
+    if (err != TALLY_OK) return err;
+    run->payload = json_object();
+    run->event = json_pack("{s:s, s:o, s:O}", "subject", run->subject, "claimed_time_ms",
+                           out_json_number(run->now_ms),
+                           event_payload_name(run->row->type, payload), run->payload);
+    if (run->event == NULL ||
+        (by_root && json_object_set_new(run->event, "actor", json_string("")) != 0))
+        return talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+    return TALLY_OK;
+}
+
+enum tally_err workflow_make(struct workflow_run *run)
+{
+    enum tally_err err = begin_event(run);
+
+    if (err == TALLY_OK && run->row == &workflow_register) return register_make(run);
+    if (err == TALLY_OK) err = take_options(run);
+    if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
+    if (err == TALLY_OK) err = take_bytes(run);
+    if (err == TALLY_OK) err = take_commitments(run);
+    return err == TALLY_OK ? find_all(run) : err;
+}
+
+void workflow_end(struct workflow_run *run)
+{
+    json_decref(run->payload);
+    json_decref(run->event);
+    json_decref(run->earlier);
+    tally_manifest_free(&run->manifest);
+    if (run->approvals != NULL) run->cluster.calls->free_result(run->approvals);
+    if (run->serving != NULL) run->cluster.calls->free_result(run->serving);
+}

@@ -1,0 +1,388 @@
+/* Parses option values (subjects, times, files, keys) into the JSON values of an event. */
+#include <ctype.h>
+#include <errno.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <tally/manifest.h>
+
+#include "base/decimal.h"
+#include "base/disk.h"
+#include "base/duration.h"
+#include "base/moment.h"
+#include "base/text.h"
+#include "client/workflow/commitment.h"
+#include "client/workflow/folder.h"
+#include "client/workflow/metrics.h"
+#include "client/workflow/out_values.h"
+#include "client/workflow/workflow.h"
+#include "client/workflow/workflow_find.h"
+#include "crypto/hash.h"
+#include "crypto/keyfile.h"
+
+enum { READ_SIZE = 64 * 1024 };
+
+/* ---- subjects ------------------------------------------------------------------------ */
+
+enum tally_err workflow_subject(const struct talk *talk, const char *option,
+                                enum event_subject_kind kind, const char *text,
+                                char ret_subject[LIMIT_SUBJECT_SIZE + 1])
+{
+    const bool below_model = kind == SUBJECT_VERSION || kind == SUBJECT_RUN;
+    const char *form = event_subject_form(kind);
+    const char *slash = strchr(text, '/');
+    const char *why = "";
+    char subject[2 * LIMIT_SUBJECT_SIZE];
+
+    if (event_subject_fits(kind, event_subject_kind(text, NULL)))
+        (void)snprintf(subject, sizeof subject, "%s", text);
+    else if (below_model && slash != NULL)
+        (void)snprintf(subject, sizeof subject, "model/%.*s/%s/%s", (int)(slash - text), text,
+                       event_subject_word(kind), slash + 1);
+    else
+        (void)snprintf(subject, sizeof subject, "%.*s/%s", (int)strcspn(form, "/"), form, text);
+    if (!event_subject_fits(kind, event_subject_kind(subject, &why)))
+        return talk_failf(talk, TALLY_E_INVALID, "--%s=%.200s: the value must be %s%s%s",
+                          option, text,
+                          kind == SUBJECT_ANY ? "a subject, such as model/credit-scorer" : form,
+                          why[0] == '\0' ? "" : ": ", why);
+    memcpy(ret_subject, subject, strlen(subject) + 1); /* a subject fits */
+    return TALLY_OK;
+}
+
+const char *workflow_bare_name(enum event_subject_kind kind, const char *text)
+{
+    return text != NULL && event_subject_kind(text, NULL) == kind ? strrchr(text, '/') + 1
+                                                                  : text;
+}
+
+const char *workflow_environment(const struct talk *talk)
+{
+    return workflow_bare_name(SUBJECT_ENVIRONMENT, talk_text(talk, "environment"));
+}
+
+static enum tally_err subject_value(struct workflow_run *run, const struct event_field *field,
+                                    const char *option, const char *text, json_t **ret_value)
+{
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    const enum tally_err err = workflow_subject(run->talk, option, field->kind, text, subject);
+
+    if (err == TALLY_OK) *ret_value = json_string(subject);
+    return err;
+}
+
+/* ---- words --------------------------------------------------------------------------- */
+
+/* Is it the word that JSON writes as `word`: roll-back for ROLL_BACK? */
+static bool same_word(const char *text, size_t size, const char *word)
+{
+    if (strlen(word) != size) return false;
+    for (size_t i = 0; i < size; i++) {
+        const char c = text[i] == '-' ? '_' : (char)toupper((unsigned char)text[i]);
+
+        if (c != word[i]) return false;
+    }
+    return true;
+}
+
+/* The values that `text` names, separated by commas, in their own order; one that is a list in
+ * the event may have several. */
+static enum tally_err enum_value(struct workflow_run *run, const struct event_field *field,
+                                 const char *option, const char *text, json_t **ret_value)
+{
+    const bool is_list = event_field_is_list(run->fields, field);
+    const char *word = NULL, *name = NULL;
+    json_t *list = json_array();
+    char words[WORKFLOW_WORDS_SIZE];
+    size_t wanted = 1;
+
+    for (const char *c = text; *c != '\0'; c++) wanted += *c == ',' ? 1 : 0;
+    for (size_t n = 0; (name = event_field_value(run->fields, field, n, &word)) != NULL; n++)
+        for (const char *at = text; *at != '\0'; at += at[0] == ',' ? 1 : 0) {
+            const size_t size = strcspn(at, ",");
+
+            if (same_word(at, size, word)) (void)json_array_append_new(list, json_string(name));
+            at += size;
+        }
+    if (json_array_size(list) != wanted || (wanted > 1 && !is_list)) {
+        json_decref(list);
+        return talk_failf(run->talk, TALLY_E_INVALID, "--%s=%.200s: the value must be %s %s",
+                          option, text, is_list ? "a comma-separated list of" : "one of",
+                          workflow_words(run->fields, field, words));
+    }
+    *ret_value = is_list ? list : json_incref(json_array_get(list, 0));
+    if (!is_list) json_decref(list);
+    return TALLY_OK;
+}
+
+/* ---- times and numbers --------------------------------------------------------------- */
+
+static enum tally_err time_of(struct workflow_run *run, const char *option, const char *text,
+                              uint64_t *ret_time_ms)
+{
+    const bool back = text[0] == '-';
+    uint64_t span_ms = 0;
+
+    *ret_time_ms = 0;
+    if (strcmp(text, "0") == 0) return TALLY_OK;
+    if (moment_parse(text, ret_time_ms)) return TALLY_OK;
+    if (!duration_parse(text + (back || text[0] == '+' ? 1 : 0), &span_ms) ||
+        (back && span_ms >= run->now_ms))
+        return talk_failf(
+            run->talk, TALLY_E_INVALID,
+            "--%s=%s: the value must be a time, such as 2026-03-01T12:00Z or "
+            "2026-03-01T13:00+01:00, or an offset from now, such as 30d, 12h or -2h",
+            option, text);
+    *ret_time_ms = back ? run->now_ms - span_ms : run->now_ms + span_ms;
+    return TALLY_OK;
+}
+
+static enum tally_err time_value(struct workflow_run *run, const char *option, const char *text,
+                                 json_t **ret_value)
+{
+    uint64_t time_ms = 0;
+    const enum tally_err err = time_of(run, option, text, &time_ms);
+
+    if (err == TALLY_OK) *ret_value = out_json_number(time_ms);
+    return err;
+}
+
+/* A record by its number, or the first one since a time. */
+static enum tally_err record_value(struct workflow_run *run, const struct event_field *field,
+                                   const char *option, const char *text, json_t **ret_value)
+{
+    enum tally_err err = TALLY_OK;
+    uint64_t index = 0, time_ms = 0;
+
+    if (!decimal_parse(text, strlen(text), INT64_MAX, &index)) {
+        err = time_of(run, option, text, &time_ms);
+        if (err == TALLY_OK) err = find_since(run, time_ms, &index);
+    }
+    if (err == TALLY_OK)
+        *ret_value = json_pack("{s:o}", field->part->fields[0].name, out_json_number(index));
+    return err;
+}
+
+static enum tally_err span_value(struct workflow_run *run, const char *option, const char *text,
+                                 json_t **ret_value)
+{
+    uint64_t span_ms = 0;
+
+    if (!duration_parse(text, &span_ms))
+        return talk_failf(run->talk, TALLY_E_INVALID,
+                          "--%s=%s: the value must be a duration, such as 30d or 12h", option,
+                          text);
+    *ret_value = out_json_number(span_ms);
+    return TALLY_OK;
+}
+
+/* ---- files --------------------------------------------------------------------------- */
+
+static enum tally_err hash_file(const struct talk *talk, const char *path,
+                                struct tally_hash *ret_hash)
+{
+    FILE *file = fopen(path, "rb");
+    struct hash_state state;
+    uint8_t data[READ_SIZE];
+    size_t size = 0;
+
+    if (file == NULL)
+        return talk_failf(talk, errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s: %s",
+                          path, strerror(errno));
+    hash_begin(&state);
+    while ((size = fread(data, 1, sizeof data, file)) > 0) hash_update(&state, data, size);
+    const bool bad = ferror(file) != 0;
+    (void)fclose(file);
+    if (bad) return talk_failf(talk, TALLY_E_IO, "cannot read %s", path);
+    hash_finish(&state, ret_hash);
+    return TALLY_OK;
+}
+
+/* Return whether the ledger has this artifact. The run's subject must be an endpoint. */
+static bool is_known(struct workflow_run *run, const struct tally_hash *root)
+{
+    const struct tally_check_query query = {.manifest_root = root->bytes,
+                                            .endpoint = run->subject};
+    const struct tally_check_result *result = NULL;
+    bool known;
+
+    if (run->cluster.calls->check(run->cluster.client, &query, &result, NULL) != TALLY_OK)
+        return false;
+    known = result->answer != TALLY_E_ABSENT;
+    run->cluster.calls->free_result(result);
+    return known;
+}
+
+/* The manifest root of a directory. What an endpoint serves may have been recorded with its
+ * leftovers, by an older program. */
+static enum tally_err hash_directory(struct workflow_run *run, const char *path,
+                                     struct tally_hash *ret_hash)
+{
+    struct tally_manifest manifest = {0}, whole = {0};
+    const enum tally_err err = folder_read(run->talk, path, NULL, &manifest);
+
+    if (err != TALLY_OK) return err;
+    folder_tell(run->talk, &manifest);
+    *ret_hash = manifest.root;
+    if (event_subject_kind(run->subject, NULL) == SUBJECT_ENDPOINT &&
+        folder_with_leftovers(path, &manifest, &whole) && !is_known(run, &manifest.root) &&
+        is_known(run, &whole.root))
+        *ret_hash = whole.root;
+    tally_manifest_free(&whole);
+    tally_manifest_free(&manifest);
+    return TALLY_OK;
+}
+
+/* SHA-256 of a file, the manifest root of a directory. */
+static enum tally_err hash_path(struct workflow_run *run, const char *path,
+                                struct tally_hash *ret_hash)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 && S_ISDIR(info.st_mode)
+               ? hash_directory(run, path, ret_hash)
+               : hash_file(run->talk, path, ret_hash);
+}
+
+static enum tally_err public_key(const struct talk *talk, const char *path,
+                                 struct vkey *ret_key)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err = keyfile_user_public_load(path, ret_key, &diag);
+
+    return err == TALLY_OK ? TALLY_OK : talk_fail(talk, err, &diag);
+}
+
+/* Parse a hash in hex, or compute it from the file, key or version that the text names. */
+static enum tally_err hash_value(struct workflow_run *run, const struct event_field *field,
+                                 const char *option, const char *text, json_t **ret_value)
+{
+    struct tally_hash hash;
+    struct vkey key;
+    enum tally_err err = TALLY_OK;
+
+    if (bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes)) {
+        *ret_value = json_string(text);
+        return TALLY_OK;
+    }
+    if (strcmp(field->name, "commitments") == 0) {
+        struct tally_diag diag = {""};
+
+        err = commitment_of(text, false, &hash, &diag);
+        if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+    } else if (workflow_word_in("from_root to_root", field->name)) {
+        char subject[LIMIT_SUBJECT_SIZE + 1];
+
+        err = workflow_subject(run->talk, option, SUBJECT_VERSION, text, subject);
+        if (err == TALLY_OK) err = find_root(run, subject, &hash);
+    } else if (workflow_ends(field->name, "key_id")) {
+        err = public_key(run->talk, text, &key);
+        if (err == TALLY_OK) sign_key_id(key.public_key, &hash);
+    } else if (workflow_ends(field->name, "digest") || workflow_ends(field->name, "root")) {
+        err = hash_path(run, text, &hash);
+    } else {
+        err = talk_failf(
+            run->talk, TALLY_E_INVALID,
+            "--%s=%.200s: the value must be the hash of an event (64 lower-case hex digits)",
+            option, text);
+    }
+    if (err == TALLY_OK) *ret_value = out_json_hex(hash.bytes, sizeof hash.bytes);
+    return err;
+}
+
+static int compare_texts(const void *a, const void *b)
+{
+    return strcmp(json_string_value(*(json_t *const *)a),
+                  json_string_value(*(json_t *const *)b));
+}
+
+typedef enum tally_err value_maker(struct workflow_run *run, const struct event_field *field,
+                                   const char *option, const char *text, json_t **ret_value);
+
+/* Several values in hex, with commas between what they are made of; the format wants them
+ * ascending. */
+static enum tally_err list_value(struct workflow_run *run, const struct event_field *field,
+                                 const char *option, const char *text, value_maker *make,
+                                 json_t **ret_value)
+{
+    json_t *items[LIMIT_REPEATED], *list = json_array();
+    char one[DISK_PATH_MAX];
+    enum tally_err err = TALLY_OK;
+    size_t count = 0;
+
+    while (err == TALLY_OK && count < LIMIT_REPEATED && text_part(&text, one, sizeof one)) {
+        err = make(run, field, option, one, &items[count]);
+        count += err == TALLY_OK ? 1 : 0;
+    }
+    qsort(items, count, sizeof items[0], compare_texts);
+    for (size_t i = 0; i < count; i++) (void)json_array_append_new(list, items[i]);
+    *ret_value = list;
+    if (err != TALLY_OK) json_decref(list);
+    return err;
+}
+
+static enum tally_err key_value(struct workflow_run *run, const struct event_field *field,
+                                const char *option, const char *path, json_t **ret_value)
+{
+    struct vkey key;
+    const enum tally_err err = public_key(run->talk, path, &key);
+
+    (void)field;
+    (void)option;
+    if (err == TALLY_OK) *ret_value = out_json_hex(key.public_key, sizeof key.public_key);
+    return err;
+}
+
+/* ---- all ----------------------------------------------------------------------------- */
+
+static enum tally_err value_of(struct workflow_run *run, const struct event_field *field,
+                               const char *option, const char *text, json_t **ret_value)
+{
+    value_maker *const make = field->form == FORM_KEY ? key_value : hash_value;
+
+    switch (field->form) {
+    case FORM_HASH:
+    case FORM_KEY:
+        return event_field_is_list(run->fields, field)
+                   ? list_value(run, field, option, text, make, ret_value)
+                   : make(run, field, option, text, ret_value);
+    case FORM_ENUM:
+        return enum_value(run, field, option, text, ret_value);
+    case FORM_SUBJECT:
+        return subject_value(run, field, option, text, ret_value);
+    case FORM_TIME:
+        return time_value(run, option, text, ret_value);
+    case FORM_NUMBER:
+        if (strcmp(field->name, "delay_ms") == 0)
+            return span_value(run, option, text, ret_value);
+        if (workflow_ends(field->name, "_ms")) return time_value(run, option, text, ret_value);
+        *ret_value = out_json_number(talk_number(run->talk, option, 0));
+        return TALLY_OK;
+    case FORM_PART:
+        return field->part == &event_part_metric
+                   ? metrics_parse(run, option, text, ret_value)
+                   : record_value(run, field, option, text, ret_value);
+    case FORM_SEGMENT:
+        if (strcmp(field->name, "environment") == 0)
+            text = workflow_bare_name(SUBJECT_ENVIRONMENT, text);
+        break;
+    case FORM_TEXT:
+    case FORM_SCOPE:
+    case FORM_BYTES:
+    case FORM_FLAG:
+        break;
+    }
+    *ret_value = json_string(text);
+    return TALLY_OK;
+}
+
+enum tally_err workflow_value(struct workflow_run *run, const struct event_field *field,
+                              const char *option, const char *text, json_t **ret_value)
+{
+    const enum tally_err err = value_of(run, field, option, text, ret_value);
+
+    if (err != TALLY_OK) return err;
+    return *ret_value == NULL ? talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
+}

@@ -1,0 +1,52 @@
+#include "formats/event/event_types.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "formats/event/event.h"
+#include "formats/event/rows/rows.h"
+
+const struct event_type_info *const event_types[] = {
+#define X(NAME, name, number) &event_type_##name,
+    EVENT_TYPE_TABLE(X)
+#undef X
+};
+
+static const struct event_type_info *const by_number[] = {
+#define X(NAME, name, number) [(number)-EVENT_LEDGER_GENESIS] = &event_type_##name,
+    EVENT_TYPE_TABLE(X)
+#undef X
+};
+
+const struct event_type_info *event_type_info(uint32_t type)
+{
+    const uint32_t place = type - EVENT_LEDGER_GENESIS;
+
+    return place < sizeof by_number / sizeof by_number[0] ? by_number[place] : NULL;
+}
+
+const struct event_type_info *event_type_named(const char *name)
+{
+    for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
+        if (strcmp(event_types[i]->name, name) == 0) return event_types[i];
+    }
+    return NULL;
+}
+
+uint8_t event_actor_meaning(uint32_t type)
+{
+    const struct event_type_info *info = event_type_info(type);
+
+    if (info == NULL) return 0;
+    return info->meaning == 0 ? MEANING_AUTHOR : info->meaning;
+}
+
+const struct event_ref_rule *event_ref_rules(enum event_type type, size_t *ret_count)
+{
+    const struct event_type_info *info = event_type_info(type);
+
+    ASSERT(info != NULL);
+    *ret_count = 0;
+    while (*ret_count < EVENT_REF_RULES_MAX && info->refs[*ret_count].rel != 0) ++*ret_count;
+    return info->refs;
+}

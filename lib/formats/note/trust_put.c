@@ -1,0 +1,467 @@
+#include "base/assert.h"
+#include "base/base64.h"
+#include "base/decimal.h"
+#include "base/lines.h"
+#include "formats/note/trust.h"
+#include <stdio.h>
+#include <string.h>
+
+static void put_number(struct bytes_writer *writer, uint64_t value)
+{
+    char digits[DECIMAL_TEXT_MAX];
+
+    bytes_put(writer, digits, decimal_format(value, digits));
+}
+
+static void put_hash_hex(struct bytes_writer *writer, const struct tally_hash *hash)
+{
+    char hex[2 * TALLY_HASH_BYTES + 1];
+
+    bytes_hex(hash->bytes, TALLY_HASH_BYTES, hex);
+    bytes_put_text(writer, hex);
+}
+
+static void put_key(struct bytes_writer *writer, const struct vkey *key)
+{
+    char text[VKEY_TEXT_MAX];
+
+    vkey_format(key, text);
+    bytes_put_text(writer, text);
+    bytes_put_text(writer, "\n");
+}
+
+static const char *member_name(const struct trust *trust, uint8_t member)
+{
+    if (member == TRUST_NOBODY) return "none";
+    if (member < TRUST_GROUP) return trust->witnesses[member].name;
+    return trust->groups[member - TRUST_GROUP].name;
+}
+
+/* The lines that only we read. */
+static void put_comments(struct bytes_writer *writer, const struct trust *trust)
+{
+    if (trust->has_ledger) {
+        bytes_put_text(writer, "# tally ledger ");
+        put_hash_hex(writer, &trust->ledger_id);
+        bytes_put_text(writer, "\n");
+    }
+    if (trust->config_version != 0) {
+        bytes_put_text(writer, "# tally config ");
+        put_number(writer, trust->config_version);
+        bytes_put_text(writer, "\n");
+    }
+    if (trust->roots_count > 0) {
+        bytes_put_text(writer, "# tally root ");
+        put_number(writer, trust->roots_threshold);
+        for (uint32_t i = 0; i < trust->roots_count; i++) {
+            bytes_put_text(writer, " ");
+            put_hash_hex(writer, &trust->roots[i]);
+        }
+        bytes_put_text(writer, "\n");
+    }
+    if (trust->has_checkpoint) {
+        char root[BASE64_TEXT_SIZE(TALLY_HASH_BYTES)];
+
+        base64_encode(trust->checkpoint_root.bytes, TALLY_HASH_BYTES, root);
+        bytes_put_text(writer, "# tally checkpoint ");
+        put_number(writer, trust->checkpoint_size);
+        bytes_put_text(writer, " ");
+        bytes_put(writer, root, sizeof root);
+        bytes_put_text(writer, "\n");
+    }
+    if (trust->expires_s != 0) {
+        bytes_put_text(writer, "# tally expires ");
+        put_number(writer, trust->expires_s);
+        bytes_put_text(writer, "\n");
+    }
+    for (uint32_t i = 0; i < trust->tls_count; i++) {
+        char hex[2 * SIGN_PUBLIC_BYTES + 1];
+
+        bytes_hex(trust->tls[i].key, SIGN_PUBLIC_BYTES, hex);
+        bytes_put_text(writer, "# tally-tls ");
+        bytes_put_text(writer, trust->tls[i].name);
+        bytes_put_text(writer, " ");
+        bytes_put_text(writer, hex);
+        bytes_put_text(writer, "\n");
+    }
+}
+
+void trust_put(struct bytes_writer *writer, const struct trust *trust)
+{
+    ASSERT(trust_valid(trust));
+    put_comments(writer, trust);
+    for (uint32_t i = 0; i < trust->logs_count; i++) {
+        bytes_put_text(writer, "log ");
+        put_key(writer, &trust->logs[i].key);
+    }
+    for (uint32_t i = 0; i < trust->witnesses_count; i++) {
+        bytes_put_text(writer, "witness ");
+        bytes_put_text(writer, trust->witnesses[i].name);
+        bytes_put_text(writer, " ");
+        put_key(writer, &trust->witnesses[i].key);
+    }
+    for (uint32_t g = 0; g < trust->groups_count; g++) {
+        const struct trust_group *group = &trust->groups[g];
+
+        bytes_put_text(writer, "group ");
+        bytes_put_text(writer, group->name);
+        bytes_put_text(writer, " ");
+        put_number(writer, group->threshold);
+        for (uint32_t i = 0; i < group->members_count; i++) {
+            bytes_put_text(writer, " ");
+            bytes_put_text(writer, member_name(trust, group->members[i]));
+        }
+        bytes_put_text(writer, "\n");
+    }
+    bytes_put_text(writer, "quorum ");
+    bytes_put_text(writer, member_name(trust, trust->quorum));
+    bytes_put_text(writer, "\n");
+}
+
+/* Only `group` and `quorum` lines, and empty ones. */
+static bool policy_valid(const char *policy)
+{
+    while (*policy != '\0') {
+        const size_t size = strcspn(policy, "\n");
+
+        if (size > 0 && strncmp(policy, "group ", 6) != 0 &&
+            strncmp(policy, "quorum ", 7) != 0) {
+            return false;
+        }
+        policy += size + (policy[size] == '\n' ? 1 : 0);
+    }
+    return true;
+}
+
+static enum tally_err put_member_key(struct bytes_writer *writer, const char *name,
+                                     enum vkey_type type, const uint8_t *public_key)
+{
+    struct vkey key;
+    const enum tally_err err = vkey_make(name, type, public_key, &key);
+
+    if (err == TALLY_OK) put_key(writer, &key);
+    return err;
+}
+
+enum tally_err trust_put_members(struct bytes_writer *writer, const char *origin,
+                                 const uint8_t *log_key, const struct trust_member *members,
+                                 uint32_t members_count, const char *policy,
+                                 struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < (log_key == NULL ? members_count : 1) && err == TALLY_OK; i++) {
+        bytes_put_text(writer, "log ");
+        err = put_member_key(writer, origin, VKEY_ED25519,
+                             log_key == NULL ? members[i].log_key : log_key);
+    }
+    for (uint32_t i = 0; i < members_count && err == TALLY_OK; i++) {
+        char name[LIMIT_KEY_NAME_SIZE + 1];
+
+        if (!members[i].voter) continue;
+        (void)snprintf(name, sizeof name, "%s/%s", origin, members[i].name);
+        bytes_put_text(writer, "witness ");
+        bytes_put_text(writer, members[i].name);
+        bytes_put_text(writer, " ");
+        err = put_member_key(writer, name, VKEY_COSIGNATURE, members[i].cosign_key);
+    }
+    bytes_put_text(writer, policy);
+    if (err == TALLY_OK && !writer->bad && policy_valid(policy)) return TALLY_OK;
+    tally_diag_set(
+        diag,
+        "the publication policy is too long, or has lines other than `group` and `quorum`");
+    return TALLY_E_MALFORMED;
+}
+
+/* ---- a file of before, with the members of today --------------------------------------- */
+
+struct updating {
+    const struct trust_update *update;
+    const struct trust *old, *now;
+    struct bytes_writer *writer;
+    struct tally_diag *diag;
+};
+
+bool trust_is_member(const struct trust *trust, const struct vkey *key)
+{
+    const char *origin = trust_origin(trust);
+    const size_t size = strlen(origin);
+
+    return strncmp(key->name, origin, size) == 0 && key->name[size] == '/';
+}
+
+/* The number of this key among the witnesses; their count: it is none of them. */
+static uint32_t find_witness(const struct trust *trust, const struct vkey *key)
+{
+    uint32_t i = 0;
+
+    while (i < trust->witnesses_count &&
+           memcmp(trust->witnesses[i].key.public_key, key->public_key, SIGN_PUBLIC_BYTES) != 0)
+        i++;
+    return i;
+}
+
+static bool has_log(const struct trust *trust, const struct vkey *key)
+{
+    for (uint32_t i = 0; i < trust->logs_count; i++) {
+        if (memcmp(trust->logs[i].key.public_key, key->public_key, SIGN_PUBLIC_BYTES) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Is witness number `i` of the old file a member who votes no more? */
+static bool has_left(const struct updating *updating, uint32_t i)
+{
+    const struct vkey *key = &updating->old->witnesses[i].key;
+
+    return trust_is_member(updating->old, key) &&
+           find_witness(updating->now, key) == updating->now->witnesses_count;
+}
+
+/* What the new file calls voter number `i` of today: as the old one did, else by its name,
+ * else, when that stands for something else there, by the name of its key. */
+static const char *voter_name(const struct updating *updating, uint32_t i)
+{
+    const struct trust *old = updating->old;
+    const struct trust_witness *voter = &updating->now->witnesses[i];
+    const uint32_t known = find_witness(old, &voter->key);
+
+    if (known < old->witnesses_count) return old->witnesses[known].name;
+    for (uint32_t j = 0; j < old->witnesses_count; j++) {
+        if (strcmp(old->witnesses[j].name, voter->name) == 0 && !has_left(updating, j))
+            return voter->key.name;
+    }
+    for (uint32_t j = 0; j < old->groups_count; j++) {
+        if (strcmp(old->groups[j].name, voter->name) == 0) return voter->key.name;
+    }
+    return voter->name;
+}
+
+static void put_new_logs(const struct updating *updating)
+{
+    for (uint32_t i = 0; i < updating->now->logs_count; i++) {
+        const struct vkey *key = &updating->now->logs[i].key;
+
+        if (has_log(updating->old, key)) continue;
+        bytes_put_text(updating->writer, "log ");
+        put_key(updating->writer, key);
+    }
+}
+
+static void put_new_voters(const struct updating *updating)
+{
+    for (uint32_t i = 0; i < updating->now->witnesses_count; i++) {
+        const struct vkey *key = &updating->now->witnesses[i].key;
+
+        if (find_witness(updating->old, key) < updating->old->witnesses_count) continue;
+        bytes_put_text(updating->writer, "witness ");
+        bytes_put_text(updating->writer, voter_name(updating, i));
+        bytes_put_text(updating->writer, " ");
+        put_key(updating->writer, key);
+    }
+}
+
+/* Convert a threshold of `k` of `n` old voters to the current voters. A threshold that followed
+ * the ledger's formula follows it again; any other keeps tolerating the same number of
+ * compromised keys. */
+static int threshold_now(const struct updating *updating, int k, int n)
+{
+    const struct trust_update *update = updating->update;
+    const int stolen = (int)update->stolen_keys;
+    const bool own = !update->stolen_keys_asked && k != (n + stolen) / 2 + 1;
+    const int sum = (int)updating->now->witnesses_count + (own ? 2 * k - n - 1 : stolen);
+
+    return sum < 0 ? 1 : sum / 2 + 1;
+}
+
+/* The words behind the members of a group: a comment. */
+static struct bytes behind_members(const struct trust_group *group, struct bytes line)
+{
+    size_t at = 0;
+
+    for (uint32_t word = 0; word < 3u + group->members_count; word++) {
+        while (at < line.size && (line.data[at] == ' ' || line.data[at] == '\t')) at++;
+        while (at < line.size && line.data[at] != ' ' && line.data[at] != '\t') at++;
+    }
+    return bytes_of(line.data + at, line.size - at);
+}
+
+static void put_group_head(struct bytes_writer *writer, const struct trust_group *group,
+                           uint32_t threshold)
+{
+    bytes_put_text(writer, "group ");
+    bytes_put_text(writer, group->name);
+    bytes_put_text(writer, " ");
+    put_number(writer, threshold);
+}
+
+static enum tally_err put_voters_group(const struct updating *updating,
+                                       const struct trust_group *group)
+{
+    const uint32_t count = updating->now->witnesses_count;
+    const int threshold = threshold_now(updating, group->threshold, group->members_count);
+
+    if (threshold > (int)count) {
+        tally_diag_set(updating->diag,
+                       "line %u: %u members cannot tolerate as many compromised keys as the "
+                       "group %s did; choose a number with `--stolen-keys`",
+                       (unsigned)group->line, (unsigned)count, group->name);
+        return TALLY_E_INVALID;
+    }
+    put_group_head(updating->writer, group, (uint32_t)threshold);
+    for (uint32_t i = 0; i < count; i++) {
+        bytes_put_text(updating->writer, " ");
+        bytes_put_text(updating->writer, voter_name(updating, i));
+    }
+    return TALLY_OK;
+}
+
+/* Somebody's own group goes on without who left, unless it would ask for less. */
+static enum tally_err put_own_group(const struct updating *updating,
+                                    const struct trust_group *group, uint32_t left)
+{
+    if (group->threshold + left > group->members_count) {
+        tally_diag_set(updating->diag,
+                       "line %u: the group %s needs members that have left the ledger; edit "
+                       "the file to replace them",
+                       (unsigned)group->line, group->name);
+        return TALLY_E_INVALID;
+    }
+    put_group_head(updating->writer, group, group->threshold);
+    for (uint32_t i = 0; i < group->members_count; i++) {
+        if (group->members[i] < TRUST_GROUP && has_left(updating, group->members[i])) continue;
+        bytes_put_text(updating->writer, " ");
+        bytes_put_text(updating->writer, member_name(updating->old, group->members[i]));
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err put_group(const struct updating *updating,
+                                const struct trust_group *group, struct bytes line)
+{
+    const struct trust *old = updating->old;
+    uint32_t left = 0, voters = 0, all_voters = 0;
+    enum tally_err err;
+
+    for (uint32_t i = 0; i < old->witnesses_count; i++)
+        all_voters += trust_is_member(old, &old->witnesses[i].key) ? 1 : 0;
+    for (uint32_t i = 0; i < group->members_count; i++) {
+        const uint8_t member = group->members[i];
+
+        if (member >= TRUST_GROUP || !trust_is_member(old, &old->witnesses[member].key))
+            continue;
+        voters++;
+        left += has_left(updating, member) ? 1 : 0;
+    }
+    const bool of_voters = voters == all_voters && voters == group->members_count;
+    const bool same = left == 0 && (!of_voters || (!updating->update->stolen_keys_asked &&
+                                                   voters == updating->now->witnesses_count));
+    if (same) {
+        bytes_put(updating->writer, line.data, line.size);
+        return TALLY_OK;
+    }
+    err = of_voters ? put_voters_group(updating, group) : put_own_group(updating, group, left);
+    const struct bytes comment = behind_members(group, line);
+    bytes_put(updating->writer, comment.data, comment.size);
+    return err;
+}
+
+/* Is this a `# tally` line that the update regenerates? Its form has already been checked. */
+static bool is_rule(struct bytes line)
+{
+    static const char *const words[] = {" ledger ",     " config ",  " root ",
+                                        " checkpoint ", " expires ", "-tls "};
+    static const char ours[] = "# tally";
+
+    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
+        line = bytes_of(line.data + 1, line.size - 1);
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        const size_t size = sizeof ours - 1 + strlen(words[i]);
+
+        if (line.size > size && memcmp(line.data, ours, sizeof ours - 1) == 0 &&
+            memcmp(line.data + sizeof ours - 1, words[i], strlen(words[i])) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The lines behind which the new ones come. */
+struct last_lines {
+    uint32_t log, voter;
+};
+
+static struct last_lines find_last(const struct trust *old)
+{
+    struct last_lines last = {.log = old->logs[old->logs_count - 1].line};
+
+    for (uint32_t i = 0; i < old->witnesses_count; i++) {
+        if (trust_is_member(old, &old->witnesses[i].key)) last.voter = old->witnesses[i].line;
+    }
+    return last;
+}
+
+/* Does this line name a member who is gone? */
+static bool names_who_left(const struct updating *updating, uint32_t number)
+{
+    const struct trust *old = updating->old;
+
+    for (uint32_t i = 0; i < old->logs_count; i++) {
+        if (old->logs[i].line == number) return !has_log(updating->now, &old->logs[i].key);
+    }
+    for (uint32_t i = 0; i < old->witnesses_count; i++) {
+        if (old->witnesses[i].line == number) return has_left(updating, i);
+    }
+    return false;
+}
+
+static enum tally_err put_line(const struct updating *updating, uint32_t number,
+                               struct bytes line)
+{
+    const struct trust *old = updating->old;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < old->groups_count; i++) {
+        if (old->groups[i].line != number) continue;
+        err = put_group(updating, &old->groups[i], line);
+        bytes_put_text(updating->writer, "\n");
+        return err;
+    }
+    bytes_put(updating->writer, line.data, line.size);
+    bytes_put_text(updating->writer, "\n");
+    return TALLY_OK;
+}
+
+enum tally_err trust_update(const struct trust_update *update, struct bytes_writer *writer,
+                            struct tally_diag *diag)
+{
+    const struct updating updating = {update, update->old, update->now, writer, diag};
+    const struct last_lines last = find_last(update->old);
+    const uint8_t quorum = update->old->quorum;
+    struct bytes rest = update->text, line;
+    enum tally_err err = TALLY_OK;
+    bool told = false;
+
+    if (quorum < TRUST_GROUP && has_left(&updating, quorum)) {
+        tally_diag_set(diag,
+                       "the quorum is the member %s, which has left the ledger; edit the file "
+                       "to name another quorum",
+                       update->old->witnesses[quorum].name);
+        return TALLY_E_INVALID;
+    }
+    for (uint32_t number = 1; err == TALLY_OK && lines_take(&rest, &line); number++) {
+        if (is_rule(line)) {
+            if (!told) put_comments(writer, update->now);
+            told = true;
+        } else if (!names_who_left(&updating, number)) {
+            err = put_line(&updating, number, line);
+        }
+        if (number == last.log) put_new_logs(&updating);
+        if (number == last.voter) put_new_voters(&updating);
+    }
+    if (err == TALLY_OK && writer->bad) {
+        tally_diag_set(diag, "the updated trust file would be too large");
+        return TALLY_E_TOO_LARGE;
+    }
+    return err;
+}

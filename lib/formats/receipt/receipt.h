@@ -1,0 +1,60 @@
+/* receipt - Writes and verifies receipts, which are proof files that contain their record.
+ *
+ * tally_receipt_verify() in tally/receipt.h verifies a single receipt. To verify many, keep a
+ * struct receipt_judge: it checks a shared trust file, checkpoint or batch signature only once.
+ * Thread-safe, but a judge belongs to one thread at a time. */
+#ifndef RECEIPT_RECEIPT_H
+#define RECEIPT_RECEIPT_H
+
+#include <stdint.h>
+#include <tally/err.h>
+#include <tally/receipt.h>
+#include <tally/verify.h>
+
+#include "base/arena.h"
+#include "base/bytes.h"
+#include "formats/note/trust.h"
+#include "formats/record/proof_extra.h"
+
+/* Everything that a receipt consists of. */
+struct receipt_parts {
+    uint64_t index;                /* of the record */
+    struct proof_extra extra;      /* the record, its signers' keys, its batch path */
+    uint32_t path_count;           /* <= TALLY_PROOF_HASHES_MAX */
+    const struct tally_hash *path; /* inclusion of the record under the checkpoint */
+    struct bytes checkpoint;       /* signed note */
+};
+
+/* Write the proof file into the arena. Nothing is verified. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err receipt_format(const struct receipt_parts *parts,
+                                              struct arena *arena, struct bytes *ret_file);
+
+/* Compute the root that a leaf hash and its inclusion path lead to (RFC 9162 2.1.3.2, without
+ * the final comparison). Errors: TALLY_E_PROOF (index >= size, or a path of the wrong
+ * length). */
+TALLY_NODISCARD enum tally_err receipt_path_root(const struct tally_hash *leaf, uint64_t index,
+                                                 uint64_t size, const struct tally_hash *path,
+                                                 uint32_t path_count,
+                                                 struct tally_hash *ret_root);
+
+struct receipt_judge;
+
+/* Parse a trust file. Errors: as tally_receipt_verify(). */
+TALLY_NODISCARD enum tally_err receipt_judge_open(struct bytes trust,
+                                                  struct receipt_judge **ret_judge,
+                                                  struct tally_diag *diag);
+void receipt_judge_close(struct receipt_judge *judge); /* NULL is accepted */
+/* As tally_receipt_verify(), with the judge's trust file. The result borrows from the judge. */
+TALLY_NODISCARD enum tally_err receipt_judge(struct receipt_judge *judge, struct bytes proof,
+                                             const uint8_t *manifest_root,
+                                             enum tally_verdict *ret_verdict,
+                                             struct tally_receipt **ret_receipt,
+                                             struct tally_diag *diag);
+/* Return the extra data of the receipt's proof file. It lives as long as the receipt. */
+const struct proof_extra *receipt_extra(const struct tally_receipt *receipt);
+/* After TALLY_E_QUORUM: how many known witnesses had cosigned. */
+uint32_t receipt_judge_cosigners(const struct receipt_judge *judge);
+/* Return the judge's parsed trust file. */
+const struct trust *receipt_judge_trust(const struct receipt_judge *judge);
+
+#endif

@@ -1,0 +1,199 @@
+#include "formats/record/proof_extra.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "formats/event/canon.h"
+#include "ledger.pb-c.h"
+
+/* ---- entries ---- */
+
+/* Most keys are one type byte and a hash or a path, and many share the same hash. */
+enum { NAME_SIZE = 32 };
+
+static bool same_name(struct bytes a, struct bytes b)
+{
+    return a.size > NAME_SIZE && b.size > NAME_SIZE &&
+           memcmp(a.data + 1, b.data + 1, NAME_SIZE) == 0;
+}
+
+/* The key without its name, or with another one; data is NULL without memory. */
+static struct bytes key_with(struct bytes key, struct bytes name, size_t skip,
+                             struct arena *arena)
+{
+    const size_t size = key.size + name.size - skip;
+    uint8_t *made = arena_alloc(arena, size);
+    struct bytes_writer writer = bytes_writer(made, made == NULL ? 0 : size);
+
+    bytes_put(&writer, key.data, 1);
+    bytes_put(&writer, name.data, name.size);
+    bytes_put(&writer, key.data + 1 + skip, key.size - 1 - skip);
+    return bytes_of(made, size);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    const struct shown_entry *x = a, *y = b;
+    const int order = bytes_compare(bytes_of(x->key.data + 1, x->key.size - 1),
+                                    bytes_of(y->key.data + 1, y->key.size - 1));
+
+    return order != 0 ? order : x->key.data[0] - y->key.data[0];
+}
+
+/* NULL without memory. */
+static Tally__ShownEntry **put_shown(const struct proof_extra *extra, struct arena *arena)
+{
+    Tally__ShownEntry *items = arena_zalloc(arena, extra->shown_count, sizeof *items);
+    Tally__ShownEntry **list = arena_zalloc(arena, extra->shown_count, sizeof *list);
+    struct shown_entry *shown = arena_zalloc(arena, extra->shown_count, sizeof *shown);
+
+    if (items == NULL || list == NULL || shown == NULL) return NULL;
+    if (extra->shown_count > 0) memcpy(shown, extra->shown, extra->shown_count * sizeof *shown);
+    qsort(shown, extra->shown_count, sizeof *shown, compare_names);
+    for (uint32_t i = 0; i < extra->shown_count; i++) {
+        struct bytes key = shown[i].key;
+
+        tally__shown_entry__init(&items[i]);
+        items[i].same = i > 0 && same_name(key, shown[i - 1].key);
+        if (items[i].same) key = key_with(key, (struct bytes){0}, NAME_SIZE, arena);
+        if (key.data == NULL) return NULL;
+        items[i].key = canon_data(key.data, key.size);
+        items[i].value = canon_data(shown[i].part.data, shown[i].part.size);
+        items[i].absent = shown[i].part.data == NULL;
+        list[i] = &items[i];
+    }
+    return list;
+}
+
+struct bytes proof_extra_encode(const struct proof_extra *extra, struct arena *arena)
+{
+    Tally__ProofExtra message = TALLY__PROOF_EXTRA__INIT;
+    ProtobufCBinaryData keys[LIMIT_GENESIS_SIGNERS];
+    ProtobufCBinaryData path[PROOF_EXTRA_PATH_MAX];
+
+    ASSERT(extra->public_keys_count <= LIMIT_GENESIS_SIGNERS);
+    ASSERT(extra->batch_path_count <= PROOF_EXTRA_PATH_MAX);
+    ASSERT(extra->shown_count <= PROOF_EXTRA_SHOWN_MAX);
+    for (uint32_t i = 0; i < extra->public_keys_count; i++)
+        keys[i] = canon_data(extra->public_keys[i], SIGN_PUBLIC_BYTES);
+    for (uint32_t i = 0; i < extra->batch_path_count; i++)
+        path[i] = canon_data(extra->batch_path[i].bytes, TALLY_HASH_BYTES);
+    message.record = canon_data(extra->record.data, extra->record.size);
+    message.n_public_keys = extra->public_keys_count;
+    message.public_keys = keys;
+    message.n_batch_path = extra->batch_path_count;
+    message.batch_path = path;
+    message.n_shown = extra->shown_count;
+    message.shown = put_shown(extra, arena);
+    message.map_proof = canon_data(extra->map_proof.data, extra->map_proof.size);
+    if (message.shown == NULL) return (struct bytes){0};
+    return canon_pack(&message, arena);
+}
+
+/* Copy `count` byte strings of 32 bytes each; NULL in *ret_items without memory. False when one
+ * has another size. */
+static bool take_list(const ProtobufCBinaryData *list, size_t count, struct arena *arena,
+                      uint8_t (**ret_items)[32])
+{
+    uint8_t(*items)[32] = arena_zalloc(arena, count, sizeof *items);
+
+    *ret_items = items;
+    for (size_t i = 0; items != NULL && i < count; i++) {
+        if (list[i].len != sizeof items[i]) return false;
+        memcpy(items[i], list[i].data, sizeof items[i]);
+    }
+    return true;
+}
+
+static enum tally_err take_shown(const Tally__ProofExtra *message, struct arena *arena,
+                                 struct shown_entry **ret_shown, struct tally_diag *diag)
+{
+    struct shown_entry *shown = arena_zalloc(arena, message->n_shown, sizeof *shown);
+
+    *ret_shown = shown;
+    if (shown == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < message->n_shown; i++) {
+        const Tally__ShownEntry *from = message->shown[i];
+
+        shown[i].key = canon_bytes(from->key);
+        if (from->key.len == 0 ||
+            (from->same && (i == 0 || shown[i - 1].key.size <= NAME_SIZE))) {
+            tally_diag_set(diag, "the proof's extra data has a state entry without a key");
+            return TALLY_E_MALFORMED;
+        }
+        if (from->same)
+            shown[i].key = key_with(shown[i].key,
+                                    bytes_of(shown[i - 1].key.data + 1, NAME_SIZE), 0, arena);
+        if (shown[i].key.data == NULL) return TALLY_E_NO_MEMORY;
+        if (from->absent) continue;
+        shown[i].part = canon_bytes(from->value);
+        if (shown[i].part.data == NULL)
+            shown[i].part.data = (const uint8_t *)""; /* it is there */
+    }
+    return TALLY_OK;
+}
+
+/* There is one form of the entries: in order, no name twice, and no value of what is absent. */
+static enum tally_err check_form(const struct proof_extra *extra, struct bytes bytes,
+                                 struct arena *arena, struct tally_diag *diag)
+{
+    struct bytes again;
+
+    if (extra->shown_count == 0) return TALLY_OK;
+    again = proof_extra_encode(extra, arena);
+    if (again.data == NULL) return TALLY_E_NO_MEMORY;
+    if (bytes_equal(again, bytes)) return TALLY_OK;
+    tally_diag_set(diag,
+                   "the state entries in the proof's extra data are not in canonical form");
+    return TALLY_E_MALFORMED;
+}
+
+enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
+                                  struct proof_extra *ret_extra, struct tally_diag *diag)
+{
+    ProtobufCMessage *unpacked = NULL;
+    uint8_t(*keys)[32] = NULL;
+    uint8_t(*path)[32] = NULL;
+
+    if (bytes.size > PROOF_EXTRA_SIZE_MAX) {
+        tally_diag_set(diag, "the proof's extra data has %zu bytes, over the limit of %d",
+                       bytes.size, PROOF_EXTRA_SIZE_MAX);
+        return TALLY_E_TOO_LARGE;
+    }
+    const enum tally_err err =
+        canon_unpack(&tally__proof_extra__descriptor, bytes, arena, &unpacked, diag);
+    if (err != TALLY_OK) return err;
+    const Tally__ProofExtra *message = (const Tally__ProofExtra *)unpacked;
+
+    if (message->record.len == 0 || message->record.len > LIMIT_RECORD_SIZE ||
+        message->n_public_keys > LIMIT_GENESIS_SIGNERS ||
+        message->n_batch_path > PROOF_EXTRA_PATH_MAX ||
+        message->n_shown > PROOF_EXTRA_SHOWN_MAX) {
+        tally_diag_set(
+            diag, "the proof's extra data has no record, or one of its fields exceeds a limit");
+        return TALLY_E_MALFORMED;
+    }
+    if (!take_list(message->public_keys, message->n_public_keys, arena, &keys) ||
+        !take_list(message->batch_path, message->n_batch_path, arena, &path)) {
+        tally_diag_set(diag,
+                       "the proof's extra data has a key or hash that is not 32 bytes long");
+        return TALLY_E_MALFORMED;
+    }
+    if (keys == NULL || path == NULL) return TALLY_E_NO_MEMORY;
+    struct shown_entry *shown = NULL;
+    const enum tally_err bad = take_shown(message, arena, &shown, diag);
+
+    if (bad != TALLY_OK) return bad;
+    *ret_extra = (struct proof_extra){
+        .record = canon_bytes(message->record),
+        .public_keys_count = (uint32_t)message->n_public_keys,
+        .batch_path_count = (uint32_t)message->n_batch_path,
+        .public_keys = (const uint8_t(*)[SIGN_PUBLIC_BYTES])keys,
+        .batch_path = (const struct tally_hash *)(const void *)path,
+        .shown = shown,
+        .shown_count = (uint32_t)message->n_shown,
+        .map_proof = canon_bytes(message->map_proof),
+    };
+    return check_form(ret_extra, bytes, arena, diag);
+}

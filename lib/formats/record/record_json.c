@@ -1,0 +1,77 @@
+/* A record as JSON. */
+#include "formats/record/record_json.h"
+
+#include <jansson.h>
+
+#include "crypto/hash.h"
+#include "event.pb-c.h"
+#include "formats/event/canon.h"
+#include "formats/event/event.h"
+#include "formats/event/message_json.h"
+#include "formats/record/record.h"
+#include "ledger.pb-c.h"
+
+/* What readers want beside an event record's fields. */
+static enum tally_err add_event_facts(json_t *json, const struct record *record,
+                                      const char *(*rule_name)(uint16_t number),
+                                      struct arena *arena, struct tally_diag *diag)
+{
+    json_t *body = json_object_get(json, "event"), *names = json_array();
+    ProtobufCMessage *message = NULL;
+    struct event event;
+    enum tally_err err = record_event(record, arena, &event, diag);
+
+    if (err == TALLY_OK) {
+        err =
+            canon_unpack(&tally__event__descriptor, record->event.event, arena, &message, diag);
+    }
+    if (err != TALLY_OK) {
+        json_decref(names);
+        return err;
+    }
+    json_object_set_new(body, "event", message_json(message));
+    json_object_set_new(body, "event_hash", message_json_bytes(bytes_of(event.hash.bytes, 32)));
+    if (event_type_info(event.type) != NULL) {
+        json_object_set_new(body, "type", json_string(event_type_info(event.type)->name));
+    }
+    for (uint32_t i = 0; i < record->event.decision.failed_rules_count; i++) {
+        json_array_append_new(names,
+                              json_string(rule_name(record->event.decision.failed_rules[i])));
+    }
+    if (json_array_size(names) > 0) {
+        json_object_set(body, "failed_rule_names", names);
+    }
+    json_decref(names);
+    return TALLY_OK;
+}
+
+enum tally_err record_json_encode(struct bytes record, bool pretty,
+                                  const char *(*rule_name)(uint16_t number),
+                                  struct arena *arena, struct bytes *ret_json,
+                                  struct tally_diag *diag)
+{
+    ProtobufCMessage *message = NULL;
+    struct tally_hash leaf_hash;
+    struct record view;
+    json_t *json, *index;
+    enum tally_err err = record_decode(record, arena, &view, diag);
+
+    if (err == TALLY_OK) {
+        err = canon_unpack(&tally__record__descriptor, record, arena, &message, diag);
+    }
+    if (err != TALLY_OK) return err;
+    json = json_object();
+    index = message_json(message);
+    json_object_set_new(json, "index",
+                        json_integer((json_int_t)view.index)); /* 0 is shown, too */
+    json_object_update_missing(json, index);
+    json_decref(index);
+    hash_leaf(record.data, record.size, &leaf_hash);
+    json_object_set_new(json, "leaf_hash", message_json_bytes(bytes_of(leaf_hash.bytes, 32)));
+    if (view.kind == RECORD_EVENT) err = add_event_facts(json, &view, rule_name, arena, diag);
+    if (err != TALLY_OK) {
+        json_decref(json);
+        return err;
+    }
+    return message_json_text(json, pretty, arena, ret_json);
+}
