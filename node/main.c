@@ -9,17 +9,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/disk.h"
-#include "base/file.h"
 #include "base/limits.h"
-#include "base/text.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "base/text/text.h"
 #include "config/config.h"
 #include "config/node_config.h"
 #include "crypto/keyfile.h"
 #include "fastpath/hash_lanes.h"
 #include "fastpath/known_keys.h"
+#include "run/data/setup.h"
 #include "run/run.h"
-#include "run/setup.h"
 
 enum { EXIT_USAGE = 64 };
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 
 #define CONFIG_NAME "adapter_config.json"

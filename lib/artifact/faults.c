@@ -10,7 +10,7 @@
 #include "artifact/faults_internal.h"
 #include "artifact/manifest.h"
 #include "artifact/object.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 enum {
     INDEX_SIZE_MAX = 256 * 1024 * 1024,

@@ -10,7 +10,7 @@
 #include "artifact/formats/safetensors.h"
 #include "artifact/formats/zip.h"
 #include "base/bytes.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 enum { START_SIZE = 64, POINTER_SIZE_MAX = 1024, PATH_ROOM = 8192 };
 

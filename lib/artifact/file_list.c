@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "artifact/manifest.h"
-#include "base/decimal.h"
-#include "base/file.h"
-#include "base/lines.h"
+#include "base/os/file.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
 
 enum { HEX_SIZE = 64, LINE_EXTRA = HEX_SIZE + 1 + 20 + 1 + 1 };
 

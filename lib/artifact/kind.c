@@ -9,7 +9,7 @@
 
 #include "artifact/formats/gguf.h"
 #include "artifact/object.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 enum { PATH_ROOM = 8192 };
 

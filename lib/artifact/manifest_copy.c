@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "artifact/manifest.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 
 enum { PART_SIZE = 256 * 1024 };

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/limits.h"
-#include "base/lines.h"
+#include "base/text/lines.h"
 
 enum { EXPONENT_MAX = 1000000 };
 

@@ -12,7 +12,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "base/json_scan.h"
+#include "base/text/json_scan.h"
 
 struct member {
     const char *name;

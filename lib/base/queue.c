@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 
 struct queue {
     pthread_mutex_t lock; /* guards everything below */

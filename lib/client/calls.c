@@ -2,7 +2,7 @@
 #include <string.h>
 #include <tally/client.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "client/perform.h"
 #include "client/rpc.h"
 #include "crypto/sign.h"

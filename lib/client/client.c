@@ -8,8 +8,8 @@
 #include <time.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "client/perform.h"
 #include "client/reach.h"
 #include "client/rpc.h"

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/arena.h"
-#include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "client/sign_batch.h"
 #include "crypto/keyfile.h"
 #include "formats/event/draft.h"

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "wire/dialer.h"
 
 /* Design notes

@@ -8,9 +8,9 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
-#include "base/decimal.h"
-#include "base/file.h"
 #include "base/limits.h"
+#include "base/os/file.h"
+#include "base/text/decimal.h"
 #include "config/config_yaml.h"
 
 enum {

@@ -5,7 +5,7 @@
 #include <yaml.h>
 
 #include "base/assert.h"
-#include "base/lines.h"
+#include "base/text/lines.h"
 
 enum {
     PAIRS_MAX = 256, /* of one mapping: keys are compared pair by pair */

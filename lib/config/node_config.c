@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/address.h"
 #include "base/limits.h"
+#include "base/text/address.h"
 
 enum { PATH_MAX_SIZE = 1024 };
 

@@ -3,7 +3,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "base/duration.h"
+#include "base/text/duration.h"
 #include "config/policy_cases_raw.h"
 #include "config/policy_yaml.h"
 #include "formats/event/event_types.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/duration.h"
+#include "base/text/duration.h"
 
 enum { KNOWN_SIZE = 200, LIKE_SIZE = 64, LIKE_STEPS = 3 };
 

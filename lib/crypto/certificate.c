@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "crypto/secret.h"
 
 /* What stands before the 32 bytes of a key in DER (RFC 8410). */

@@ -2,9 +2,9 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
-#include "base/decimal.h"
-#include "base/file.h"
-#include "base/lines.h"
+#include "base/os/file.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
 #include "crypto/secret.h"
 #include <limits.h>
 #include <sodium.h>

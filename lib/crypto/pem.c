@@ -10,8 +10,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/file.h"
-#include "base/lines.h"
+#include "base/os/file.h"
+#include "base/text/lines.h"
 #include "crypto/hash.h"
 
 enum { FILE_SIZE = 1 << 20 }; /* of many certificates */

@@ -1,8 +1,8 @@
 #include "crypto/vkey.h"
 
 #include "base/assert.h"
-#include "base/base64.h"
 #include "base/bytes.h"
+#include "base/text/base64.h"
 #include "crypto/hash.h"
 #include <string.h>
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "wire/identity.h"
 
 /* Design notes

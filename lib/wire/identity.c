@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "base/limits.h"
-#include "base/lines.h"
+#include "base/text/lines.h"
 #include "crypto/certificate.h"
 #include "crypto/secret.h"
 #include "formats/note/trust.h"

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "wire/link_internal.h"
 
 enum { READS_MAX = 64 }; /* in a row; others wait for the thread */

@@ -12,8 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "wire/identity.h"
 
 enum {

@@ -30,7 +30,7 @@
 #include "store/store.h"
 
 struct ledger;
-struct shelf;                 /* ledger/shelf.h */
+struct shelf;                 /* ledger/apply/shelf.h */
 struct map;                   /* formats/state_tree/map.h */
 struct proof_extra;           /* formats/record/proof_extra.h */
 struct batch;                 /* formats/record/batch.h */
@@ -100,7 +100,7 @@ TALLY_NODISCARD enum tally_err ledger_create_block(struct store *store,
 TALLY_NODISCARD enum tally_err ledger_open(struct store *store, struct ledger **ret_ledger,
                                            struct tally_diag *diag);
 /* Wait until the state tree is loaded. It normally comes from a file beside the store
- * (map_keeper.h). Without that file, a large ledger rebuilds it in the background after
+ * (state_tree/keeper.h). Without that file, a large ledger rebuilds it in the background after
  * ledger_open(). Applying a block also waits. Errors: TALLY_E_CORRUPT (the state does not match
  * its stored root), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_wait(struct ledger *ledger, struct tally_diag *diag);

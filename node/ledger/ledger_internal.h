@@ -12,13 +12,13 @@
 #include "formats/record/record.h"
 #include "formats/state_tree/map.h"
 #include "governance/rules/govern.h"
+#include "ledger/apply/shelf.h"
 #include "ledger/ledger.h"
-#include "ledger/ledger_codec.h"
-#include "ledger/ledger_entries.h"
-#include "ledger/ledger_state.h"
-#include "ledger/locators.h"
-#include "ledger/map_keeper.h"
-#include "ledger/shelf.h"
+#include "ledger/state_tree/keeper.h"
+#include "ledger/storage/codec.h"
+#include "ledger/storage/entries.h"
+#include "ledger/storage/locators.h"
+#include "ledger/storage/state.h"
 
 /* Owned by the apply thread. */
 struct ledger {
@@ -120,14 +120,14 @@ TALLY_NODISCARD enum tally_err ledger_read_event(struct store *store, uint64_t i
                                                  struct arena *scratch, struct event *ret_event,
                                                  struct tally_diag *diag);
 
-/* ledger_ingress.c: read the original results of an already recorded batch, with outcome
+/* read/ingress.c: read the original results of an already recorded batch, with outcome
  * LEDGER_REPEATED. The rules live in `results`. */
 TALLY_NODISCARD enum tally_err ledger_first_results(const struct entries *entries,
                                                     const struct batch *batch,
                                                     struct arena *results,
                                                     struct ledger_event_result *ret_results);
 
-/* apply_effects.c: enter the newest record's event in all its lists, and write what it changed.
+/* apply/effects.c: enter the newest record's event in all its lists, and write what it changed.
  * `facts` are those of the decision. */
 TALLY_NODISCARD enum tally_err effects_put(struct ledger *ledger, const struct event *event,
                                            struct facts *facts, bool allowed,
@@ -160,7 +160,7 @@ TALLY_NODISCARD enum tally_err ledger_prove_notes(struct map *map, uint64_t size
                                                   struct proof_extra *extra,
                                                   struct tally_diag *diag);
 
-/* ledger_map.c: bring the state tree up to date with all writes so far, if the feature level
+/* state_tree/update.c: bring the state tree up to date with all writes so far, if the feature level
  * has one. Errors: those of scans; TALLY_E_CORRUPT; TALLY_E_BUSY as for ledger_apply. */
 TALLY_NODISCARD enum tally_err ledger_map_follow(struct ledger *ledger,
                                                  struct tally_diag *diag);

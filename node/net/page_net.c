@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/address.h"
+#include "base/text/address.h"
 
 struct page_net {
     struct MHD_Daemon *daemon;

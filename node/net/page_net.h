@@ -11,7 +11,7 @@
 
 #include <tally/err.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 
 struct page_net;
 
@@ -26,7 +26,7 @@ enum {
  * time. */
 typedef unsigned page_net_page(void *context, const char *path, struct text *page);
 
-/* Listen on `address` (base/address.h). Errors: TALLY_E_INVALID (a malformed address),
+/* Listen on `address` (base/text/address.h). Errors: TALLY_E_INVALID (a malformed address),
  * TALLY_E_IO (listening failed), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err page_net_open(const char *address, page_net_page *page,
                                              void *context, struct page_net **ret_net,

@@ -41,7 +41,7 @@ struct peer_block {
     struct bytes block; /* borrowed; empty in a request */
 };
 
-/* Messages that distribute the ledger's log key; see run/run_log_key.c. */
+/* Messages that distribute the ledger's log key; see run/peers/log_key.c. */
 enum peer_log_key_kind {
     PEER_LOG_KEY_OFFER = 1,
     PEER_LOG_KEY_ASK = 2,

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "net/peer_codec.h"
 #include "run/run_internal.h"
 

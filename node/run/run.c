@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "crypto/secret.h"
 #include "run/run_internal.h"
 #include "wire/listener.h"
@@ -222,7 +222,7 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
 
 /* A new or rebuilt node begins with the members of genesis. Who left since then needs no
  * address: those who are there tell of it, so one of them is enough; or one that joined later,
- * and whose key the configuration names or run_follow.c finds. */
+ * and whose key the configuration names or peers/follow.c finds. */
 static enum tally_err open_peers(struct run *run, struct tally_diag *diag)
 {
     struct peer_net_peer peers[LIMIT_MEMBERS];

@@ -4,22 +4,22 @@
  *   run_loop.c       the event loop
  *   run_threads.c    the writer, apply and worker threads
  *   perform.c        dispatching actions to queues and the network
- *   run_init.c       creating a data directory
- *   run_files.c      opening a data directory
- *   run_members.c    connecting to members as they join and leave
- *   run_introduce.c  members that are not in the local log yet
- *   run_follow.c     catching up with missed membership changes
- *   run_log_key.c    distributing the ledger's log key
- *   run_scrub.c      the periodic check of stored data
- *   run_mend.c       fetching damaged blocks from other members
- *   run_space.c      free and reserved disk space
- *   run_recover.c    recreating the safety file
- *   run_rebuild.c    rebuilding a damaged database
- *   run_watch.c      the monitoring endpoint; watch.h formats its pages
+ *   data/init.c       creating a data directory
+ *   data/files.c      opening a data directory
+ *   peers/members.c    connecting to members as they join and leave
+ *   peers/introduce.c  members that are not in the local log yet
+ *   peers/follow.c     catching up with missed membership changes
+ *   peers/log_key.c    distributing the ledger's log key
+ *   data/scrub.c      the periodic check of stored data
+ *   peers/mend.c       fetching damaged blocks from other members
+ *   data/space.c      free and reserved disk space
+ *   data/recover.c    recreating the safety file
+ *   data/rebuild.c    rebuilding a damaged database
+ *   monitor/endpoint.c      the monitoring endpoint; watch.h formats its pages
  *   serve.c          client requests, on the workers
- *   serve_ask.c      dry runs of events
- *   serve_present.c  eligibility, serving and approval queries
- *   serve_status.c   node status and leadership transfer
+ *   serve/ask.c      dry runs of events
+ *   serve/present.c  eligibility, serving and approval queries
+ *   serve/status.c   node status and leadership transfer
  *
  * A queue owns its items; the thread that pops one takes ownership. */
 #ifndef RUN_RUN_INTERNAL_H
@@ -39,10 +39,10 @@
 #include "ledger/ledger.h"
 #include "net/client_net.h"
 #include "net/peer_net.h"
-#include "run/jobs.h"
-#include "run/log_limit.h"
+#include "run/jobs/jobs.h"
+#include "run/monitor/log_limit.h"
+#include "run/monitor/watch.h"
 #include "run/run.h"
-#include "run/watch.h"
 #include "store/witness.h"
 
 enum {
@@ -96,7 +96,7 @@ struct run_place {
 
 enum { RUN_LOG_KEYS_MAX = 8 }; /* generated keys not yet in a Config */
 
-/* A node that a member introduced; see run_introduce.c. */
+/* A node that a member introduced; see peers/introduce.c. */
 enum { RUN_GUESTS_MAX = 16 }; /* since startup, so a liar cannot exhaust the peer slots */
 struct run_guest {
     struct peer_introduction who;
@@ -118,7 +118,7 @@ struct run {
         pthread_mutex_t lock;
         uint32_t met_count; /* members to connect to that our log lacks; under the lock */
         struct publish_member met[LIMIT_MEMBERS];
-    } follow; /* run_follow.c */
+    } follow; /* peers/follow.c */
     struct {
         struct sign_key keys[RUN_LOG_KEYS_MAX]; /* that we hold, on disk, too */
         uint32_t count;
@@ -130,7 +130,7 @@ struct run {
         uint64_t told_at;      /* the node core has the key that this Config names */
         uint64_t missing_ms;   /* start of the wait, or the last warning; 0: we have the key */
         uint64_t at_ms;
-    } log_key;                               /* run_log_key.c; the loop's */
+    } log_key;                               /* peers/log_key.c; the loop's */
     struct run_guest guests[RUN_GUESTS_MAX]; /* the loop's */
     uint32_t guests_count;
     uint64_t introduce_at_ms;
@@ -254,7 +254,7 @@ TALLY_NODISCARD enum tally_err run_path(const char *data, const char *name, char
                                         struct tally_diag *diag);
 /* Check that no process is using this data directory. Errors: TALLY_E_BUSY, TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err run_stopped(const char *data, struct tally_diag *diag);
-/* run_rebuild.c: rename the closed, damaged database, and build a new one from the genesis and
+/* data/rebuild.c: rename the closed, damaged database, and build a new one from the genesis and
  * the readable blocks. Errors: TALLY_E_CORRUPT (there are too many damaged databases already),
  * TALLY_E_NOT_FOUND (the genesis file), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err run_rebuild(struct run *run, const char *why,
@@ -267,7 +267,7 @@ TALLY_NODISCARD enum tally_err run_genesis_keep(const char *data, struct store *
 void run_rebuild_want(const char *data, const char *why);
 bool run_rebuild_wanted(const char *data);
 
-/* run_halt.c: a halted node stays halted until an operator intervenes. run_halt_keep() saves
+/* data/halt.c: a halted node stays halted until an operator intervenes. run_halt_keep() saves
  * the reason (errors: as file_write). run_halt_check() returns TALLY_E_SPLIT_VIEW if that file
  * exists, with its path and the remedy in `diag`; TALLY_E_INVALID if the path is too long; and
  * TALLY_E_IO if it cannot tell. */
@@ -275,7 +275,7 @@ TALLY_NODISCARD enum tally_err run_halt_keep(const char *data, const char *why,
                                              const char *evidence, struct tally_diag *diag);
 TALLY_NODISCARD enum tally_err run_halt_check(const char *data, struct tally_diag *diag);
 
-/* run_files.c: load the key, safety file, database and ledger identity. `arena` must stay valid
+/* data/files.c: load the key, safety file, database and ledger identity. `arena` must stay valid
  * until the node is open. Errors: as run_open. */
 TALLY_NODISCARD enum tally_err run_files_open(struct run *run, struct arena *arena,
                                               struct tally_diag *diag);
@@ -284,10 +284,10 @@ TALLY_NODISCARD enum tally_err run_files_open(struct run *run, struct arena *are
  * first. */
 void run_step_back(void);
 
-/* run_scrub.c, run_space.c: pthread functions; the context is the run. */
+/* data/scrub.c, data/space.c: pthread functions; the context is the run. */
 void *run_scrub_main(void *context);
 void *run_space_main(void *context);
-/* run_space.c: check that there is enough space to open the database, and set run->read_only
+/* data/space.c: check that there is enough space to open the database, and set run->read_only
  * and run->space. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err run_space_begin(struct run *run, struct tally_diag *diag);
 /* Pause or resume compactions in the open database, according to the free space. */
@@ -307,19 +307,19 @@ bool run_ballast_whole(const char *data);
 TALLY_NODISCARD enum tally_err run_space_for_copy(const char *data, const char *folder,
                                                   struct tally_diag *diag);
 
-/* run_scrub.c: report that a read found damage, which starts a scrub. Thread-safe. */
+/* data/scrub.c: report that a read found damage, which starts a scrub. Thread-safe. */
 void run_met_damage(struct run *run, const struct tally_diag *diag);
 
-/* run_mend.c: the scrub thread's job_ask. It can take several seconds. */
+/* peers/mend.c: the scrub thread's job_ask. It can take several seconds. */
 struct buffer *run_ask_block(void *context, uint64_t index, const struct tally_hash *hash);
 /* On the event loop, handle a block request or reply from member `from`. */
 void run_on_block(struct run *run, uint32_t from, const struct peer_block *message);
 /* On a worker, answer a block request. */
 void run_give_block(struct run *run, uint32_t to, uint64_t index);
 
-/* run_members.c: connect to exactly these members. Event loop only. */
+/* peers/members.c: connect to exactly these members. Event loop only. */
 void run_members(struct run *run, const struct node_action *action);
-/* run_introduce.c: before the loop starts, add the peers that the configuration file
+/* peers/introduce.c: before the loop starts, add the peers that the configuration file
  * introduces, up to LIMIT_MEMBERS in total. Errors: as keyfile_node_public_load. */
 TALLY_NODISCARD enum tally_err run_guests_configured(struct run *run,
                                                      struct peer_net_peer *peers, size_t *count,
@@ -337,7 +337,7 @@ bool run_client_url(struct run *run, uint32_t member, char ret_url[LIMIT_URL_SIZ
 /* Return a member's entry in the configuration file, or NULL. */
 const struct run_peer *run_peer_named(const struct run *run, const char *name);
 
-/* run_follow.c: start and stop the thread that discovers the current members when all known
+/* peers/follow.c: start and stop the thread that discovers the current members when all known
  * ones have been replaced. */
 void run_follow_start(struct run *run);
 void run_follow_stop(struct run *run);
@@ -345,14 +345,14 @@ void run_follow_stop(struct run *run);
 void run_follow_applied(struct run *run, const struct ledger_block_result *result);
 void run_follow_published(struct run *run, uint64_t size, struct bytes checkpoint);
 
-/* run_log_key.c: manage the ledger's log key. Load it before the loop starts; the loop then
+/* peers/log_key.c: manage the ledger's log key. Load it before the loop starts; the loop then
  * calls run_log_key() periodically and run_on_log_key() for messages. */
 void run_log_key_load(struct run *run);
 void run_log_key(struct run *run, uint64_t now_ms);
 void run_on_log_key(struct run *run, uint32_t from, const struct peer_log_key *message);
 void run_keys_wipe(struct run *run); /* wipe all keys in memory */
 
-/* run_watch.c: on the event loop, open the monitoring endpoint if it is configured, and update
+/* monitor/endpoint.c: on the event loop, open the monitoring endpoint if it is configured, and update
  * its status snapshot ten times a second. A failure to listen is logged and does not stop the
  * node. */
 void run_watch_open(struct run *run);
@@ -387,13 +387,13 @@ void run_peer_message(struct run *run, uint32_t from, struct bytes bytes);
 /* serve.c, on the workers. */
 void serve_request(struct run *run, struct client_request *client);
 void serve_status(struct run *run, struct served_request *request);
-/* run_follow.c */
+/* peers/follow.c */
 void serve_configs(struct run *run, struct served_request *request);
-/* serve_ask.c */
+/* serve/ask.c */
 void serve_ask(struct run *run, struct served_request *request);
-/* serve_present.c */
+/* serve/present.c */
 void serve_present(struct run *run, struct served_request *request);
-/* serve_status.c */
+/* serve/status.c */
 void serve_transfer(struct run *run, struct served_request *request);
 /* Return a description of `trouble`, or "" if there is none. Thread-safe. */
 const char *serve_trouble(enum tally_trouble trouble);

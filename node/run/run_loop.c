@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "run/run_internal.h"
 
 enum {

@@ -6,7 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "run/run.h"
 #include "run/run_internal.h"
 #include "wire/wire.h"

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "run/run_internal.h"
 
 enum { ASKER_NICE = 5 }; /* of threads that serve clients or scrub, against the others */

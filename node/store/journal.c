@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 
 /* The pages of the two copies take turns: a short entry is one short write. */

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 
 #include "base/assert.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "store/scattered.h"
 #include "store/store_rocksdb_internal.h"
 

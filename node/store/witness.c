@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 #include "store/witness_internal.h"
 

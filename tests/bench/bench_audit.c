@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "cli/cli.h"
 #include "crypto/sign.h"
 #include "ledger/ledger.h"

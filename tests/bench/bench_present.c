@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "formats/event/level.h"
 #include "store/store.h"
 #include "support/command/cli_run.h"

@@ -11,7 +11,7 @@
 #include "eligibility/driver.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
-#include "ledger/ledger_entries.h"
+#include "ledger/storage/entries.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/status_run.h"
 

@@ -10,7 +10,7 @@
 #include "base/assert.h"
 #include "crypto/sign.h"
 #include "formats/merkle/merkle.h"
-#include "ledger/replay.h"
+#include "ledger/replay/replay.h"
 #include "log/export_dir.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -6,7 +6,7 @@
 
 #include "artifact/formats/safetensors.h"
 #include "base/assert.h"
-#include "base/json_scan.h"
+#include "base/text/json_scan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 enum {
     FILES_MAX = 4096,

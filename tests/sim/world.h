@@ -19,7 +19,7 @@
 #include "base/buffer.h"
 #include "core/node.h"
 #include "formats/event/ledger_config.h"
-#include "run/jobs.h"
+#include "run/jobs/jobs.h"
 #include "sim/sim.h"
 #include "store/store_mem.h"
 #include "store/witness.h"

@@ -6,7 +6,7 @@
 
 #include "crypto/hash.h"
 #include "formats/record/block.h"
-#include "run/jobs.h"
+#include "run/jobs/jobs.h"
 #include "store/store_mem.h"
 #include "support/check_main.h"
 

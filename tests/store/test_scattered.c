@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "ledger/ledger_entries.h"
+#include "ledger/storage/entries.h"
 #include "store/scattered.h"
 #include "support/check_main.h"
 #include "support/folder.h"

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/file.h"
+#include "base/os/file.h"
 #include "store/store.h"
 #include "store/store_rocksdb_internal.h"
 #include "support/check_main.h"

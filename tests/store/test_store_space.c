@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "store/store.h"
 #include "support/check_main.h"
 #include "support/folder.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/file.h"
+#include "base/os/file.h"
 #include "store/witness.h"
 #include "support/check_main.h"
 #include "support/folder.h"

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/bytes.h"
-#include "base/text.h"
+#include "base/text/text.h"
 #include "support/folder.h"
 
 enum { FILE_MAX = 8192 };

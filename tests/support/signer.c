@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "crypto/digest.h"
 #include "crypto/hash.h"
 

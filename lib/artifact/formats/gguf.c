@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/window.h"
+#include "base/os/window.h"
 
 enum {
     DIMENSIONS_MAX = 8,

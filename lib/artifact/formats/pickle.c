@@ -9,7 +9,7 @@
 #include "artifact/formats/pickle_walk.h"
 #include "artifact/formats/zip.h"
 #include "base/bytes.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 enum {
     ARRAY_HEADER_MAX = 1024 * 1024,

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/window.h"
+#include "base/os/window.h"
 
 enum {
     MARKS_MAX = 1024,                /* text does not nest so */

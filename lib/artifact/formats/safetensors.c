@@ -7,9 +7,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/decimal.h"
-#include "base/file.h"
-#include "base/json_scan.h"
+#include "base/os/file.h"
+#include "base/text/decimal.h"
+#include "base/text/json_scan.h"
 
 /* Names of the format's list, and the size of one number in bits. */
 static const struct dtype {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 enum {
     END_SIZE = 64 * 1024 + 22,         /* the last record, with the longest comment */

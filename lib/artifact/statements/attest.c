@@ -5,8 +5,8 @@
 
 #include "artifact/statements/members.h"
 #include "base/assert.h"
-#include "base/json_scan.h"
-#include "base/lines.h"
+#include "base/text/json_scan.h"
+#include "base/text/lines.h"
 #include "crypto/hash.h"
 
 static const struct {

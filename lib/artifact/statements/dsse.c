@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 static const char bundle_type[] = "application/vnd.dev.sigstore.bundle";
 

@@ -12,7 +12,7 @@
 #include "artifact/formats/zip.h"
 #include "artifact/manifest.h"
 #include "artifact/weights/tensors.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 enum { START_SIZE = 512, LARGE_SIZE = 1024, PATH_ROOM = MANIFEST_PATH_MAX + 32 };
 

@@ -12,7 +12,7 @@
 #include "artifact/weights.h"
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 
 enum { INDEX_SIZE_MAX = 256 * 1024 * 1024, PATH_ROOM = 2 * MANIFEST_PATH_MAX };

@@ -6,7 +6,7 @@
 
 #include "artifact/formats/gguf.h"
 #include "artifact/formats/safetensors.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 
 enum {

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "client/service/service_internal.h"
 #include "client/sign_batch.h"
 #include "formats/record/batch.h"

@@ -21,9 +21,9 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/file.h"
 #include "base/limits.h"
-#include "base/own_file.h"
+#include "base/os/file.h"
+#include "base/os/own_file.h"
 #include "crypto/hash.h"
 
 enum {

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/disk.h"
-#include "base/file.h"
-#include "base/lines.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "base/text/lines.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/workflow.h"
 #include "crypto/secret.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "formats/event/level.h"
 
 enum {

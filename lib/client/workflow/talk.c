@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 enum { LINE_SIZE = 1024 };
 

@@ -4,15 +4,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/disk.h"
-#include "base/text.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/text/text.h"
 #include "client/workflow/commitment.h"
+#include "client/workflow/find/find.h"
 #include "client/workflow/history.h"
 #include "client/workflow/out_values.h"
-#include "client/workflow/register.h"
-#include "client/workflow/workflow_find.h"
-#include "client/workflow/workflow_folder.h"
+#include "client/workflow/register/register.h"
+#include "client/workflow/register/workflow_folder.h"
 #include "formats/event/event_describe.h"
 #include "formats/event/event_json.h"
 #include "formats/event/level.h"

@@ -3,8 +3,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/workflow/find/find.h"
 #include "client/workflow/workflow.h"
-#include "client/workflow/workflow_find.h"
 
 static const struct workflow_option tested_on[] = {
     {.name = "tested-on",

@@ -1,8 +1,8 @@
 /* The commands for approval, deployment, emergencies and record keeping. */
 #include <stddef.h>
 
+#include "client/workflow/find/find.h"
 #include "client/workflow/workflow.h"
-#include "client/workflow/workflow_find.h"
 
 static const struct workflow_option environment[] = {
     {.name = "environment",

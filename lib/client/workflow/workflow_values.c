@@ -8,17 +8,17 @@
 #include <sys/stat.h>
 #include <tally/manifest.h>
 
-#include "base/decimal.h"
-#include "base/disk.h"
-#include "base/duration.h"
-#include "base/moment.h"
-#include "base/text.h"
+#include "base/os/disk.h"
+#include "base/text/decimal.h"
+#include "base/text/duration.h"
+#include "base/text/moment.h"
+#include "base/text/text.h"
 #include "client/workflow/commitment.h"
-#include "client/workflow/folder.h"
+#include "client/workflow/find/find.h"
 #include "client/workflow/metrics.h"
 #include "client/workflow/out_values.h"
+#include "client/workflow/register/folder.h"
 #include "client/workflow/workflow.h"
-#include "client/workflow/workflow_find.h"
 #include "crypto/hash.h"
 #include "crypto/keyfile.h"
 

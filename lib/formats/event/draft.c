@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/lines.h"
+#include "base/text/lines.h"
 #include "crypto/secret.h"
 #include "formats/event/event_describe.h"
 #include "formats/event/event_json.h"

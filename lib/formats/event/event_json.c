@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/decimal.h"
 #include "base/limits.h"
+#include "base/text/decimal.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
 #include "formats/event/message_json.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/base64.h"
-#include "base/text.h"
+#include "base/text/base64.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 enum { KEYS_BYTES = 8 + 4 * SIGN_PUBLIC_BYTES, CHECK_BYTES = 2 };

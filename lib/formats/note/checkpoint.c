@@ -1,9 +1,9 @@
 #include "formats/note/checkpoint.h"
 
 #include "base/assert.h"
-#include "base/base64.h"
-#include "base/decimal.h"
-#include "base/lines.h"
+#include "base/text/base64.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
 #include "crypto/hash.h"
 #include "crypto/vkey.h"
 #include "formats/merkle/merkle.h"

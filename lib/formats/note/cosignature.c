@@ -1,7 +1,7 @@
 #include "formats/note/cosignature.h"
 
 #include "base/assert.h"
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 
 static const char header[] = "cosignature/v1\ntime ";
 

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "base/disk.h"
 #include "base/limits.h"
+#include "base/os/disk.h"
 #include "formats/note/note.h"
 
 enum tally_err export_checkpoint_parse(struct bytes note,

@@ -1,7 +1,7 @@
 #include "formats/note/note.h"
 
 #include "base/assert.h"
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "formats/note/cosignature.h"
 #include <string.h>
 

@@ -1,10 +1,10 @@
 #include "formats/note/tlogproof.h"
 
 #include "base/assert.h"
-#include "base/base64.h"
-#include "base/decimal.h"
 #include "base/limits.h"
-#include "base/lines.h"
+#include "base/text/base64.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
 #include "formats/merkle/merkle.h"
 #include <string.h>
 

@@ -2,9 +2,9 @@
 #include "formats/note/trust.h"
 
 #include "base/assert.h"
-#include "base/base64.h"
-#include "base/decimal.h"
-#include "base/lines.h"
+#include "base/text/base64.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
 #include "formats/merkle/merkle.h"
 #include "formats/note/cosignature.h"
 #include "formats/note/note.h"

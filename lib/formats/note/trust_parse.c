@@ -1,9 +1,9 @@
 /* Parses trust files. Parsing continues after an error, so that one run reports all errors with
  * their lines. */
 #include "base/assert.h"
-#include "base/base64.h"
-#include "base/decimal.h"
-#include "base/lines.h"
+#include "base/text/base64.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
 #include "formats/merkle/merkle.h"
 #include "formats/note/trust.h"
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 #include "base/assert.h"
-#include "base/base64.h"
-#include "base/decimal.h"
-#include "base/lines.h"
+#include "base/text/base64.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
 #include "formats/note/trust.h"
 #include <stdio.h>
 #include <string.h>

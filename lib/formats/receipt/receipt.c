@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "base/buffer.h"
-#include "base/lines.h"
+#include "base/text/lines.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
 #include "formats/event/event.h"

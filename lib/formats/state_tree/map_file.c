@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 #include "formats/state_tree/map_internal.h"
 

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/legacy/bridge.h"
 #include "governance/eligibility/warnings.h"

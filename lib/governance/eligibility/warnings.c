@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "base/duration.h"
+#include "base/text/duration.h"
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/requirements.h"
 

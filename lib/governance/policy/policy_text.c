@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/duration.h"
-#include "base/text.h"
+#include "base/text/duration.h"
+#include "base/text/text.h"
 
 static void put_names(struct text *text, uint64_t bits, const char *const *names,
                       uint32_t count)

@@ -1,7 +1,7 @@
 #include <stdlib.h>
 #include <tally/status.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"

@@ -8,7 +8,7 @@
 #define LEDGER_ANSWERS_CONSISTENT_H
 
 #include "governance/state/entry.h"
-#include "ledger/ledger_codec.h"
+#include "ledger/storage/codec.h"
 #include "store/store.h"
 
 /* Computes a result from `entries`, which are at least as new as `applied`. It can be called

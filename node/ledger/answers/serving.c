@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/decimal.h"
+#include "base/text/decimal.h"
 #include "ledger/answers/check.h"
 #include "ledger/ledger_internal.h"
 

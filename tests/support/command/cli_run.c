@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "cli/cli.h"
 #include "crypto/vkey.h"
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/ledger_cluster.h"

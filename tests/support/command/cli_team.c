@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <tally/manifest.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/ledger_cluster.h"

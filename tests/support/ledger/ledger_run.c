@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
-#include "ledger/replay.h"
+#include "ledger/replay/replay.h"
 
 static void must(enum tally_err err, const struct tally_diag *diag)
 {

@@ -6,7 +6,7 @@
 #define SUPPORT_LEDGER_RUN_H
 
 #include "ledger/ledger.h"
-#include "ledger/replay.h"
+#include "ledger/replay/replay.h"
 #include "support/ledger/ledger_fixture.h"
 
 struct ledger_run {

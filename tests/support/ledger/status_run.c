@@ -23,7 +23,7 @@ static void end_checkpoint(struct ledger_run *run)
     must(ledger_flush(run->ledger, &diag), &diag);
 }
 
-/* As node/run/jobs.h makes it. */
+/* As node/run/jobs/jobs.h makes it. */
 struct bytes status_run_file(struct ledger_run *run, const struct proof_extra *shown)
 {
     const uint64_t size = run->result.size;

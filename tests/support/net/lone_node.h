@@ -8,7 +8,7 @@
 #define SUPPORT_LONE_NODE_H
 
 #include "core/node.h"
-#include "run/jobs.h"
+#include "run/jobs/jobs.h"
 #include "support/ledger/ledger_fixture.h"
 
 enum { LONE_KEPT_MAX = 512 };

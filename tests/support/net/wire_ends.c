@@ -2,7 +2,7 @@
 
 #include <check.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 
 /* ---- one that answers ---- */
 

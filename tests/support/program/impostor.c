@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "base/arena.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "crypto/keyfile.h"
 #include "crypto/secret.h"
 #include "net/peer_codec.h"

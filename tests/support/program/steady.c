@@ -11,8 +11,8 @@
 #include <string.h>
 #include <tally/client.h>
 
-#include "base/clock.h"
-#include "command/bench.h"
+#include "base/os/clock.h"
+#include "command/cluster/bench.h"
 #include "crypto/secret.h"
 #include "formats/record/batch.h"
 

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "artifact/faults.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "support/check_main.h"
 #include "support/folder.h"
 #include "support/weights.h"

@@ -10,7 +10,7 @@
 
 #include "artifact/leftovers.h"
 #include "artifact/manifest.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 #include "support/check_main.h"
 #include "support/folder.h"

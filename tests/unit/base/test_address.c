@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/address.h"
+#include "base/text/address.h"
 #include "support/check_main.h"
 
 START_TEST(both_kinds)

@@ -6,10 +6,10 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/bytes.h"
-#include "base/clock.h"
-#include "base/decimal.h"
-#include "base/lines.h"
-#include "base/text.h"
+#include "base/os/clock.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
+#include "base/text/text.h"
 #include "support/check_main.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

@@ -1,8 +1,8 @@
 /* base64, decimal numbers and lines: the three text primitives whose canonical form the
  * note formats rest on. */
-#include "base/base64.h"
-#include "base/decimal.h"
-#include "base/lines.h"
+#include "base/text/base64.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
 #include "support/check_main.h"
 #include <check.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * that are none. */
 #include <check.h>
 
-#include "base/duration.h"
+#include "base/text/duration.h"
 #include "support/check_main.h"
 
 START_TEST(known)

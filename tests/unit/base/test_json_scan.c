@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json_scan.h"
+#include "base/text/json_scan.h"
 #include "support/check_main.h"
 
 static struct bytes text_of(const char *text)

@@ -2,7 +2,7 @@
  * texts that are none. */
 #include <check.h>
 
-#include "base/moment.h"
+#include "base/text/moment.h"
 #include "support/check_main.h"
 
 #define NOON UINT64_C(1801396800000)

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <tally/manifest.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "client/workflow/out_values.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"

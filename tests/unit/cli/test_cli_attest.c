@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <tally/manifest.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "crypto/hash.h"
 #include "formats/record/record_json.h"
 #include "governance/rules/rules.h"

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <tally/manifest.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "cli/cli.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"

@@ -8,7 +8,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/state/serving.h"
-#include "ledger/ledger_entries.h"
+#include "ledger/storage/entries.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/file.h"
+#include "base/os/file.h"
 #include "cli/cli.h"
 #include "cli/cli_help.h"
 #include "support/check_main.h"

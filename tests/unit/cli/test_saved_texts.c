@@ -10,7 +10,7 @@
 
 #include "artifact/file_list.h"
 #include "artifact/manifest.h"
-#include "base/disk.h"
+#include "base/os/disk.h"
 #include "client/workflow/commitment.h"
 #include "client/workflow/metrics.h"
 #include "config/config.h"

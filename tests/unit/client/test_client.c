@@ -7,8 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "client/rpc.h"
 #include "support/check_main.h"
 #include "support/net/endpoints.h"

@@ -1,6 +1,6 @@
 /* Goal: what a node does at each amount of free space, and that it does not waver at the edges.
  * Method: tables of (free MiB, expected state, expected act), each a story from top to bottom;
- * what is decided is done before the next line, as run_space.c does it. */
+ * what is decided is done before the next line, as run/data/space.c does it. */
 #include <check.h>
 
 #include "core/space.h"

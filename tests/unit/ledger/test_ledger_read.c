@@ -6,7 +6,7 @@
 #include "formats/merkle/merkle.h"
 #include "formats/record/record.h"
 #include "ledger/ledger.h"
-#include "ledger/ledger_codec.h"
+#include "ledger/storage/codec.h"
 #include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_history.h"

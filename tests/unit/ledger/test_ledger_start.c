@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/file.h"
+#include "base/os/file.h"
 #include "formats/event/level.h"
 #include "store/store_internal.h"
 #include "support/check_main.h"

@@ -1,6 +1,6 @@
 /* An event id that was used is found, however long ago that was. */
-#include "ledger/ledger_state.h"
-#include "ledger/recent_ids.h"
+#include "ledger/storage/recent_ids.h"
+#include "ledger/storage/state.h"
 #include "support/check_main.h"
 
 enum { IDS = 3 * RECENT_IDS + 100, KEY_SIZE = 17 };

@@ -1,7 +1,7 @@
 /* Goal: records are found and proven in pages of both forms, wherever in a page the ledger
  * starts again or its level rises. */
-#include "ledger/ledger_scrub.h"
-#include "ledger/locators.h"
+#include "ledger/read/scrub.h"
+#include "ledger/storage/locators.h"
 #include "support/check_main.h"
 #include "support/ledger/standing_run.h"
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "crypto/hash.h"
-#include "ledger/map_keeper.h"
+#include "ledger/state_tree/keeper.h"
 #include "store/store_internal.h"
 #include "support/check_main.h"
 #include "support/folder.h"

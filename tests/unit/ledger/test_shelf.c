@@ -1,6 +1,6 @@
 /* Goal: apply gets from the shelf what it would have decoded, and nothing else; what nobody
  * applies does not pile up. */
-#include "ledger/shelf.h"
+#include "ledger/apply/shelf.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"
 

@@ -1,7 +1,7 @@
 /* Goal: the verifier agrees with the public test vectors for RFC 6962 proofs (196 cases,
  * each named by what was changed in an honest proof). They are not part of this tree: the
  * test reads them from $TALLY_SHARED/vectors/rfc6962 and says so when they are not there. */
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 #include "support/check_main.h"

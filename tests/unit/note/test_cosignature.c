@@ -1,6 +1,6 @@
 /* Goal: a cosignature binds text, time and key. Method: a known answer from a separate
  * implementation; then one thing changed per row. */
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "formats/note/cosignature.h"
 #include "support/check_main.h"
 #include <check.h>

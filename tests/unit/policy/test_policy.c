@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/file.h"
+#include "base/os/file.h"
 #include "governance/policy/policy.h"
 #include "policy.pb-c.h"
 #include "support/check_main.h"

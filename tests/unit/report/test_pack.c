@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "formats/event/level.h"
-#include "report/pack.h"
+#include "report/evidence/pack.h"
 #include "support/check_main.h"
 #include "support/command/audit_rows.h"
 #include "support/command/cli_run.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "report/page.h"
+#include "report/evidence/page.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <tally/err.h>
 
-#include "base/moment.h"
+#include "base/text/moment.h"
 #include "report/report.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"

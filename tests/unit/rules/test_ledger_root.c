@@ -9,7 +9,7 @@
 #include "governance/rules/rules.h"
 #include "governance/state/basis.h"
 #include "ledger/ledger.h"
-#include "ledger/replay.h"
+#include "ledger/replay/replay.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_run.h"
 #include "support/ledger/trust_run.h"

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "run/jobs.h"
+#include "run/jobs/jobs.h"
 #include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "run/watch.h"
+#include "run/monitor/watch.h"
 #include "support/check_main.h"
 
 enum { START_MS = 1000000, LOOK_MS = 100 };

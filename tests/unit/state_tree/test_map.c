@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/file.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 #include "support/check_main.h"
 #include "support/folder.h"

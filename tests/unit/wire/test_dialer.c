@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "support/check_main.h"
 #include "support/net/endpoints.h"
 #include "support/net/wire_ends.h"

@@ -8,7 +8,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "base/file.h"
+#include "base/os/file.h"
 #include "support/check_main.h"
 #include "support/net/endpoints.h"
 #include "support/net/wire_ends.h"

@@ -7,11 +7,11 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
-#include "base/decimal.h"
-#include "base/duration.h"
-#include "base/moment.h"
-#include "base/text.h"
+#include "base/os/clock.h"
+#include "base/text/decimal.h"
+#include "base/text/duration.h"
+#include "base/text/moment.h"
+#include "base/text/text.h"
 #include "cli/cli_help.h"
 
 enum { WORDS_MAX = 256, MESSAGE_SIZE = 1024 };

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "artifact/file_list.h"
-#include "base/disk.h"
+#include "base/os/disk.h"
 
 enum { DIFFERENCES_MAX = 20 };
 

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/disk.h"
-#include "base/file.h"
 #include "base/limits.h"
-#include "base/lines.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "base/text/lines.h"
 #include "crypto/hash.h"
 
 static const char magic[] = "tally-pending v1\n";

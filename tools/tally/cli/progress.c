@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 
 enum { QUIET_MS = 300, EVERY_MS = 100 };
 

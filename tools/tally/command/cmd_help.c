@@ -2,12 +2,12 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "cli/cli_help.h"
 #include "cli/cli_markdown.h"
 #include "cli/out.h"
 #include "command/commands.h"
-#include "command/workflow_table.h"
+#include "command/events/workflow_table.h"
 #include "explain/policy_load.h"
 #include "governance/rules/rules.h"
 

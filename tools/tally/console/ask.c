@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/decimal.h"
-#include "base/disk.h"
 #include "base/limits.h"
+#include "base/os/disk.h"
+#include "base/text/decimal.h"
 #include "log/cluster.h"
 
 enum {

@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/decimal.h"
 #include "base/limits.h"
+#include "base/text/decimal.h"
 #include "crypto/sign.h"
 
 enum { LINK_TEXT_SIZE = DECIMAL_TEXT_MAX + LIMIT_NAME_SIZE + 2 * SIGN_SIGNATURE_BYTES + 3 };

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 /* Made by tools/CMakeLists.txt: `pages`, a row for each file. */
 #include "console/pages_table.h"

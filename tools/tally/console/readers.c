@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/disk.h"
-#include "base/text.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/text/text.h"
 #include "client/workflow/out_values.h"
 #include "console/link.h"
 #include "crypto/keyfile.h"

@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "console/secure.h"
 
 enum { LOOK_MS = 1000, REST_MS = 100 };

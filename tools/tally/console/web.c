@@ -9,10 +9,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/address.h"
 #include "base/assert.h"
 #include "base/queue.h"
-#include "base/text.h"
+#include "base/text/address.h"
+#include "base/text/text.h"
 #include "console/secure.h"
 #include "console/visitors.h"
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/disk.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
 #include "cli/out.h"
 #include "cli/pending.h"
 #include "crypto/keyfile.h"

@@ -2,7 +2,7 @@
 
 #include "governance/authority/person.h"
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "cli/out.h"
 
 /* ---- roles --------------------------------------------------------------------------- */

@@ -3,7 +3,7 @@
 #define EXPLAIN_RULE_TEXT_H
 
 #include "governance/policy/policy_text.h"
-#include "ledger/replay.h"
+#include "ledger/replay/replay.h"
 
 /* Describe the facts behind a failed rule, such as the expected and the actual head. The text
  * is "" if there is nothing to add to the rule's own description (governance/rules/rules.h).

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "cli/progress.h"
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"

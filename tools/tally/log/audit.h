@@ -1,7 +1,7 @@
 /* audit - Verifies a whole log from genesis: encoding, Merkle tree, signatures and decisions.
  *
  * The log is read in windows of pages, which pass through a three-stage pipeline: decoding and
- * hashing (all cores), replay in order (node/ledger/replay.h, one thread), and signature
+ * hashing (all cores), replay in order (node/ledger/replay/replay.h, one thread), and signature
  * verification (all cores). One window is replayed while the next is decoded and the previous
  * one is verified, so memory use is three windows plus the ledger state.
  *
@@ -16,7 +16,7 @@
 #include <tally/verify.h>
 
 #include "cli/pool.h"
-#include "ledger/replay.h"
+#include "ledger/replay/replay.h"
 #include "log/source.h"
 
 /* The --jobs option of commands that audit. audit_threads() reads it. */

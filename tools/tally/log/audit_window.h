@@ -8,7 +8,7 @@
 #define LOG_AUDIT_WINDOW_H
 
 #include "cli/pool.h"
-#include "ledger/replay.h"
+#include "ledger/replay/replay.h"
 #include "log/source.h"
 
 enum {

@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/disk.h"
-#include "base/file.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
 
 static enum tally_err join(const char *directory, const char *path, char to[DISK_PATH_MAX],
                            struct tally_diag *diag)

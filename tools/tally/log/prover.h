@@ -14,7 +14,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "ledger/replay.h"
+#include "ledger/replay/replay.h"
 #include "log/source.h"
 
 struct prover;

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/clock.h"
-#include "base/disk.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
 #include "formats/note/tlogproof.h"
 #include "log/cluster.h"
 #include "wire/wire.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"

@@ -14,7 +14,7 @@
 #include "base/limits.h"
 #include "cli/cli.h"
 #include "client/workflow/history.h"
-#include "ledger/replay.h"
+#include "ledger/replay/replay.h"
 
 struct json_t;
 

@@ -2,8 +2,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/duration.h"
 #include "base/limits.h"
+#include "base/text/duration.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "governance/state/terms.h"

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/disk.h"
-#include "base/text.h"
+#include "base/os/disk.h"
+#include "base/text/text.h"
 #include "config/genesis_config.h"
 #include "config/policy_config.h"
 #include "crypto/keyfile.h"

@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "formats/event/draft.h"
 #include "formats/event/event.h"
 

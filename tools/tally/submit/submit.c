@@ -3,8 +3,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/limits.h"
+#include "base/os/clock.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"

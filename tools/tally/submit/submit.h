@@ -18,7 +18,7 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
-#include "base/disk.h"
+#include "base/os/disk.h"
 #include "cli/cli.h"
 #include "cli/pending.h"
 #include "crypto/keyfile.h"

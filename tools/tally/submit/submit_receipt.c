@@ -4,8 +4,8 @@
 #include <string.h>
 #include <tally/receipt.h>
 
-#include "base/file.h"
 #include "base/limits.h"
+#include "base/os/file.h"
 #include "cli/out.h"
 #include "explain/denial.h"
 #include "formats/receipt/receipt.h"

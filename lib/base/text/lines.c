@@ -1,0 +1,80 @@
+#include "base/text/lines.h"
+
+#include <string.h>
+
+bool lines_take(struct bytes *rest, struct bytes *ret_line)
+{
+    const uint8_t *end = rest->size > 0 ? memchr(rest->data, '\n', rest->size) : NULL;
+
+    if (end == NULL) return false;
+    const size_t size = (size_t)(end - rest->data);
+    *ret_line = bytes_of(rest->data, size);
+    *rest = bytes_of(rest->data + size + 1, rest->size - size - 1);
+    return true;
+}
+
+enum tally_err lines_utf8(struct bytes *text, struct tally_diag *diag)
+{
+    const uint8_t *data = text->data;
+
+    /* UTF-16 with its mark, or without one and with a first character of ASCII. */
+    if (text->size >= 2 &&
+        ((data[0] == 0xff && data[1] == 0xfe) || (data[0] == 0xfe && data[1] == 0xff) ||
+         (data[0] == 0) != (data[1] == 0))) {
+        tally_diag_set(diag, "the text is encoded as UTF-16; save it as UTF-8");
+        return TALLY_E_MALFORMED;
+    }
+    if (text->size >= 3 && memcmp(data, "\xef\xbb\xbf", 3) == 0)
+        *text = bytes_of(data + 3, text->size - 3);
+    return TALLY_OK;
+}
+
+/* The size without the characters of `spaces` at the end. */
+static size_t trimmed(const uint8_t *data, size_t size, const char *spaces)
+{
+    while (size > 0 && data[size - 1] != 0 && strchr(spaces, data[size - 1]) != NULL) size--;
+    return size;
+}
+
+enum tally_err lines_tidy(uint8_t *data, size_t *size, bool close, struct tally_diag *diag)
+{
+    struct bytes text = bytes_of(data, *size);
+    size_t at = 0;
+
+    if (lines_utf8(&text, diag) != TALLY_OK) return TALLY_E_MALFORMED;
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] == '\n') at = trimmed(data, at, " \t\r");
+        data[at++] = text.data[i];
+    }
+    *size = trimmed(data, at, " \t\r\n");
+    if (*size > 0 && (close || memchr(data + *size, '\n', at - *size) != NULL))
+        data[(*size)++] = '\n';
+    return TALLY_OK;
+}
+
+/* Valid UTF-8 with more than ASCII in it, between its NULs: hashes and signatures never are. */
+static bool is_converted(struct bytes data)
+{
+    bool beyond = false;
+
+    for (size_t at = 0, end; at < data.size; at = end + 1) {
+        for (end = at; end < data.size && data.data[end] != 0; end++)
+            beyond = beyond || data.data[end] >= 0x80;
+        if (!bytes_utf8(data.data + at, end - at)) return false;
+    }
+    return beyond;
+}
+
+const char *lines_spoiled(struct bytes data)
+{
+    struct bytes line, rest = data;
+    size_t lines = 0, windows = 0;
+    const bool mark = data.size >= 3 && memcmp(data.data, "\xef\xbb\xbf", 3) == 0;
+
+    for (; lines_take(&rest, &line); lines++)
+        windows += line.size > 0 && line.data[line.size - 1] == '\r' ? 1 : 0;
+    return mark || (lines > 0 && (windows == lines || rest.size == 0)) || is_converted(data)
+               ? "; the file seems to have been altered by a text-mode transfer or an editor, "
+                 "so copy it again in binary mode"
+               : "";
+}

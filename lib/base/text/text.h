@@ -1,0 +1,29 @@
+/* text - A fixed-size string builder, and helpers that split and clean up option values. */
+#ifndef TEXT_TEXT_H
+#define TEXT_TEXT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct text {
+    char *to;
+    size_t size, at; /* capacity; characters written */
+};
+
+/* Start an empty string in `to`, which holds `size` characters including the NUL. */
+struct text text_begin(char *to, size_t size);
+/* Append printf-formatted text, truncating it if it does not fit. */
+void text_put(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Copy the next element of a comma-separated list and advance *at. Returns false at the end, or
+ * if *at is NULL. */
+bool text_part(const char **at, char *to, size_t size);
+/* Remove the trailing line ending that `echo` or a secret file adds to a value. */
+void text_cut_end(char *text);
+/* Remove the quotes that container tools leave around a variable's value, as in A="b". */
+void text_unquote(char *text);
+/* Normalise a list of addresses to "a,b". The input may have white space or semicolons as
+ * separators, quotes, and surplus commas. */
+void text_tidy_list(char *text);
+
+#endif

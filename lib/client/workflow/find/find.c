@@ -1,0 +1,427 @@
+#include "client/workflow/find/find.h"
+#include "base/text/text.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text/duration.h"
+#include "client/workflow/history.h"
+#include "client/workflow/metrics.h"
+#include "client/workflow/out_values.h"
+#include "crypto/hash.h"
+#include "formats/note/export_checkpoint.h"
+
+/* ---- for all ------------------------------------------------------------------------- */
+
+enum tally_err find_history(struct workflow_run *run, const char *subject, uint32_t type,
+                            struct history *ret_history)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        history_read(run->cluster, subject, type, run->arena, ret_history, &diag);
+
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
+}
+
+void find_add(struct find_choice *choice, const struct history_event *item)
+{
+    if (choice->count < FIND_CHOICES_MAX) choice->items[choice->count] = item;
+    choice->count++;
+}
+
+/* The environment of a request or a vote; "" for other events. */
+static const char *place_of(const struct event *event)
+{
+    return event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_APPROVAL_GRANTED
+               ? event->environment
+               : "";
+}
+
+enum tally_err find_choose(struct workflow_run *run, const struct find_choice *choice,
+                           const char *option, const char *nothing,
+                           const struct history_event **ret_item)
+{
+    char hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
+
+    if (choice->count == 0) {
+        (void)talk_failf(run->talk, TALLY_E_NOT_FOUND, "%s: %s", run->subject, nothing);
+        return TALLY_E_NOT_FOUND;
+    }
+    *ret_item = choice->items[0];
+    if (choice->count == 1) return TALLY_OK;
+    for (uint32_t i = 0; i < choice->count && i < FIND_CHOICES_MAX; i++) {
+        const struct event *event = &choice->items[i]->event;
+        const char *place = place_of(event);
+
+        talk_note(run->talk, "--%s=%s: %s%s%s by %s at %s", option,
+                  out_hex(event->hash.bytes, hex), event_type_info(event->type)->name,
+                  place[0] == '\0' ? "" : " for ", place, out_actor(event->actor),
+                  out_time_ms(choice->items[i]->time_ms, time));
+    }
+    (void)talk_failf(run->talk, TALLY_E_INVALID,
+                     "%u events match; select one with one of the options listed above",
+                     choice->count);
+    return TALLY_E_INVALID;
+}
+
+/* Query a subject. Free the result with run->cluster.calls->free_result(). */
+static enum tally_err ask_subject(struct workflow_run *run, const char *subject,
+                                  const struct tally_subject_result **ret_result)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        run->cluster.calls->subject(run->cluster.client, subject, ret_result, &diag);
+
+    if (err == TALLY_E_NOT_FOUND)
+        return talk_failf(run->talk, err, "%s is not registered", subject);
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
+}
+
+enum tally_err find_root(struct workflow_run *run, const char *subject,
+                         struct tally_hash *ret_root)
+{
+    const struct tally_subject_result *result = NULL;
+    enum tally_err err = ask_subject(run, subject, &result);
+
+    if (err != TALLY_OK) return err;
+    memcpy(ret_root->bytes, result->manifest_root, sizeof ret_root->bytes);
+    if (!result->has_manifest_root) /* it is only mentioned by other events */
+        err = talk_failf(run->talk, TALLY_E_NOT_FOUND, "%s is not registered", subject);
+    run->cluster.calls->free_result(result);
+    return err;
+}
+
+enum tally_err find_since(struct workflow_run *run, uint64_t time_ms, uint64_t *ret_index)
+{
+    struct tally_diag diag = {""};
+    char time[OUT_TIME_SIZE];
+    const enum tally_err err =
+        history_since(run->cluster, time_ms, run->arena, ret_index, &diag);
+
+    if (err == TALLY_E_NOT_FOUND)
+        return talk_failf(run->talk, err, "the ledger has no record at or after %s",
+                          out_time_ms(time_ms, time));
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
+}
+
+enum tally_err find_level(struct workflow_run *run, uint32_t *ret_level)
+{
+    const struct tally_status_result *status = NULL;
+    struct tally_diag diag = {""};
+    const enum tally_err err = run->cluster.calls->status(run->cluster.client, &status, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    *ret_level = status->feature_level;
+    run->cluster.calls->free_result(status);
+    return TALLY_OK;
+}
+
+enum tally_err find_require_level(struct workflow_run *run, uint32_t level, const char *option)
+{
+    uint32_t now = 0;
+    const enum tally_err err = find_level(run, &now);
+
+    if (err != TALLY_OK || now >= level) return err;
+    return talk_failf(run->talk, TALLY_E_LEVEL,
+                      "%s needs feature level %u, but the ledger is at level %u; an admin can "
+                      "raise the level with 'tally cluster upgrade'",
+                      option, level, now);
+}
+
+static int compare_texts(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
+                               const struct tally_hash *const *hashes, uint32_t count)
+{
+    char(*hexes)[OUT_HEX_SIZE] = arena_zalloc(run->arena, count, sizeof *hexes);
+    const char **sorted = arena_zalloc(run->arena, count, sizeof *sorted);
+    json_t *list = json_array();
+
+    if (count == 0) {
+        json_decref(list);
+        return TALLY_OK;
+    }
+    if (hexes != NULL && sorted != NULL) {
+        for (uint32_t i = 0; i < count; i++) sorted[i] = out_hex(hashes[i]->bytes, hexes[i]);
+        qsort(sorted, count, sizeof *sorted, compare_texts);
+        for (uint32_t i = 0; i < count; i++)
+            (void)json_array_append_new(list, json_string(sorted[i]));
+    }
+    return workflow_set(run, field, list);
+}
+
+/* ---- who and what -------------------------------------------------------------------- */
+
+enum tally_err find_organisation_kind(struct workflow_run *run)
+{
+    const enum event_subject_kind kind = event_subject_kind(run->subject, NULL);
+    const char *word = kind == SUBJECT_UNIT   ? "ORGANISATION_KIND_UNIT"
+                       : kind == SUBJECT_SITE ? "ORGANISATION_KIND_SITE"
+                                              : "ORGANISATION_KIND_ORGANISATION";
+
+    return workflow_set(run, "kind", json_string(word));
+}
+
+/* Keep the current value of a field whose option is absent. */
+static enum tally_err keep_fact(struct workflow_run *run, const char *field, const char *was)
+{
+    if (talk_text(run->talk, field) != NULL || was[0] == '\0') return TALLY_OK;
+    return workflow_set(run, field, json_string(was));
+}
+
+enum tally_err find_principal_facts(struct workflow_run *run)
+{
+    const struct history_event *last = NULL;
+    struct tally_diag diag = {""};
+    struct history history;
+    enum tally_err err = history_read(run->cluster, run->subject, EVENT_PRINCIPAL_UPDATED,
+                                      run->arena, &history, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    last = history_newest(&history, EVENT_PRINCIPAL_UPDATED);
+    err = keep_fact(run, "unit", last == NULL ? "" : last->event.principal_updated.unit);
+    if (err == TALLY_OK)
+        err = keep_fact(run, "site", last == NULL ? "" : last->event.principal_updated.site);
+    if (err == TALLY_OK)
+        err = keep_fact(run, "responsible",
+                        last == NULL ? "" : last->event.principal_updated.responsible);
+    return err;
+}
+
+enum tally_err find_own_key(struct workflow_run *run)
+{
+    struct tally_hash key_id;
+
+    if (workflow_has(run, "old_key_id")) return TALLY_OK;
+    sign_key_id(run->signer->public_key, &key_id);
+    return workflow_set_hash(run, "old_key_id", key_id.bytes);
+}
+
+enum tally_err find_root_keys(struct workflow_run *run)
+{
+    struct history history = {0};
+    const struct history_event *set_by;
+    enum tally_err err;
+
+    if (workflow_has(run, "previous")) return TALLY_OK;
+    err = find_history(run, run->subject, 0, &history);
+    if (err != TALLY_OK) return err;
+    set_by = history_newest(&history, EVENT_ROOT_ROTATED);
+    if (set_by == NULL) set_by = history_newest(&history, EVENT_LEDGER_GENESIS);
+    if (set_by == NULL)
+        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
+                          "%s is not the name of this ledger; check --ledger", run->subject);
+    return workflow_set_hash(run, "previous", set_by->event.hash.bytes);
+}
+
+enum tally_err find_name(struct workflow_run *run)
+{
+    if (workflow_has(run, "name")) return TALLY_OK;
+    return workflow_set(run, "name", json_string(strrchr(run->subject, '/') + 1));
+}
+
+enum tally_err find_now(struct workflow_run *run)
+{
+    const char *field =
+        run->row->type == EVENT_DEPLOYMENT_OBSERVED ? "observed_ms" : "effective_ms";
+
+    return workflow_has(run, field) ? TALLY_OK
+                                    : workflow_set(run, field, out_json_number(run->now_ms));
+}
+
+struct json_t *find_ref(const char *rel, const uint8_t event_hash[32])
+{
+    return json_pack("{s:s, s:o}", "rel", rel, "event_hash",
+                     out_json_hex(event_hash, TALLY_HASH_BYTES));
+}
+
+enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject,
+                          json_t *refs)
+{
+    const struct tally_subject_result *result = NULL;
+    const enum tally_err err = ask_subject(run, subject, &result);
+
+    if (err != TALLY_OK) return err;
+    (void)json_array_append_new(refs, find_ref(rel, result->registered));
+    run->cluster.calls->free_result(result);
+    return TALLY_OK;
+}
+
+/* Refer to all subjects of an option, with commas between them. */
+static enum tally_err refer_all(struct workflow_run *run, const char *option, const char *rel,
+                                enum event_subject_kind kind, json_t *refs)
+{
+    char name[LIMIT_SUBJECT_SIZE + 1], subject[LIMIT_SUBJECT_SIZE + 1];
+    const char *at = talk_text(run->talk, option);
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK && text_part(&at, name, sizeof name)) {
+        err = workflow_subject(run->talk, option, kind, name, subject);
+        if (err == TALLY_OK) err = find_refer(run, rel, subject, refs);
+    }
+    return err;
+}
+
+enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struct json_t *refs)
+{
+    if (err == TALLY_OK && json_array_size(refs) > 0 &&
+        json_object_set(run->event, "refs", refs) != 0)
+        err = talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+    json_decref(refs);
+    return err;
+}
+
+enum tally_err find_tested_on(struct workflow_run *run)
+{
+    json_t *refs = json_array();
+
+    return find_set_refs(
+        run, refer_all(run, "tested-on", "REL_TESTED_ON", SUBJECT_DATASET, refs), refs);
+}
+
+/* Could the options mean this event? */
+static bool may_be_meant(const struct workflow_run *run, const struct history *history,
+                         const struct event *event)
+{
+    const char *suite = talk_text(run->talk, "suite"), *hash = talk_text(run->talk, "event");
+    char hex[OUT_HEX_SIZE];
+
+    return event->type == EVENT_EVALUATION_RECORDED &&
+           !history_is_retracted(history, &event->hash) &&
+           (suite == NULL || strcmp(suite, event->judged.suite) == 0) &&
+           (hash == NULL || strcmp(hash, out_hex(event->hash.bytes, hex)) == 0);
+}
+
+enum tally_err find_retracted(struct workflow_run *run)
+{
+    const struct history_event *found = NULL;
+    struct find_choice choice = {0};
+    struct history history;
+    enum tally_err err = find_history(run, run->subject, 0, &history);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < history.count; i++)
+        if (may_be_meant(run, &history, &history.events[i].event))
+            find_add(&choice, &history.events[i]);
+    err = find_choose(run, &choice, "event",
+                      "no matching evaluation exists that has not already been retracted",
+                      &found);
+    if (err != TALLY_OK) return err;
+    return find_set_refs(run, TALLY_OK,
+                         json_pack("[o]", find_ref("REL_CORRECTS", found->event.hash.bytes)));
+}
+
+enum tally_err find_run_inputs(struct workflow_run *run)
+{
+    const char *base = talk_text(run->talk, "base");
+    /* A run may start from a version, too: model/m/version/1. */
+    const bool is_version = event_subject_kind(base, NULL) == SUBJECT_VERSION;
+    json_t *refs = json_array();
+    enum tally_err err =
+        refer_all(run, "base", "REL_BASE", is_version ? SUBJECT_VERSION : SUBJECT_BASE, refs);
+
+    if (err == TALLY_OK)
+        err = refer_all(run, "trained-on", "REL_TRAINED_ON", SUBJECT_DATASET, refs);
+    if (err == TALLY_OK) err = refer_all(run, "code", "REL_PRODUCED_BY", SUBJECT_CODE, refs);
+    return find_set_refs(run, err, refs);
+}
+
+enum tally_err find_effort(struct workflow_run *run)
+{
+    const char *flop = talk_text(run->talk, "flop"),
+               *duration = talk_text(run->talk, "duration");
+    json_t *compute = metrics_decimal(flop);
+    uint64_t duration_ms = 0;
+
+    if (compute == NULL)
+        return talk_failf(run->talk, TALLY_E_INVALID,
+                          "--flop=%s: the value must be a number, such as 1.2e21", flop);
+    if (duration != NULL && !duration_parse(duration, &duration_ms)) {
+        json_decref(compute);
+        return talk_failf(run->talk, TALLY_E_INVALID,
+                          "--duration=%s: the value must be a duration, such as 3h20m",
+                          duration);
+    }
+    return workflow_set(run, "effort",
+                        json_pack("{s:o, s:o, s:o}", "compute_flop", compute, "energy_wh",
+                                  out_json_number(talk_number(run->talk, "energy", 0)),
+                                  "duration_ms", out_json_number(duration_ms)));
+}
+
+/* ---- records ------------------------------------------------------------------------- */
+
+static enum tally_err set_commitments(struct workflow_run *run, const struct event *event)
+{
+    const struct tally_hash *hashes[LIMIT_REPEATED];
+    const uint32_t count =
+        event->commitments_count < LIMIT_REPEATED ? event->commitments_count : LIMIT_REPEATED;
+
+    for (uint32_t i = 0; i < count; i++) hashes[i] = &event->commitments[i].hash;
+    return find_set_hashes(run, "commitments", hashes, count);
+}
+
+enum tally_err find_committed(struct workflow_run *run)
+{
+    const char *chosen = json_string_value(json_object_get(run->payload, "target"));
+    const struct history_event *found = NULL;
+    struct find_choice choice = {0};
+    char hex[OUT_HEX_SIZE];
+    struct history history;
+    enum tally_err err = find_history(run, run->subject, 0, &history);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+
+        if (event->commitments_count > 0 && strcmp(event->subject, run->subject) == 0 &&
+            (chosen == NULL || strcmp(chosen, out_hex(event->hash.bytes, hex)) == 0))
+            find_add(&choice, &history.events[i]);
+    }
+    if (err == TALLY_OK)
+        err = find_choose(run, &choice, "target",
+                          "no matching event has commitments (which --commit records), so "
+                          "there is nothing to erase",
+                          &found);
+    if (err == TALLY_OK) err = workflow_set_hash(run, "target", found->event.hash.bytes);
+    return err != TALLY_OK || workflow_has(run, "commitments")
+               ? err
+               : set_commitments(run, &found->event);
+}
+
+enum tally_err find_requested(struct workflow_run *run)
+{
+    const struct tally_hash *hashes[LIMIT_REPEATED];
+    const char *request = json_string_value(json_object_get(run->payload, "request"));
+    const struct history_event *found = NULL;
+    struct tally_hash hash;
+    struct history history;
+
+    if (workflow_has(run, "commitments")) return TALLY_OK;
+    const enum tally_err err = find_history(run, run->subject, 0, &history);
+    if (err != TALLY_OK) return err;
+    if (bytes_unhex(request, strlen(request), hash.bytes, sizeof hash.bytes))
+        found = history_find(&history, &hash);
+    if (found == NULL || found->event.type != EVENT_ERASURE_REQUESTED)
+        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
+                          "--request is not the hash of an erasure.requested event of %s",
+                          run->subject);
+    const uint32_t count = found->event.erasure.commitments_count;
+    for (uint32_t i = 0; i < count; i++) hashes[i] = &found->event.erasure.commitments[i];
+    return find_set_hashes(run, "commitments", hashes, count);
+}
+
+enum tally_err find_exported(struct workflow_run *run)
+{
+    struct export_checkpoint found;
+    struct tally_diag diag = {""};
+    enum tally_err err =
+        export_checkpoint_read(talk_text(run->talk, "log"), run->arena, &found, &diag);
+
+    if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+    err = workflow_set(run, "to_size", out_json_number(found.checkpoint.size));
+    return err == TALLY_OK ? workflow_set_hash(run, "root", found.checkpoint.root.bytes) : err;
+}

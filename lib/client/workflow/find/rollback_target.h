@@ -1,0 +1,25 @@
+/* rollback_target - Finds the default target of a rollback.
+ *
+ * The target is the artifact that became live at the endpoint before the one that is rolled
+ * back. If the endpoint has ever served several versions at once, other models are skipped, and
+ * so are artifacts whose last deployment there ended in a rollback. One thread. */
+#ifndef FIND_ROLLBACK_TARGET_H
+#define FIND_ROLLBACK_TARGET_H
+
+#include "client/workflow/history.h"
+
+struct rollback_target {
+    bool found;
+    bool same_model; /* only versions of the same model were considered */
+    struct tally_hash manifest_root;
+};
+
+/* Find the target in the events of the endpoint at which `from` is live. Errors: as
+ * history_read. */
+TALLY_NODISCARD enum tally_err rollback_target_find(struct cluster cluster,
+                                                    const struct tally_serving *from,
+                                                    struct arena *arena,
+                                                    struct rollback_target *ret_target,
+                                                    struct tally_diag *diag);
+
+#endif

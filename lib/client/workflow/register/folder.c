@@ -1,0 +1,114 @@
+#include "client/workflow/register/folder.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "artifact/faults.h"
+#include "artifact/leftovers.h"
+#include "artifact/manifest.h"
+
+enum { SHOWN_MAX = 8, LIST_SIZE = 1024 };
+
+/* Write the leftovers as a comma-separated list, and return their number. */
+static size_t list_leftovers(const struct tally_manifest *manifest, char to[LIST_SIZE])
+{
+    size_t count = 0, at = 0;
+
+    to[0] = '\0';
+    for (size_t i = 0; i < manifest->ignored_count; i++) {
+        if (leftover_always(manifest->ignored[i])) continue;
+        if (count++ >= SHOWN_MAX || at >= LIST_SIZE) continue;
+        at += (size_t)snprintf(to + at, LIST_SIZE - at, "%s%.100s", at == 0 ? "" : ", ",
+                               manifest->ignored[i]);
+    }
+    if (count > SHOWN_MAX && at < LIST_SIZE)
+        (void)snprintf(to + at, LIST_SIZE - at, " and %zu more", count - SHOWN_MAX);
+    return count;
+}
+
+enum tally_err folder_read(const struct talk *talk, const char *directory,
+                           const struct claims *claims, struct tally_manifest *ret_manifest)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err = manifest_read_claims(directory, claims, talk->progress,
+                                                    talk->context, ret_manifest, &diag);
+
+    if (talk->progress != NULL) talk->progress(talk->context, 0, 0);
+    return err == TALLY_OK ? TALLY_OK : talk_fail(talk, err, &diag);
+}
+
+void folder_tell(const struct talk *talk, const struct tally_manifest *manifest)
+{
+    char list[LIST_SIZE];
+
+    if (list_leftovers(manifest, list) == 0) return;
+    talk_note(talk, "ignoring files that other programs left in the folder: %s", list);
+    for (size_t i = 0; i < manifest->ignored_count; i++) {
+        if (!leftover_runs(manifest->ignored[i])) continue;
+        talk_note(
+            talk,
+            "warning: Python may run %.200s instead of the source files beside it; remove it",
+            manifest->ignored[i]);
+        return;
+    }
+}
+
+bool folder_with_leftovers(const char *directory, const struct tally_manifest *manifest,
+                           struct tally_manifest *ret_whole)
+{
+    char list[LIST_SIZE];
+
+    return list_leftovers(manifest, list) > 0 &&
+           manifest_read_whole(directory, manifest, ret_whole, NULL) == TALLY_OK;
+}
+
+const struct tally_manifest *folder_recorded(const struct talk *talk, const char *directory,
+                                             const struct tally_manifest *manifest,
+                                             const uint8_t *recorded,
+                                             struct tally_manifest *ret_whole)
+{
+    char list[LIST_SIZE];
+
+    if (memcmp(manifest->root.bytes, recorded, TALLY_HASH_BYTES) == 0) return manifest;
+    if (!folder_with_leftovers(directory, manifest, ret_whole) ||
+        memcmp(ret_whole->root.bytes, recorded, TALLY_HASH_BYTES) != 0)
+        return NULL;
+    (void)list_leftovers(manifest, list);
+    talk_note(talk,
+              "an older release recorded this artifact and included these files, so they are "
+              "included here too: %s",
+              list);
+    return ret_whole;
+}
+
+/* ---- faults -------------------------------------------------------------------------- */
+
+enum tally_err folder_check(const struct talk *talk, const char *directory,
+                            const struct tally_manifest *manifest, bool note)
+{
+    const bool any = talk_flag(talk, "any-files");
+    struct faults *faults = NULL;
+    struct tally_diag diag = {""};
+    struct arena *arena = NULL;
+    enum tally_err refused = TALLY_OK;
+    uint32_t told = 0;
+
+    enum tally_err err = arena_open(0, &arena);
+    if (err == TALLY_OK) faults = arena_alloc(arena, sizeof *faults);
+    err = faults == NULL ? TALLY_E_NO_MEMORY
+                         : faults_find(directory, manifest, arena, faults, &diag);
+    for (uint32_t i = 0; err == TALLY_OK && i < faults->count; i++) {
+        const struct fault *fault = &faults->list[i];
+        const bool refuse = !note && refused == TALLY_OK && fault->err != TALLY_OK &&
+                            (fault->err == TALLY_E_MALFORMED || !any);
+
+        if (refuse)
+            refused = talk_failf(talk, fault->err, "%.400s: %s", fault->path, fault->why);
+        else if (told++ < SHOWN_MAX)
+            talk_note(talk, "%.400s: %s", fault->path, fault->why);
+    }
+    if (told > SHOWN_MAX)
+        talk_note(talk, "more files have problems; only the first %d are shown", SHOWN_MAX);
+    arena_close(arena);
+    return err == TALLY_OK ? refused : talk_fail(talk, err, &diag);
+}

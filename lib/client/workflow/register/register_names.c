@@ -1,0 +1,72 @@
+#include "client/workflow/register/register_names.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/workflow/workflow.h"
+
+/* Strip "MODEL/" or "model/MODEL/KIND/" from a version or run of this model. */
+static const char *name_in_model(const char *model, enum event_subject_kind kind,
+                                 const char *text)
+{
+    char prefix[2 * LIMIT_SUBJECT_SIZE];
+
+    if (text == NULL) return NULL;
+    if (event_subject_kind(text, NULL) == kind)
+        (void)snprintf(prefix, sizeof prefix, "model/%s/%s/", model, event_subject_word(kind));
+    else
+        (void)snprintf(prefix, sizeof prefix, "%s/", model);
+    const size_t size = strlen(prefix);
+
+    return strncmp(text, prefix, size) == 0 && event_segment_valid(text + size) ? text + size
+                                                                                : text;
+}
+
+struct register_names register_names(const struct talk *talk)
+{
+    const char *model = workflow_bare_name(SUBJECT_MODEL, talk_text(talk, "model"));
+
+    return (struct register_names){
+        .model = model,
+        .version = name_in_model(model, SUBJECT_VERSION, talk_text(talk, "version")),
+        .run = name_in_model(model, SUBJECT_RUN, talk_text(talk, "run"))};
+}
+
+static enum tally_err fail_invalid(const struct talk *talk, const char *option)
+{
+    return talk_failf(
+        talk, TALLY_E_INVALID,
+        "--%s=%.200s is not a valid name; use a-z 0-9 . _ - (at most %d characters)", option,
+        talk_text(talk, option), LIMIT_NAME_SIZE);
+}
+
+static enum tally_err fail_other_model(const struct talk *talk, const char *option,
+                                       const char *model)
+{
+    return talk_failf(
+        talk, TALLY_E_INVALID,
+        "--%s=%.200s does not name a %s of model/%s; give its bare name, or %s/NAME", option,
+        talk_text(talk, option), option, model, model);
+}
+
+enum tally_err register_names_check(const struct talk *talk)
+{
+    const struct register_names names = register_names(talk);
+
+    if (!event_segment_valid(names.model)) return fail_invalid(talk, "model");
+    if (strchr(names.version, '/') != NULL)
+        return fail_other_model(talk, "version", names.model);
+    if (!event_segment_valid(names.version)) return fail_invalid(talk, "version");
+    if (names.run != NULL && strchr(names.run, '/') != NULL)
+        return fail_other_model(talk, "run", names.model);
+    return TALLY_OK;
+}
+
+const char *register_base(const struct talk *talk, char to[LIMIT_SUBJECT_SIZE + 1])
+{
+    const char *name = workflow_bare_name(SUBJECT_BASE, talk_text(talk, "base"));
+
+    if (name == NULL || !event_segment_valid(name)) return NULL;
+    (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "base/%s", name);
+    return to;
+}

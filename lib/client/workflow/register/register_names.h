@@ -1,0 +1,30 @@
+/* register_names - Parses the options of `tally register` that name a subject.
+ *
+ * Each option accepts a bare name or a full subject, and both give the same event:
+ *
+ *   --model    scorer      model/scorer
+ *   --version  7           scorer/7      model/scorer/version/7
+ *   --run      r12         scorer/r12    model/scorer/run/r12
+ *   --base     tiny-llama  base/tiny-llama
+ *
+ * The returned names point into the options. One thread. */
+#ifndef REGISTER_REGISTER_NAMES_H
+#define REGISTER_REGISTER_NAMES_H
+
+#include "base/limits.h"
+#include "client/workflow/talk.h"
+
+/* The bare names. `run` is NULL without --run. */
+struct register_names {
+    const char *model, *version, *run;
+};
+
+/* Return the names in the options. An invalid value is returned unchanged. */
+struct register_names register_names(const struct talk *talk);
+/* Check that the names are valid and belong to one model. Errors, reported: TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err register_names_check(const struct talk *talk);
+/* Write the subject that --base names, and return `to`. Return NULL if the option is absent or
+ * is neither NAME nor base/NAME. */
+const char *register_base(const struct talk *talk, char to[LIMIT_SUBJECT_SIZE + 1]);
+
+#endif

@@ -1,0 +1,120 @@
+#include "client/workflow/register/workflow_folder.h"
+
+#include <jansson.h>
+
+#include "artifact/manifest.h"
+#include "artifact/weights.h"
+#include "client/workflow/out_values.h"
+#include "client/workflow/register/differences.h"
+#include "client/workflow/register/folder.h"
+#include "crypto/hash.h"
+
+static bool add_alias(json_t *aliases, const char *kind, const struct tally_hash *digest)
+{
+    return json_array_append_new(aliases,
+                                 json_pack("{s:s, s:o}", "kind", kind, "digest",
+                                           out_json_hex(digest->bytes, TALLY_HASH_BYTES))) == 0;
+}
+
+/* The event's list of artifacts; NULL without memory. */
+static json_t *artifacts_of(const struct workflow_run *run, const char *role,
+                            const struct weight_digests *weights)
+{
+    const struct tally_manifest *manifest = &run->manifest;
+    json_t *aliases = json_array();
+    bool ok = hash_is_zero(&weights->name) || add_alias(aliases, "weights", &weights->name);
+
+    for (uint32_t i = 0; ok && i < weights->count; i++)
+        ok = add_alias(aliases,
+                       i < weights->primary_count ? EVENT_ALIAS_PRIMARY : EVENT_ALIAS_SECONDARY,
+                       &weights->digests[i]);
+    if (ok && run->row->type == EVENT_VERSION_REGISTERED)
+        ok = differences_add_aliases(manifest, aliases);
+    if (!ok) {
+        json_decref(aliases);
+        return NULL;
+    }
+    return json_pack("[{s:s, s:o, s:o, s:o, s:o}]", "role", role, "manifest_root",
+                     out_json_hex(manifest->root.bytes, TALLY_HASH_BYTES), "size",
+                     out_json_number(manifest->size), "file_count",
+                     out_json_number(manifest->files_count), "aliases", aliases);
+}
+
+/* Read run->manifest, and the tensors in the same pass unless `tensors` is NULL. */
+static enum tally_err read_manifest(struct workflow_run *run, struct tensors *tensors,
+                                    const uint8_t *recorded)
+{
+    const struct talk *talk = run->talk;
+    struct tally_manifest whole = {0};
+    struct tally_diag diag = {""};
+    enum tally_err err =
+        manifest_read_with(talk->directory, tensors == NULL ? NULL : tensors_reader(tensors),
+                           talk->progress, talk->context, &run->manifest, &diag);
+
+    if (talk->progress != NULL) talk->progress(talk->context, 0, 0);
+    if (err != TALLY_OK) return talk_fail(talk, err, &diag);
+    if (recorded != NULL &&
+        folder_recorded(talk, talk->directory, &run->manifest, recorded, &whole) == &whole) {
+        tally_manifest_free(&run->manifest);
+        run->manifest = whole;
+    } else {
+        tally_manifest_free(&whole);
+    }
+    folder_tell(talk, &run->manifest);
+    err = folder_check(talk, talk->directory, &run->manifest, false);
+    if (err != TALLY_OK) talk_note(talk, "nothing was recorded");
+    return err;
+}
+
+static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
+                                    struct tensors *tensors)
+{
+    struct tally_diag diag = {""};
+    struct weight_digests weights = {0};
+    enum tally_err err = TALLY_OK;
+
+    if (tensors != NULL)
+        err = weights_of_model(run->talk->directory, &run->manifest, tensors, &weights, &diag);
+    else if (run->row->type == EVENT_DATASET_REGISTERED)
+        err = weights_of_data(&run->manifest, &weights);
+    else
+        (void)weights_name(&run->manifest, &weights.name); /* code has no weight digests */
+    if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+    if (weights.omitted > 0)
+        talk_note(
+            run->talk,
+            "warning: a registration holds %d weight digests, so %zu are left out, and "
+            "findings do not follow those files; register a folder with fewer model files "
+            "or checkpoints to avoid this",
+            WEIGHTS_DIGESTS_MAX, weights.omitted);
+    return json_object_set_new(run->event, "artifacts", artifacts_of(run, role, &weights)) == 0
+               ? TALLY_OK
+               : talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+}
+
+/* A pending event keeps its aliases, which an earlier release may have chosen differently. */
+static bool keep_earlier(struct workflow_run *run, const struct event_artifact *earlier)
+{
+    return run->earlier != NULL && earlier != NULL && run->before->artifacts_count == 1 &&
+           hash_equal(&earlier->manifest_root, &run->manifest.root) &&
+           json_object_set(run->event, "artifacts",
+                           json_object_get(run->earlier, "artifacts")) == 0;
+}
+
+enum tally_err workflow_folder(struct workflow_run *run, const char *role,
+                               const uint8_t *recorded)
+{
+    const struct event_artifact *earlier =
+        run->before != NULL ? event_artifact(run->before, role) : NULL;
+    const bool model = run->row->type == EVENT_VERSION_REGISTERED ||
+                       run->row->type == EVENT_BASE_MODEL_REGISTERED;
+    struct tensors *tensors = NULL;
+
+    if (model && tensors_open(&tensors) != TALLY_OK)
+        return talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err =
+        read_manifest(run, tensors, earlier != NULL ? earlier->manifest_root.bytes : recorded);
+    if (err == TALLY_OK && !keep_earlier(run, earlier)) err = set_artifacts(run, role, tensors);
+    tensors_close(tensors);
+    return err;
+}

@@ -1,0 +1,17 @@
+/* workflow_folder - Hashes the directory that an event registers, and adds it to the event. */
+#ifndef REGISTER_WORKFLOW_FOLDER_H
+#define REGISTER_WORKFLOW_FOLDER_H
+
+#include "client/workflow/workflow.h"
+
+/* Read the directory into run->manifest, and add it to the event as the artifact with this
+ * `role`. Leftovers are ignored and listed in a note. A retry keeps the artifact of the earlier
+ * event. `recorded` is the manifest root (32 bytes) that the ledger expects, or NULL. If an
+ * older release included the leftovers in the earlier event or in `recorded`, they are included
+ * here too.
+ * Errors, reported: as tally_manifest_read_model; those of folder_check for an incomplete
+ * model; TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err workflow_folder(struct workflow_run *run, const char *role,
+                                               const uint8_t *recorded);
+
+#endif

@@ -1,0 +1,306 @@
+#include "ledger/ledger_internal.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+
+static enum tally_err lost(uint64_t index, const char *why, struct tally_diag *diag)
+{
+    tally_diag_set(diag, "record %" PRIu64 " cannot be rebuilt: %s", index, why);
+    return TALLY_E_CORRUPT;
+}
+
+/* The block's body, copied into the arena. */
+static enum tally_err read_body(struct store *store, uint64_t block, struct arena *arena,
+                                struct bytes *ret_body, struct tally_diag *diag)
+{
+    struct buffer *held = NULL;
+    struct block_header header;
+    enum tally_err err = store_hold(store, block, &held, diag);
+
+    if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* it was applied */
+    if (err != TALLY_OK) return err;
+    err = block_header_decode(buffer_bytes(held), &header, diag);
+    if (err == TALLY_OK) {
+        *ret_body = arena_copy(arena, block_body(buffer_bytes(held)));
+        if (ret_body->data == NULL) err = TALLY_E_NO_MEMORY;
+    } else {
+        err = TALLY_E_CORRUPT;
+    }
+    buffer_release(held);
+    return err;
+}
+
+/* What the codecs call malformed in a block that was applied is damage. */
+static enum tally_err as_damage(enum tally_err err)
+{
+    return err == TALLY_E_NO_MEMORY || err == TALLY_OK ? err : TALLY_E_CORRUPT;
+}
+
+/* A batch of the block at hand. */
+struct ledger_batch {
+    uint32_t number; /* in the block */
+    uint32_t events_count, signers_count;
+    const struct bytes *events;
+    const struct batch_signer *signers;
+    struct tally_hash *hashes; /* of its events; NULL until somebody wants a path */
+};
+
+static enum tally_err split(uint32_t number, struct arena *arena, struct ledger_leaf *leaf,
+                            struct tally_diag *diag)
+{
+    struct ledger_batch *batch = arena_zalloc(arena, 1, sizeof *batch);
+    const struct bytes *batches = NULL;
+    uint32_t count = 0;
+    enum tally_err err = batch == NULL
+                             ? TALLY_E_NO_MEMORY
+                             : block_body_split(leaf->body, arena, &batches, &count, diag);
+
+    if (err != TALLY_OK) return as_damage(err);
+    if (number >= count) return lost(leaf->index, "its batch is missing from the block", diag);
+    err = batch_split(batches[number], arena, &batch->events, &batch->events_count,
+                      &batch->signers, &batch->signers_count, diag);
+    batch->number = number;
+    leaf->batch = batch;
+    return as_damage(err);
+}
+
+enum tally_err ledger_leaf_signers(struct arena *arena, struct ledger_leaf *leaf)
+{
+    struct ledger_batch *batch = leaf->batch;
+
+    if (batch == NULL) return TALLY_OK;
+    struct merkle_proof *proof = arena_alloc(arena, sizeof *proof);
+    uint8_t(*keys)[SIGN_PUBLIC_BYTES] = arena_alloc(arena, batch->signers_count * sizeof *keys);
+    if (batch->hashes == NULL) {
+        batch->hashes = arena_alloc(arena, batch->events_count * sizeof *batch->hashes);
+        if (batch->hashes != NULL)
+            hash_leaves(batch->events, batch->events_count, batch->hashes);
+    }
+    if (proof == NULL || keys == NULL || batch->hashes == NULL) return TALLY_E_NO_MEMORY;
+    merkle_path(batch->hashes, batch->events_count, leaf->place, proof);
+    for (uint32_t i = 0; i < batch->signers_count; i++)
+        memcpy(keys[i], batch->signers[i].public_key, SIGN_PUBLIC_BYTES);
+    leaf->batch_path = proof->hashes;
+    leaf->batch_path_count = proof->count;
+    leaf->public_keys = (const uint8_t(*)[SIGN_PUBLIC_BYTES])keys;
+    leaf->public_keys_count = batch->signers_count;
+    return TALLY_OK;
+}
+
+/* The record as apply built it (ledger/apply/event.c): the same function encodes it. */
+static enum tally_err encode_event(const struct locator *locator, struct arena *arena,
+                                   struct ledger_leaf *leaf)
+{
+    const struct ledger_batch *batch = leaf->batch;
+    uint16_t *failed = arena_alloc(arena, sizeof *failed * locator->failed_count);
+    struct record record = {
+        .index = leaf->index, .time_ms = locator->time_ms, .kind = RECORD_EVENT};
+
+    if (failed == NULL) return TALLY_E_NO_MEMORY;
+    for (uint16_t i = 0; i < locator->failed_count; i++) failed[i] = codec_failed(locator, i);
+    record.event.event = batch->events[leaf->place];
+    record.event.decision =
+        (struct record_decision){.allowed = locator->allowed,
+                                 .failed_rules_count = locator->failed_count,
+                                 .failed_rules = failed,
+                                 .policy_version = locator->policy,
+                                 .has_policy_digest = locator->policy > 0,
+                                 .policy_digest = leaf->policy_digest};
+    record.event.signers_count = batch->signers_count;
+    for (uint32_t i = 0; i < batch->signers_count; i++) {
+        struct record_signer *signer = &record.event.signers[i];
+
+        signer->key_id = batch->signers[i].key_id;
+        signer->meaning = batch->signers[i].meaning;
+        signer->batch_size = batch->events_count;
+        signer->batch_index = leaf->place;
+        memcpy(signer->signature, batch->signers[i].signature, SIGN_SIGNATURE_BYTES);
+    }
+    leaf->record = record_encode(&record, arena);
+    return leaf->record.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* The digest of the policy that decided; zeros when none did. */
+static enum tally_err find_policy(struct store *store, uint64_t version, struct arena *arena,
+                                  struct ledger_leaf *leaf, struct tally_diag *diag)
+{
+    const struct entries entries = entries_stored(store, arena, diag);
+    struct bytes policy;
+
+    if (version == leaf->policy) return TALLY_OK;
+    leaf->policy = version;
+    leaf->policy_digest = (struct tally_hash){{0}};
+    return version == 0 ? TALLY_OK
+                        : policy_get(&entries, version, &leaf->policy_digest, &policy);
+}
+
+static enum tally_err rebuild_event(struct store *store, const struct locator *locator,
+                                    struct arena *arena, struct ledger_leaf *leaf,
+                                    struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (leaf->batch == NULL || leaf->batch->number != locator->batch)
+        err = split(locator->batch, arena, leaf, diag);
+    if (err != TALLY_OK) return err;
+    if (locator->place >= leaf->batch->events_count)
+        return lost(leaf->index, "its event is missing from the batch", diag);
+    leaf->place = locator->place;
+    err = find_policy(store, locator->policy, arena, leaf, diag);
+    return err == TALLY_OK ? encode_event(locator, arena, leaf) : err;
+}
+
+/* Genesis is signed by its root keys, which its payload holds. */
+static enum tally_err rebuild_genesis(struct bytes body, struct arena *arena,
+                                      struct ledger_leaf *leaf, struct tally_diag *diag)
+{
+    struct record *record = arena_alloc(arena, sizeof *record);
+    struct event event;
+    uint8_t(*keys)[SIGN_PUBLIC_BYTES];
+    enum tally_err err;
+
+    if (record == NULL) return TALLY_E_NO_MEMORY;
+    err = record_decode(body, arena, record, diag);
+    if (err == TALLY_OK) err = record_event(record, arena, &event, diag);
+    if (err != TALLY_OK) return as_damage(err);
+    keys = arena_zalloc(arena, record->event.signers_count, sizeof *keys);
+    if (keys == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < record->event.signers_count; i++) {
+        for (uint32_t k = 0; k < event.genesis.root_keys_count; k++) {
+            struct tally_hash key_id;
+
+            sign_key_id(event.genesis.root_keys[k], &key_id);
+            if (!hash_equal(&key_id, &record->event.signers[i].key_id)) continue;
+            memcpy(keys[i], event.genesis.root_keys[k], SIGN_PUBLIC_BYTES);
+        }
+    }
+    leaf->record = body;
+    leaf->public_keys = (const uint8_t(*)[SIGN_PUBLIC_BYTES])keys;
+    leaf->public_keys_count = record->event.signers_count;
+    return TALLY_OK;
+}
+
+static enum tally_err rebuild(struct store *store, const struct locator *locator,
+                              struct arena *arena, struct ledger_leaf *leaf,
+                              struct tally_diag *diag)
+{
+    if (locator->form == LOCATOR_INLINE) {
+        leaf->batch = NULL;
+        leaf->record = locator->record;
+        return TALLY_OK;
+    }
+    if (leaf->block != locator->block) {
+        const enum tally_err err = read_body(store, locator->block, arena, &leaf->body, diag);
+
+        if (err != TALLY_OK) return err;
+        leaf->block = locator->block;
+        leaf->batch = NULL;
+    }
+    if (locator->form == LOCATOR_BODY) return rebuild_genesis(leaf->body, arena, leaf, diag);
+    return rebuild_event(store, locator, arena, leaf, diag);
+}
+
+/* Where the records of one page are. What is not here is looked up, and so is its damage
+ * found. */
+struct ledger_ahead {
+    uint64_t page;
+    struct bytes locators[LOCATORS_PAGE];
+    struct arena *arena;
+};
+
+static void take_locator(void *context, uint32_t place, struct bytes locator)
+{
+    struct ledger_ahead *ahead = context;
+
+    ahead->locators[place] = arena_copy(ahead->arena, locator);
+}
+
+static bool is_ahead(const struct ledger_leaf *leaf, uint64_t index)
+{
+    return leaf->ahead != NULL && leaf->ahead->page == index / LOCATORS_PAGE;
+}
+
+static void look_ahead(struct store *store, uint64_t index, struct arena *arena,
+                       struct ledger_leaf *leaf)
+{
+    struct ledger_ahead *ahead = arena_alloc(arena, sizeof *ahead);
+
+    if (ahead == NULL) return;
+    *ahead = (struct ledger_ahead){.page = index / LOCATORS_PAGE, .arena = arena};
+    if (locators_read(store, index, take_locator, ahead, NULL) == TALLY_OK) leaf->ahead = ahead;
+}
+
+/* `follows`: on the one that was read before. */
+static enum tally_err locate(struct store *store, uint64_t index, bool follows,
+                             struct arena *arena, struct ledger_leaf *leaf,
+                             struct locator *ret_locator, struct tally_diag *diag)
+{
+    const struct entries entries = entries_stored(store, arena, diag);
+    uint64_t size = 0;
+
+    if (follows && !is_ahead(leaf, index)) look_ahead(store, index, arena, leaf);
+    if (is_ahead(leaf, index) &&
+        codec_locator_get(leaf->ahead->locators[index % LOCATORS_PAGE], ret_locator))
+        return TALLY_OK;
+    const enum tally_err err = locators_get(&entries, index, ret_locator);
+
+    if (err != TALLY_E_CORRUPT || ledger_read_size(store, &size, NULL) != TALLY_OK ||
+        index < size)
+        return err;
+    tally_diag_set(diag, "no such record: the ledger has %" PRIu64 " records, numbered from 0",
+                   size);
+    return TALLY_E_NOT_FOUND;
+}
+
+enum tally_err ledger_read_leaf(struct store *store, uint64_t index, struct arena *arena,
+                                struct ledger_leaf *ret_leaf, struct tally_diag *diag)
+{
+    struct ledger_leaf leaf = {.block = 0};
+    const enum tally_err err = ledger_read_next_leaf(store, index, arena, &leaf, diag);
+
+    if (err == TALLY_OK) *ret_leaf = leaf;
+    return err;
+}
+
+enum tally_err ledger_read_next_leaf(struct store *store, uint64_t index, struct arena *arena,
+                                     struct ledger_leaf *ret_leaf, struct tally_diag *diag)
+{
+    struct ledger_leaf leaf = {.index = index,
+                               .block = ret_leaf->block,
+                               .body = ret_leaf->body,
+                               .batch = ret_leaf->batch,
+                               .policy = ret_leaf->policy,
+                               .policy_digest = ret_leaf->policy_digest,
+                               .ahead = ret_leaf->ahead,
+                               .nodes = ret_leaf->nodes};
+    const bool follows = ret_leaf->record.data != NULL && index == ret_leaf->index + 1;
+    struct locator locator;
+    enum tally_err err = locate(store, index, follows, arena, &leaf, &locator, diag);
+
+    if (err == TALLY_OK) err = rebuild(store, &locator, arena, &leaf, diag);
+    if (err != TALLY_OK) return err;
+    hash_leaf(leaf.record.data, leaf.record.size, &leaf.hash);
+    if (!hash_equal(&leaf.hash, &locator.hash))
+        return lost(index, "the result does not match the stored leaf hash", diag);
+    *ret_leaf = leaf;
+    return TALLY_OK;
+}
+
+enum tally_err ledger_read_event(struct store *store, uint64_t index, struct arena *scratch,
+                                 struct event *ret_event, struct tally_diag *diag)
+{
+    struct record *record;
+    struct ledger_leaf leaf;
+    enum tally_err err;
+
+    arena_reset(scratch, 0);
+    record = arena_alloc(scratch, sizeof *record);
+    if (record == NULL) return TALLY_E_NO_MEMORY;
+    err = ledger_read_leaf(store, index, scratch, &leaf, diag);
+    if (err == TALLY_OK) err = record_decode(leaf.record, scratch, record, diag);
+    return err == TALLY_OK ? record_event(record, scratch, ret_event, diag) : err;
+}

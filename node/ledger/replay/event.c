@@ -1,0 +1,383 @@
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "governance/rules/ingress.h"
+#include "ledger/replay/replay_internal.h"
+
+/* ---- a batch, from its records ---- */
+
+/* Do the records of one batch say the same of it? */
+static bool same_batch(const struct record *first, const struct record *record, uint32_t place)
+{
+    if (record->event.signers_count != first->event.signers_count) return false;
+    if (record->time_ms != first->time_ms) return false;
+    for (uint32_t i = 0; i < record->event.signers_count; i++) {
+        const struct record_signer *a = &first->event.signers[i],
+                                   *b = &record->event.signers[i];
+
+        if (!hash_equal(&a->key_id, &b->key_id) || a->meaning != b->meaning ||
+            memcmp(a->signature, b->signature, sizeof a->signature) != 0 ||
+            b->batch_size != first->event.signers[0].batch_size || b->batch_index != place) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum tally_err check_place(const struct ledger_replay *replay,
+                                  const struct replay_item *item, struct tally_diag *diag)
+{
+    const uint32_t place = replay->pending_count;
+    const struct replay_item *first = place == 0 ? item : replay->pending[0];
+
+    if (same_batch(&first->record, &item->record, place)) return TALLY_OK;
+    if (place == 0) {
+        tally_diag_set(
+            diag,
+            "the record should be the first event of its batch, but has batch index %" PRIu64,
+            item->record.event.signers[0].batch_index);
+    } else {
+        tally_diag_set(diag,
+                       "the record should be event %u of the batch of %" PRIu64
+                       " events that began at record %" PRIu64,
+                       (unsigned)place, first->record.event.signers[0].batch_size,
+                       first->record.index);
+    }
+    return TALLY_E_MISMATCH;
+}
+
+/* The event itself: its ledger, and whether the record's signers are those that it requires. */
+static enum tally_err check_signers(const struct ledger_replay *replay,
+                                    const struct replay_item *item, struct tally_diag *diag)
+{
+    const struct record *record = &item->record;
+    const struct event *event = &item->event;
+
+    if (!hash_equal(&event->ledger_id, &replay->ledger->govern.ledger_id)) {
+        tally_diag_set(
+            diag, "the event was created for a different ledger, so the record should be void");
+        return TALLY_E_WRONG_LEDGER;
+    }
+    for (uint32_t i = 0; i < event->signers_count; i++) {
+        if (record->event.signers_count == event->signers_count &&
+            hash_equal(&event->signers[i].key_id, &record->event.signers[i].key_id) &&
+            event->signers[i].meaning == record->event.signers[i].meaning) {
+            continue;
+        }
+        tally_diag_set(diag, "the signers differ from those that the event requires, so the "
+                             "record should be void");
+        return TALLY_E_SIGNERS;
+    }
+    return TALLY_OK;
+}
+
+/* A root key belongs to no principal. */
+static enum tally_err find_key(const struct entries *entries, const struct event *event,
+                               const struct tally_hash *key_id, bool *ret_found,
+                               struct ledger_key *ret_key)
+{
+    if (event->actor[0] != '\0') return key_get(entries, key_id->bytes, ret_found, ret_key);
+    *ret_key = (struct ledger_key){0};
+    return roots_find_key(entries, event, key_id, ret_found, ret_key->public_key);
+}
+
+/* The signers with the public keys that are enrolled now. */
+static enum tally_err find_keys(struct ledger_replay *replay, const struct replay_item *first,
+                                struct batch_signer *signers, struct ledger_key *keys,
+                                struct tally_diag *diag)
+{
+    const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
+    const struct record *record = &first->record;
+
+    for (uint32_t i = 0; i < record->event.signers_count; i++) {
+        const struct record_signer *from = &record->event.signers[i];
+        char key_id[65];
+        bool found;
+        const enum tally_err err =
+            find_key(entries, &first->event, &from->key_id, &found, &keys[i]);
+
+        if (err != TALLY_OK) return err;
+        if (!found) {
+            bytes_hex(from->key_id.bytes, 32, key_id);
+            tally_diag_set(diag, "key %s was not enrolled, so the record should be void",
+                           key_id);
+            return TALLY_E_UNKNOWN_KEY;
+        }
+        signers[i].key_id = from->key_id;
+        signers[i].meaning = from->meaning;
+        memcpy(signers[i].public_key, keys[i].public_key, SIGN_PUBLIC_BYTES);
+        memcpy(signers[i].signature, from->signature, SIGN_SIGNATURE_BYTES);
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err put_events(struct ledger_replay *replay, struct batch *batch)
+{
+    const uint32_t count = replay->pending_count;
+    struct event *events = arena_alloc(replay->arena, count * sizeof *events);
+
+    if (events == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count; i++) events[i] = replay->pending[i]->event;
+    batch->events = events;
+    batch->events_count = count;
+    return TALLY_OK;
+}
+
+static enum tally_err give_signatures(struct ledger_replay *replay, const struct batch *batch)
+{
+    struct tally_hash root;
+    enum tally_err err = TALLY_OK;
+
+    batch_root(batch, &root);
+    for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++) {
+        const struct batch_signer *signer = &batch->signers[i];
+        struct replay_signature given = {.index = replay->pending[0]->record.index,
+                                         .key_id = signer->key_id};
+
+        memcpy(given.public_key, signer->public_key, sizeof given.public_key);
+        memcpy(given.signature, signer->signature, sizeof given.signature);
+        batch_message(&replay->ledger->govern.ledger_id, signer->meaning, batch->events_count,
+                      &root, given.message);
+        err = replay->sink.signature(replay->sink.context, &given);
+    }
+    return err;
+}
+
+/* ---- is it authentic and new? ---- */
+
+/* A cut event has no type, so that the meaning with which its actor must sign is not known. */
+static bool cut_authentic(const struct event *event, const struct batch *batch,
+                          const struct ledger_key *keys)
+{
+    bool by_actor = false, by_other = event->on_behalf_of[0] == '\0';
+
+    for (uint32_t i = 0; i < batch->signers_count; i++) {
+        if (strcmp(keys[i].principal, event->actor) == 0) by_actor = true;
+        if (strcmp(keys[i].principal, event->on_behalf_of) == 0) by_other = true;
+    }
+    return by_actor && by_other;
+}
+
+static enum tally_err check_authentic(struct ledger_replay *replay, const struct batch *batch,
+                                      const struct ledger_key *keys, struct tally_diag *diag)
+{
+    const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
+        struct batch one = *batch;
+
+        replay->fault = replay->pending[i]->record.index;
+        arena_reset(replay->ledger->scratch, 0);
+        one.events = &batch->events[i];
+        one.events_count = 1;
+        if ((one.events->actor[0] == '\0') != (batch->events[0].actor[0] == '\0')) {
+            tally_diag_set(diag, "the batch mixes events with an actor and events without one");
+            return TALLY_E_SIGNERS;
+        }
+        if (!replay->pending[i]->record.event.cut || one.events->actor[0] == '\0') {
+            err = ingress_authentic(entries, &one);
+        } else if (!cut_authentic(&batch->events[i], batch, keys)) {
+            tally_diag_set(diag, "the event is not signed by its actor, or by the principal on "
+                                 "whose behalf the actor acts");
+            err = TALLY_E_SIGNERS;
+        }
+    }
+    return err;
+}
+
+static enum tally_err check_new(struct ledger_replay *replay, const struct batch *batch,
+                                struct tally_diag *diag)
+{
+    const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
+    enum ingress_ids ids = INGRESS_CONFLICT;
+    enum tally_err err;
+
+    replay->fault = replay->pending[0]->record.index;
+    arena_reset(replay->ledger->scratch, 0);
+    err = ingress_known(entries, batch, &ids);
+    if (err != TALLY_OK || ids == INGRESS_NEW) return err;
+    tally_diag_set(diag, "an event id in the batch was already used, so the batch should not "
+                         "have been recorded");
+    return TALLY_E_CONFLICT;
+}
+
+/* ---- the decision ---- */
+
+static void put_rules(const uint16_t *rules, uint32_t count, char *to, size_t size)
+{
+    size_t used = 0;
+
+    (void)snprintf(to, size, "allow");
+    for (uint32_t i = 0; i < count && used < size; i++) {
+        const char *before = i == 0 ? "deny: " : ", ";
+        const int put =
+            rules[i] > RULES_OF_POLICY
+                ? snprintf(to + used, size - used, "%srule %u", before, (unsigned)rules[i])
+                : snprintf(to + used, size - used, "%s%s", before, rule_name(rules[i]));
+
+        used += put > 0 ? (size_t)put : 0;
+    }
+}
+
+/* What is wrong with a record whose leaf is not the one that was made again. */
+static enum tally_err explain(const struct record *record, const struct decide_verdict *verdict,
+                              struct tally_diag *diag)
+{
+    const struct record_decision *said = &record->event.decision;
+    char give[96], say[96];
+
+    if (said->allowed == verdict->allowed &&
+        said->failed_rules_count == verdict->failed_count &&
+        (said->failed_rules_count == 0 ||
+         memcmp(said->failed_rules, verdict->failed,
+                sizeof *verdict->failed * verdict->failed_count) == 0)) {
+        tally_diag_set(diag,
+                       "the decision is correct, but the record names the wrong policy, or its "
+                       "event should have been truncated to %d bytes",
+                       (int)LIMIT_DENIED_LEAF_SIZE);
+        return TALLY_E_MISMATCH;
+    }
+    put_rules(verdict->failed, verdict->failed_count, give, sizeof give);
+    put_rules(said->failed_rules, said->failed_rules_count, say, sizeof say);
+    tally_diag_set(diag, "the recorded decision should be '%s', not '%s'", give, say);
+    return TALLY_E_MISMATCH;
+}
+
+static bool failed(const struct record_decision *decision, uint16_t rule)
+{
+    for (uint32_t i = 0; i < decision->failed_rules_count; i++) {
+        if (decision->failed_rules[i] == rule) return true;
+    }
+    return false;
+}
+
+/* The rules that do not need the payload. */
+static enum tally_err check_cut(const struct replay_item *item, const struct facts *facts,
+                                const struct in_force *policy, struct tally_diag *diag)
+{
+    const struct record_decision *said = &item->record.event.decision;
+    const struct event *event = &item->event;
+    const bool head = event->has_expected_head &&
+                      !(facts->facts.subject.has_head &&
+                        hash_equal(&facts->facts.subject.head, &event->expected_head));
+
+    if (item->leaf.size > LIMIT_DENIED_LEAF_SIZE) {
+        tally_diag_set(diag, "the record of a denied event should have at most %d bytes",
+                       (int)LIMIT_DENIED_LEAF_SIZE);
+    } else if (failed(said, RULE_KEY_REVOKED) != facts->facts.signer_revoked) {
+        tally_diag_set(
+            diag, "a signing key was %srevoked, so the rule key_revoked should%s have failed",
+            facts->facts.signer_revoked ? "" : "not ",
+            facts->facts.signer_revoked ? "" : " not");
+    } else if (failed(said, RULE_SUSPENDED) != facts->facts.trust.suspended) {
+        tally_diag_set(diag, "the rule suspended should%s have failed",
+                       facts->facts.trust.suspended ? "" : " not");
+    } else if (failed(said, RULE_HEAD_MISMATCH) != head) {
+        tally_diag_set(diag, "the rule head_mismatch should%s have failed", head ? "" : " not");
+    } else if (said->policy_version != policy->version ||
+               (policy->version > 0 && !hash_equal(&said->policy_digest, &policy->digest))) {
+        tally_diag_set(
+            diag, "the record names the wrong policy: the policy in force was version %" PRIu64,
+            policy->version);
+    } else if (policy->version == 0 && facts->facts.actor_roles_count == 0 &&
+               !facts->facts.root.speaks && !failed(said, RULE_ROLE_MISSING) &&
+               event_subject_kind(event->subject, NULL) != SUBJECT_PRINCIPAL) {
+        /* Of principals, there are events that take no role: key.rotated. */
+        tally_diag_set(diag,
+                       "the actor had no role, so the rule role_missing should have failed");
+    } else {
+        return TALLY_OK;
+    }
+    return TALLY_E_MISMATCH;
+}
+
+static enum tally_err judge_cut(struct ledger_replay *replay, const struct batch *batch,
+                                uint32_t place, struct tally_diag *diag)
+{
+    const struct replay_item *item = replay->pending[place];
+    const struct event *event = &batch->events[place];
+    uint8_t locator[CODEC_INLINE_HEAD];
+    enum tally_err err;
+
+    arena_reset(replay->ledger->scratch, 0);
+    err = govern_gather(ledger_govern(replay->ledger, diag), batch, event, replay->facts);
+    if (err == TALLY_OK)
+        err = check_cut(item, replay->facts, &replay->ledger->govern.policy, diag);
+    if (err != TALLY_OK) return err;
+    codec_inline_put(item->record.time_ms, locator);
+    err = ledger_add_leaf(replay->ledger, item->leaf, locator, sizeof locator);
+    return err == TALLY_OK ? effects_put(replay->ledger, event, replay->facts, false, diag)
+                           : err;
+}
+
+static enum tally_err judge(struct ledger_replay *replay, const struct batch *batch,
+                            struct tally_diag *diag)
+{
+    struct ledger_block_result result = {0};
+    struct apply apply = {.ledger = replay->ledger, .result = &result, .diag = diag};
+    struct record record = {.kind = RECORD_EVENT};
+    enum tally_err err = TALLY_OK;
+
+    apply_signers(batch, &record);
+    for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
+        const struct replay_item *item = replay->pending[i];
+        struct decide_verdict verdict;
+
+        replay->fault = item->record.index;
+        err = replay_why(replay, batch, i, diag);
+        if (err != TALLY_OK) return err;
+        if (item->record.event.cut) {
+            err = judge_cut(replay, batch, i, diag);
+            continue;
+        }
+        replay->ledger->expected = item->leaf;
+        replay->ledger->expected_hash = &item->hash;
+        err = apply_event(&apply, batch, 0, i, &record, replay->facts, &verdict);
+        if (err == TALLY_OK && !hash_equal(&replay->ledger->leaf, &item->hash))
+            err = explain(&item->record, &verdict, diag);
+    }
+    return err;
+}
+
+static enum tally_err finish(struct ledger_replay *replay, struct tally_diag *diag)
+{
+    const struct record *first = &replay->pending[0]->record;
+    struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
+    struct ledger_key keys[LIMIT_GENESIS_SIGNERS];
+    struct batch batch = {.signers = signers, .signers_count = first->event.signers_count};
+    enum tally_err err = put_events(replay, &batch);
+
+    replay->fault = first->index;
+    arena_reset(replay->ledger->scratch, 0);
+    if (err == TALLY_OK) err = find_keys(replay, replay->pending[0], signers, keys, diag);
+    if (err == TALLY_OK) err = check_authentic(replay, &batch, keys, diag);
+    if (err == TALLY_OK) err = check_new(replay, &batch, diag);
+    if (err == TALLY_OK) err = give_signatures(replay, &batch);
+    if (err == TALLY_OK) err = judge(replay, &batch, diag);
+    replay->pending_count = 0;
+    replay->pending_size = 0;
+    return err;
+}
+
+enum tally_err replay_event(struct ledger_replay *replay, const struct replay_item *item,
+                            struct tally_diag *diag)
+{
+    enum tally_err err = check_place(replay, item, diag);
+
+    if (err == TALLY_OK) err = check_signers(replay, item, diag);
+    if (err != TALLY_OK) return err;
+    replay->pending_size += item->record.event.event.size;
+    if (replay->pending_size > LIMIT_BLOCK_SIZE) {
+        tally_diag_set(diag, "the batch exceeds the block size limit of %d bytes",
+                       (int)LIMIT_BLOCK_SIZE);
+        return TALLY_E_MISMATCH;
+    }
+    ASSERT(replay->pending_count < LIMIT_BLOCK_EVENTS);
+    replay->pending[replay->pending_count++] = item;
+    if (replay->pending_count < item->record.event.signers[0].batch_size) return TALLY_OK;
+    return finish(replay, diag);
+}

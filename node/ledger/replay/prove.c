@@ -1,0 +1,45 @@
+/* Reports and proves how many records are about a subject, and which. */
+#include "crypto/hash.h"
+#include "governance/proof/status.h"
+#include "governance/state/governance.h"
+#include "ledger/replay/replay_internal.h"
+
+enum tally_err replay_story(struct ledger_replay *replay, const char *subject,
+                            uint64_t *ret_records, struct tally_diag *diag)
+{
+    struct topic topic;
+    bool found;
+
+    arena_reset(replay->ledger->scratch, 0);
+    const enum tally_err err = topic_find(&ledger_govern(replay->ledger, diag)->entries,
+                                          subject, strlen(subject), &found, &topic);
+    if (err == TALLY_OK) *ret_records = topic.records;
+    return err;
+}
+
+enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *const *subjects,
+                                    uint32_t count, struct arena *arena,
+                                    struct proof_extra *ret_extra, struct tally_diag *diag)
+{
+    struct status_notes *notes = arena_zalloc(arena, 1, sizeof *notes);
+    const struct entries stored = entries_stored(replay->store, arena, diag);
+    struct governance governance;
+    enum tally_err err;
+
+    if (notes == NULL) return TALLY_E_NO_MEMORY;
+    if (!replay->ledger->mapped) return TALLY_E_LEVEL;
+    err = replay_flush(replay, diag);
+    if (err != TALLY_OK) return err;
+    notes->from = &stored;
+    const struct entries entries = status_entries(notes, arena, diag);
+    err = governance_get(&entries, &governance); /* which has the version of the Config */
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct topic topic;
+        bool found;
+
+        err = topic_find(&entries, subjects[i], strlen(subjects[i]), &found, &topic);
+    }
+    return err == TALLY_OK ? ledger_prove_notes(replay->ledger->map, replay_size(replay), notes,
+                                                arena, ret_extra, diag)
+                           : err;
+}

@@ -1,0 +1,56 @@
+/* replay_internal - State and functions shared by the files that implement the replay. */
+#ifndef REPLAY_REPLAY_INTERNAL_H
+#define REPLAY_REPLAY_INTERNAL_H
+
+#include "ledger/ledger_internal.h"
+#include "ledger/replay/replay.h"
+
+/* Consecutive Void records with the same block and reason. For some reasons, at least one of
+ * the records must contain the evidence. */
+struct replay_void_run {
+    bool open, shown;
+    uint8_t reason;
+    struct tally_hash block_hash;
+    uint64_t first; /* record index */
+};
+
+struct ledger_replay {
+    struct replay_sink sink;
+    struct store *store;
+    struct ledger *ledger; /* NULL before genesis */
+    struct arena *arena;   /* one batch */
+    struct facts *facts;
+    char name[LIMIT_NAME_SIZE + 1];
+    const struct replay_item *pending[LIMIT_BLOCK_EVENTS]; /* the batch that is not complete */
+    uint32_t pending_count;
+    size_t pending_size; /* bytes of its events */
+    struct replay_void_run voids;
+    uint64_t term, fault;
+    uint64_t flushed; /* records at the last flush */
+    enum record_kind last;
+};
+
+/* Make pending writes visible to readers of the store, and discard their undo data. */
+TALLY_NODISCARD enum tally_err replay_flush(struct ledger_replay *replay,
+                                            struct tally_diag *diag);
+/* event.c: add one event of a batch, and evaluate the batch after its last event.
+ * Errors: as replay_push; replay->fault is the offending record. */
+TALLY_NODISCARD enum tally_err replay_event(struct ledger_replay *replay,
+                                            const struct replay_item *item,
+                                            struct tally_diag *diag);
+/* why.c: pass the decision on event number `place` of the pending batch to the sink, if
+ * the sink requested it. */
+TALLY_NODISCARD enum tally_err replay_why(struct ledger_replay *replay,
+                                          const struct batch *batch, uint32_t place,
+                                          struct tally_diag *diag);
+/* void.c: check that a Void record is plausible, as far as its leaf shows. */
+TALLY_NODISCARD enum tally_err replay_void(struct ledger_replay *replay,
+                                           const struct replay_item *item,
+                                           struct tally_diag *diag);
+/* Call this before each record, and with NULL at the end. If a run of Void records ends here,
+ * it checks that the run contained the evidence for its reason. */
+TALLY_NODISCARD enum tally_err replay_void_run(struct ledger_replay *replay,
+                                               const struct replay_item *item,
+                                               struct tally_diag *diag);
+
+#endif

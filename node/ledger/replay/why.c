@@ -1,0 +1,164 @@
+/* Explains decisions and evaluates unsigned events during a replay. The facts are gathered
+ * again as in apply_event(), which has no side effects. */
+#include <string.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "governance/eligibility/verdict.h"
+#include "governance/rules/ingress.h"
+#include "ledger/replay/replay_internal.h"
+
+/* Of what was cut, the leaf shows the verdict and not what it was made of. */
+static struct decide_verdict verdict_said(const struct record_decision *said)
+{
+    struct decide_verdict verdict = {.allowed = said->allowed};
+
+    for (uint32_t i = 0; i < said->failed_rules_count && i < DECIDE_FAILED_MAX; i++)
+        verdict.failed[verdict.failed_count++] = said->failed_rules[i];
+    return verdict;
+}
+
+/* Gather, decide unless the verdict is `said`, and hand out. */
+static enum tally_err tell(struct ledger_replay *replay, const struct batch *batch,
+                           uint32_t place, const struct record_decision *said,
+                           struct tally_diag *diag)
+{
+    const struct event *event = &batch->events[place];
+    struct decide_verdict verdict;
+    enum tally_err err;
+
+    arena_reset(replay->ledger->scratch, 0);
+    err = govern_gather(ledger_govern(replay->ledger, diag), batch, event, replay->facts);
+    if (err != TALLY_OK) return err;
+    if (said != NULL)
+        verdict = verdict_said(said);
+    else
+        decide(&replay->facts->facts, event, &verdict);
+    const struct in_force *policy = &replay->ledger->govern.policy;
+    const struct replay_decision decision = {.event = event,
+                                             .facts = &replay->facts->facts,
+                                             .verdict = &verdict,
+                                             .policy =
+                                                 policy->version > 0 ? &policy->policy : NULL,
+                                             .policy_version = policy->version,
+                                             .policy_digest = policy->digest};
+    return replay->sink.decision(replay->sink.context, &decision);
+}
+
+enum tally_err replay_why(struct ledger_replay *replay, const struct batch *batch,
+                          uint32_t place, struct tally_diag *diag)
+{
+    const struct record *record = &replay->pending[place]->record;
+
+    if (replay->sink.decision == NULL || record->index != replay->sink.asked) return TALLY_OK;
+    return tell(replay, batch, place, record->event.cut ? &record->event.decision : NULL, diag);
+}
+
+/* Would it get as far as a decision? */
+static enum tally_err check_authentic(struct ledger_replay *replay, const struct batch *batch,
+                                      struct tally_diag *diag)
+{
+    const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
+    enum ingress_ids ids = INGRESS_CONFLICT;
+    enum tally_err err;
+
+    if (!hash_equal(&batch->events[0].ledger_id, &replay->ledger->govern.ledger_id)) {
+        tally_diag_set(diag, "the event was created for a different ledger");
+        return TALLY_E_WRONG_LEDGER;
+    }
+    err = ingress_authentic(entries, batch);
+    if (err == TALLY_OK) err = ingress_known(entries, batch, &ids);
+    if (err != TALLY_OK || ids == INGRESS_NEW) return err;
+    tally_diag_set(diag, "the event id was already used");
+    return TALLY_E_CONFLICT;
+}
+
+enum tally_err replay_dry_run(struct ledger_replay *replay, const struct event *event,
+                              uint64_t time_ms, struct tally_diag *diag)
+{
+    struct applied *applied = &replay->ledger->applied;
+    const uint64_t newest_ms = applied->time_ms;
+    struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
+    struct batch batch;
+    enum tally_err err;
+
+    ASSERT(!replay_waits(replay));
+    batch_if_signed(event, signers, &batch);
+    arena_reset(replay->ledger->scratch, 0);
+    err = check_authentic(replay, &batch, diag);
+    if (err != TALLY_OK) return err;
+    if (time_ms > newest_ms) applied->time_ms = time_ms;
+    err = tell(replay, &batch, 0, NULL, diag);
+    applied->time_ms = newest_ms;
+    return err;
+}
+
+enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal,
+                             uint8_t ret_public_key[SIGN_PUBLIC_BYTES], struct tally_diag *diag)
+{
+    const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
+    struct principal *found = &replay->facts->actor;
+    struct ledger_key key;
+    bool is_there = false;
+    enum tally_err err;
+
+    arena_reset(replay->ledger->scratch, 0);
+    err = principal_get(entries, principal, &is_there, found);
+    if (err != TALLY_OK) return err;
+    if (!is_there || found->keys_count == 0) {
+        tally_diag_set(diag, is_there ? "%s has no valid key" : "%s is not registered",
+                       principal);
+        return TALLY_E_UNKNOWN_KEY;
+    }
+    err = key_get(entries, found->keys[found->keys_count - 1].bytes, &is_there, &key);
+    if (err != TALLY_OK) return err;
+    ASSERT(is_there);
+    memcpy(ret_public_key, key.public_key, SIGN_PUBLIC_BYTES);
+    return TALLY_OK;
+}
+
+enum tally_err replay_in_doubt(struct ledger_replay *replay, uint64_t index, bool *ret_in_doubt,
+                               struct tally_diag *diag)
+{
+    const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
+    struct governance governance;
+    struct doubts doubts = {0};
+    enum tally_err err;
+
+    arena_reset(replay->ledger->scratch, 0);
+    err = governance_get(entries, &governance);
+    if (err != TALLY_OK) return err;
+    doubts.from = governance.doubt_from;
+    return doubt_record(entries, &doubts, index, ret_in_doubt);
+}
+
+const struct entries *replay_entries(struct ledger_replay *replay, struct tally_diag *diag)
+{
+    arena_reset(replay->ledger->scratch, 0);
+    return &ledger_govern(replay->ledger, diag)->entries;
+}
+
+enum tally_err replay_eligibility(struct ledger_replay *replay,
+                                  const struct eligibility_question *question,
+                                  struct eligibility *ret_eligibility, struct tally_diag *diag)
+{
+    const uint64_t newest_ms = ledger_time_ms(replay->ledger);
+    struct eligibility_question now = *question;
+
+    if (now.time_ms < newest_ms) now.time_ms = newest_ms;
+    return eligibility_answer(replay_entries(replay, diag), &now, ret_eligibility);
+}
+
+enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
+                             bool *ret_failed, struct tally_diag *diag)
+{
+    struct inquiry inquiry;
+    struct verdict verdict;
+    enum tally_err err =
+        inquiry_open(replay_entries(replay, diag), ledger_time_ms(replay->ledger), &inquiry);
+
+    if (err == TALLY_OK) err = verdict_find(&inquiry, version, text_bytes(""), &verdict);
+    if (err != TALLY_OK) return err;
+    *ret_failed = (verdict.reasons & REASON(EVALUATION_FAILED)) != 0;
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}

@@ -1,0 +1,345 @@
+#include "ledger/state_tree/keeper.h"
+
+#include <limits.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/os/disk.h"
+#include "crypto/hash.h"
+
+/* Each save that fails doubles the wait for the next. Then the notes are too many to keep. */
+enum { DUE_MAX = 8 * KEEPER_DUE };
+
+/* A tree in the file, and where the changes to it begin. */
+struct file_mark {
+    uint64_t size;  /* of the file, when it was saved */
+    uint64_t first; /* number of a note */
+};
+
+/* From one mark to the next; the thread's own until it is `done`. */
+struct job {
+    pthread_t thread;
+    bool begun;
+    atomic_bool done;
+    struct file_mark from, to;
+    struct tally_hash root; /* at `to` */
+    enum tally_err err;
+    struct tally_diag diag;
+};
+
+struct map_keeper {
+    struct store *store;
+    char path[PATH_MAX]; /* "": it does nothing */
+    bool filed;          /* `mark` is valid; otherwise no notes are logged */
+    struct file_mark mark, stored;
+    uint64_t next;        /* number of the next note */
+    uint64_t weight, due; /* of what changed since the last save began */
+    struct job job;
+    atomic_bool closing;
+    struct tally_diag failure; /* "": none that was not told */
+};
+
+struct map_keeper *keeper_open(struct store *store)
+{
+    struct map_keeper *keeper = calloc(1, sizeof *keeper);
+    const char *const path = store_path(store);
+
+    if (keeper == NULL) return NULL;
+    keeper->store = store;
+    keeper->due = KEEPER_DUE;
+    if (path != NULL && snprintf(keeper->path, PATH_MAX, "%s.map", path) >= PATH_MAX)
+        keeper->path[0] = '\0';
+    return keeper;
+}
+
+void keeper_stop(struct map_keeper *keeper)
+{
+    atomic_store(&keeper->closing, true);
+}
+
+static void break_off(struct map_keeper *keeper)
+{
+    keeper_stop(keeper);
+    if (keeper->job.begun) (void)pthread_join(keeper->job.thread, NULL);
+    keeper->job.begun = false;
+}
+
+void keeper_close(struct map_keeper *keeper)
+{
+    if (keeper != NULL) break_off(keeper);
+    free(keeper);
+}
+
+void keeper_give_up(struct map_keeper *keeper, struct tally_diag *diag)
+{
+    break_off(keeper);
+    (void)unlink(keeper->path);
+    tally_diag_set(diag, "the state tree file %s is damaged and will be rebuilt", keeper->path);
+}
+
+bool keeper_failed(struct map_keeper *keeper, struct tally_diag *ret_why)
+{
+    if (keeper->failure.text[0] == '\0') return false;
+    *ret_why = keeper->failure;
+    keeper->failure.text[0] = '\0';
+    return true;
+}
+
+/* ---- from the file and the notes to a map ---- */
+
+struct changes {
+    struct change {
+        struct map_leaf leaf;
+        uint64_t note;
+    } * items;
+    size_t count, room;
+    uint64_t next; /* note */
+};
+
+static void add_note(struct changes *changes, struct bytes note)
+{
+    const size_t count = note.size / sizeof(struct map_leaf);
+
+    if (changes->count + count > changes->room) {
+        changes->room = 2 * (changes->count + count);
+        changes->items = realloc(changes->items, changes->room * sizeof *changes->items);
+        ASSERT(changes->items != NULL);
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct change *change = &changes->items[changes->count++];
+
+        memcpy(&change->leaf, note.data + i * sizeof change->leaf, sizeof change->leaf);
+        change->note = changes->next;
+    }
+    changes->next++;
+}
+
+/* By place, the newest first. */
+static int compare_changes(const void *a, const void *b)
+{
+    const struct change *x = a, *y = b;
+    const int order = map_compare(&x->leaf, &y->leaf);
+
+    return order != 0 ? order : (x->note < y->note) - (x->note > y->note);
+}
+
+/* The notes from changes->next on, as far as there are any below `end`. */
+static enum tally_err read_changes(struct store *store, uint64_t end, struct changes *changes,
+                                   struct tally_diag *diag)
+{
+    while (changes->next < end) {
+        struct store_value note;
+        struct entry_key key;
+
+        codec_key_map_note(changes->next, &key);
+        const enum tally_err err = store_get(store, STORE_META, codec_bytes(&key), &note, diag);
+        if (err == TALLY_E_NOT_FOUND) break;
+        if (err != TALLY_OK) return err;
+        add_note(changes, bytes_of(note.data, note.size));
+        store_value_free(&note);
+    }
+    if (changes->count > 0)
+        qsort(changes->items, changes->count, sizeof *changes->items, compare_changes);
+    return TALLY_OK;
+}
+
+static bool put_changes(struct map *map, const struct changes *changes)
+{
+    struct map_leaf *leaves = malloc((changes->count + 1) * sizeof *leaves);
+    size_t count = 0;
+
+    ASSERT(leaves != NULL);
+    for (size_t i = 0; i < changes->count; i++)
+        if (count == 0 || map_compare(&leaves[count - 1], &changes->items[i].leaf) != 0)
+            leaves[count++] = changes->items[i].leaf;
+    const bool done = map_put(map, leaves, count);
+    free(leaves);
+    return done;
+}
+
+/* Restore the tree with `root` from the snapshot at `size`. Bytes after it may be a partial
+ * save, or a save of state that the store lost in a power failure. If the file has since been
+ * rewritten, the snapshot at its end is used and `size` is updated. Returns NULL if neither
+ * gives `root`. */
+static struct map *bring_forward(const char *path, uint64_t *size,
+                                 const struct changes *changes, const struct tally_hash *root)
+{
+    const bool at_end = *size == MAP_FILE_END;
+    struct map *map = map_open();
+    struct tally_hash found;
+
+    if (map_load(map, path, size) && put_changes(map, changes)) {
+        map_root(map, &found);
+        if (hash_equal(&found, root)) return map;
+    }
+    map_close(map);
+    *size = MAP_FILE_END;
+    return at_end ? NULL : bring_forward(path, size, changes, root);
+}
+
+static enum tally_err read_mark(struct store *store, struct file_mark *ret_mark,
+                                struct tally_diag *diag)
+{
+    struct store_value value;
+    const enum tally_err err = store_get(store, STORE_META, codec_key_map_file(), &value, diag);
+
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    ret_mark->size = bytes_get_u64(&reader);
+    ret_mark->first = bytes_get_u64(&reader);
+    store_value_free(&value);
+    return TALLY_OK;
+}
+
+enum tally_err keeper_restore(struct map_keeper *keeper, const struct tally_hash *root,
+                              struct map **ret_map, struct tally_diag *diag)
+{
+    *ret_map = NULL;
+    if (keeper->path[0] == '\0') return TALLY_OK;
+    enum tally_err err = read_mark(keeper->store, &keeper->stored, diag);
+    struct changes changes = {.next = keeper->stored.first};
+
+    keeper->mark = keeper->stored;
+    if (err == TALLY_OK) err = read_changes(keeper->store, UINT64_MAX, &changes, diag);
+    if (err == TALLY_OK)
+        *ret_map = bring_forward(keeper->path, &keeper->mark.size, &changes, root);
+    keeper->filed = *ret_map != NULL;
+    keeper->next = changes.next;
+    keeper->weight = changes.count + (changes.next - keeper->mark.first) * KEEPER_NOTE_WEIGHT;
+    free(changes.items);
+    return err;
+}
+
+/* ---- saving ---- */
+
+static bool may_save(void *context)
+{
+    const struct map_keeper *keeper = context;
+    uint64_t available = 0;
+
+    return !atomic_load(&keeper->closing) &&
+           (disk_available(store_path(keeper->store), &available, NULL) != TALLY_OK ||
+            available >= KEEPER_SPACE_LEFT);
+}
+
+void keeper_renew(struct map_keeper *keeper, struct map *map)
+{
+    if (keeper->path[0] == '\0') return;
+    ASSERT(!keeper->job.begun);
+    (void)unlink(keeper->path);
+    keeper->mark = (struct file_mark){.first = keeper->next};
+    keeper->filed = map_save(map, keeper->path, may_save, keeper, &keeper->mark.size,
+                             &keeper->failure) == TALLY_OK;
+    keeper->weight = 0;
+    keeper->due = keeper->filed ? KEEPER_DUE : 2 * keeper->due; /* each try may take long */
+}
+
+void keeper_outdate(struct map_keeper *keeper)
+{
+    keeper->filed = false;
+    keeper->weight = keeper->due;
+}
+
+static void *save_beside(void *context)
+{
+    struct map_keeper *keeper = context;
+    struct job *job = &keeper->job;
+    struct changes changes = {.next = job->from.first};
+    struct map *map = NULL;
+
+    (void)pthread_setname_np(pthread_self(), "map");
+    if (read_changes(keeper->store, job->to.first, &changes, NULL) == TALLY_OK)
+        map = bring_forward(keeper->path, &job->from.size, &changes, &job->root);
+    job->err = map == NULL
+                   ? TALLY_E_CORRUPT
+                   : map_save(map, keeper->path, may_save, keeper, &job->to.size, &job->diag);
+    map_close(map);
+    free(changes.items);
+    atomic_store(&job->done, true);
+    return NULL;
+}
+
+static void job_begin(struct map_keeper *keeper, const struct map *map)
+{
+    struct job *job = &keeper->job;
+
+    job->from = keeper->mark;
+    job->to.first = keeper->next;
+    map_root(map, &job->root);
+    atomic_store(&job->done, false);
+    job->begun = pthread_create(&job->thread, NULL, save_beside, keeper) == 0;
+    keeper->weight = 0;
+}
+
+static void job_end(struct map_keeper *keeper)
+{
+    struct job *job = &keeper->job;
+
+    (void)pthread_join(job->thread, NULL);
+    job->begun = false;
+    if (job->err == TALLY_OK) {
+        keeper->mark = job->to;
+        keeper->due = KEEPER_DUE;
+    } else if (job->err != TALLY_E_CORRUPT && keeper->due < DUE_MAX) {
+        keeper->failure = job->diag;
+        keeper->due *= 2;
+    } else {
+        keeper->filed = false;
+        keeper->weight = keeper->due;
+    }
+}
+
+/* ---- with each flush ---- */
+
+enum tally_err keeper_note(struct map_keeper *keeper, struct ledger_state *state,
+                           const struct map_leaf *leaves, size_t count)
+{
+    struct entry_key key;
+
+    if (count == 0) return TALLY_OK;
+    keeper->weight += count + KEEPER_NOTE_WEIGHT;
+    if (!keeper->filed) return TALLY_OK;
+    codec_key_map_note(keeper->next++, &key);
+    return state_add(state, STORE_META, codec_bytes(&key),
+                     bytes_of(leaves, count * sizeof *leaves));
+}
+
+enum tally_err keeper_flush(struct map_keeper *keeper, struct ledger_state *state)
+{
+    uint8_t value[2 * sizeof(uint64_t)];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    enum tally_err err = TALLY_OK;
+    struct entry_key key;
+
+    if (!keeper->filed) keeper->mark.first = keeper->next; /* a hole would follow them */
+    if (keeper->mark.first == keeper->stored.first && keeper->mark.size == keeper->stored.size)
+        return TALLY_OK;
+    for (uint64_t note = keeper->stored.first; note < keeper->mark.first && err == TALLY_OK;
+         note++) {
+        codec_key_map_note(note, &key);
+        err = state_erase(state, STORE_META, codec_bytes(&key));
+    }
+    if (err != TALLY_OK) return err;
+    keeper->stored = keeper->mark;
+    bytes_put_u64(&writer, keeper->mark.size);
+    bytes_put_u64(&writer, keeper->mark.first);
+    return state_set(state, STORE_META, codec_key_map_file(), bytes_of(value, sizeof value));
+}
+
+void keeper_flushed(struct map_keeper *keeper, struct map *map)
+{
+    if (keeper->path[0] == '\0') return;
+    if (keeper->job.begun) {
+        if (atomic_load(&keeper->job.done)) job_end(keeper);
+        return; /* its mark is stored before the file changes again */
+    }
+    if (keeper->weight < keeper->due || !may_save(keeper)) return;
+    if (keeper->filed)
+        job_begin(keeper, map);
+    else
+        keeper_renew(keeper, map);
+}

@@ -1,0 +1,214 @@
+#include "ledger/storage/codec.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+
+enum { APPLIED_VERSION = 5 };
+
+static struct bytes_writer begin(struct entry_key *key)
+{
+    return bytes_writer(key->data, sizeof key->data);
+}
+
+static void end(struct entry_key *key, const struct bytes_writer *writer)
+{
+    ASSERT(!writer->bad);
+    key->family = ENTRY_RECORD;
+    key->size = writer->at;
+}
+
+void codec_key_record(uint64_t index, struct entry_key *ret_key)
+{
+    struct bytes_writer writer = begin(ret_key);
+
+    bytes_put_u64(&writer, index);
+    end(ret_key, &writer);
+}
+
+void codec_key_page(uint64_t first, struct entry_key *ret_key)
+{
+    codec_key_record(first, ret_key);
+    ret_key->data[ret_key->size++] = 0;
+}
+
+void codec_key_node(uint32_t level, uint64_t index, struct entry_key *ret_key)
+{
+    struct bytes_writer writer = begin(ret_key);
+
+    ASSERT(level <= UINT8_MAX);
+    bytes_put_u8(&writer, (uint8_t)level);
+    bytes_put_u64(&writer, index);
+    end(ret_key, &writer);
+}
+
+void codec_key_chunk(uint64_t list, uint64_t chunk, struct entry_key *ret_key)
+{
+    struct bytes_writer writer = begin(ret_key);
+
+    bytes_put_u64(&writer, list);
+    bytes_put_u64(&writer, chunk);
+    end(ret_key, &writer);
+}
+
+struct bytes codec_key_applied(void)
+{
+    return bytes_of("applied", 7);
+}
+
+struct bytes codec_key_level(void)
+{
+    return bytes_of("level", 5);
+}
+
+struct bytes codec_key_kept(void)
+{
+    return bytes_of("kept", 4);
+}
+
+struct bytes codec_key_map(void)
+{
+    return bytes_of("map", 3);
+}
+
+struct bytes codec_key_map_file(void)
+{
+    return bytes_of("map file", 8);
+}
+
+void codec_key_map_note(uint64_t number, struct entry_key *ret_key)
+{
+    struct bytes_writer writer = begin(ret_key);
+
+    bytes_put_text(&writer, "note");
+    bytes_put_u64(&writer, number);
+    end(ret_key, &writer);
+}
+
+static const struct tally_hash no_hash;
+
+size_t codec_locator_put(const struct locator *locator, const uint16_t *failed,
+                         uint8_t ret_value[CODEC_LOCATOR_MAX])
+{
+    struct bytes_writer writer = bytes_writer(ret_value, CODEC_LOCATOR_MAX);
+
+    ASSERT(locator->form == LOCATOR_EVENT || locator->form == LOCATOR_BODY);
+    bytes_put(&writer, no_hash.bytes, sizeof no_hash.bytes);
+    bytes_put_u8(&writer, (uint8_t)locator->form);
+    bytes_put_u64(&writer, locator->time_ms);
+    bytes_put_u64(&writer, locator->block);
+    if (locator->form == LOCATOR_EVENT) {
+        bytes_put_u16(&writer, locator->batch);
+        bytes_put_u16(&writer, locator->place);
+        bytes_put_u8(&writer, locator->allowed ? 1 : 0);
+        bytes_put_u64(&writer, locator->policy);
+        for (uint16_t i = 0; i < locator->failed_count; i++) bytes_put_u16(&writer, failed[i]);
+    }
+    ASSERT(!writer.bad);
+    return writer.at;
+}
+
+void codec_inline_put(uint64_t time_ms, uint8_t ret_value[CODEC_INLINE_HEAD])
+{
+    struct bytes_writer writer = bytes_writer(ret_value, CODEC_INLINE_HEAD);
+
+    bytes_put(&writer, no_hash.bytes, sizeof no_hash.bytes);
+    bytes_put_u8(&writer, LOCATOR_INLINE);
+    bytes_put_u64(&writer, time_ms);
+    ASSERT(!writer.bad);
+}
+
+bool codec_locator_get(struct bytes value, struct locator *ret_locator)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    struct locator locator = {0};
+    size_t rest;
+
+    bytes_get_copy(&reader, locator.hash.bytes, sizeof locator.hash.bytes);
+    locator.form = (enum locator_form)bytes_get_u8(&reader);
+    locator.time_ms = bytes_get_u64(&reader);
+    if (locator.form == LOCATOR_INLINE) {
+        rest = reader.size - reader.at;
+        locator.record = bytes_of(bytes_get(&reader, rest), rest);
+    } else {
+        locator.block = bytes_get_u64(&reader);
+        locator.allowed = true;
+    }
+    if (locator.form == LOCATOR_EVENT) {
+        locator.batch = bytes_get_u16(&reader);
+        locator.place = bytes_get_u16(&reader);
+        locator.allowed = bytes_get_u8(&reader) == 1;
+        locator.policy = bytes_get_u64(&reader);
+        rest = reader.size - reader.at;
+        if (rest % 2 != 0 || rest > 2 * (size_t)DECIDE_FAILED_MAX) return false;
+        locator.failed_count = (uint16_t)(rest / 2);
+        locator.failed = bytes_get(&reader, rest);
+        if (locator.allowed != (rest == 0)) return false;
+    }
+    if (locator.form < LOCATOR_EVENT || locator.form > LOCATOR_INLINE) return false;
+    if (!bytes_reader_done(&reader)) return false;
+    *ret_locator = locator;
+    return true;
+}
+
+uint16_t codec_failed(const struct locator *locator, uint16_t i)
+{
+    struct bytes_reader reader = bytes_reader(locator->failed + 2 * (size_t)i, 2);
+
+    ASSERT(i < locator->failed_count);
+    return bytes_get_u16(&reader);
+}
+
+void codec_entry_put(const struct list_entry *entry, uint32_t place,
+                     uint8_t entries[LIST_CHUNK_SIZE])
+{
+    struct bytes_writer writer =
+        bytes_writer(entries + (size_t)place * LIST_ENTRY_SIZE, LIST_ENTRY_SIZE);
+
+    ASSERT(place < LIST_CHUNK);
+    bytes_put_u64(&writer, entry->index);
+    bytes_put_u16(&writer, entry->type);
+}
+
+void codec_entry_get(const uint8_t entries[LIST_CHUNK_SIZE], uint32_t place,
+                     struct list_entry *ret_entry)
+{
+    struct bytes_reader reader =
+        bytes_reader(entries + (size_t)place * LIST_ENTRY_SIZE, LIST_ENTRY_SIZE);
+
+    ASSERT(place < LIST_CHUNK);
+    ret_entry->index = bytes_get_u64(&reader);
+    ret_entry->type = bytes_get_u16(&reader);
+}
+
+void codec_applied_put(const struct applied *applied, uint8_t ret_value[CODEC_APPLIED_SIZE])
+{
+    struct bytes_writer writer = bytes_writer(ret_value, CODEC_APPLIED_SIZE);
+
+    bytes_put_u8(&writer, APPLIED_VERSION);
+    bytes_put_u64(&writer, applied->block);
+    bytes_put_u64(&writer, applied->size);
+    bytes_put_u64(&writer, applied->time_ms);
+    bytes_put_u64(&writer, applied->lists);
+    bytes_put_u64(&writer, applied->boundary.block);
+    bytes_put_u64(&writer, applied->boundary.size);
+    bytes_put_u64(&writer, applied->boundary.time_ms);
+    bytes_put(&writer, applied->boundary.root.bytes, 32);
+    ASSERT(!writer.bad && writer.at == CODEC_APPLIED_SIZE);
+}
+
+bool codec_applied_get(struct bytes value, struct applied *ret_applied)
+{
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+    const uint8_t version = bytes_get_u8(&reader);
+
+    ret_applied->block = bytes_get_u64(&reader);
+    ret_applied->size = bytes_get_u64(&reader);
+    ret_applied->time_ms = bytes_get_u64(&reader);
+    ret_applied->lists = bytes_get_u64(&reader);
+    ret_applied->boundary.block = bytes_get_u64(&reader);
+    ret_applied->boundary.size = bytes_get_u64(&reader);
+    ret_applied->boundary.time_ms = bytes_get_u64(&reader);
+    bytes_get_copy(&reader, ret_applied->boundary.root.bytes, 32);
+    return bytes_reader_done(&reader) && version == APPLIED_VERSION;
+}

@@ -1,0 +1,172 @@
+#include "ledger/storage/locators.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "formats/event/level.h"
+#include "governance/state/governance.h"
+
+static uint64_t first_of(uint64_t index)
+{
+    return index - index % LOCATORS_PAGE;
+}
+
+/* The next one of a page; its data is NULL at the end. */
+static struct bytes next(struct bytes_reader *page)
+{
+    const uint32_t size = bytes_get_u32(page);
+    const uint8_t *data = bytes_get(page, size);
+
+    return bytes_of(data, data == NULL ? 0 : size);
+}
+
+/* ---- reading ---- */
+
+enum tally_err locators_get(const struct entries *entries, uint64_t index,
+                            struct locator *ret_locator)
+{
+    struct entry_key key;
+    struct bytes value;
+    enum tally_err err;
+
+    codec_key_page(first_of(index), &key);
+    err = entry_get(entries, &key, &value);
+    if (err != TALLY_OK) return err;
+    if (value.data != NULL) {
+        struct bytes_reader page = bytes_reader(value.data, value.size);
+
+        for (uint32_t place = 0; place <= index % LOCATORS_PAGE; place++) value = next(&page);
+    } else {
+        codec_key_record(index, &key);
+        err = entry_get(entries, &key, &value);
+    }
+    if (err != TALLY_OK || (value.data != NULL && codec_locator_get(value, ret_locator)))
+        return err;
+    tally_diag_set(entries->diag, "the stored location of record %" PRIu64 " is %s", index,
+                   value.data != NULL ? "damaged" : "missing");
+    return TALLY_E_CORRUPT;
+}
+
+struct scan {
+    uint64_t first;
+    locators_visit *visit;
+    void *context;
+};
+
+static bool visit_key(void *context, struct bytes key, struct bytes value)
+{
+    const struct scan *scan = context;
+    struct bytes_reader reader = bytes_reader(key.data, key.size);
+    const uint64_t place = bytes_get_u64(&reader) - scan->first;
+
+    if (!bytes_reader_done(&reader) || place >= LOCATORS_PAGE) return false;
+    scan->visit(scan->context, (uint32_t)place, value);
+    return place + 1 < LOCATORS_PAGE;
+}
+
+enum tally_err locators_read(struct store *store, uint64_t index, locators_visit *visit,
+                             void *context, struct tally_diag *diag)
+{
+    struct scan scan = {.first = first_of(index), .visit = visit, .context = context};
+    struct store_value value;
+    struct entry_key key;
+
+    codec_key_page(scan.first, &key);
+    const enum tally_err err = store_get(store, STORE_RECORDS, codec_bytes(&key), &value, diag);
+    if (err == TALLY_E_NOT_FOUND) {
+        codec_key_record(scan.first, &key);
+        return store_scan(store, STORE_RECORDS, (struct bytes){0}, codec_bytes(&key), visit_key,
+                          &scan, diag);
+    }
+    if (err != TALLY_OK) return err;
+    struct bytes_reader page = bytes_reader(value.data, value.size);
+    for (uint32_t place = 0; place < LOCATORS_PAGE; place++) {
+        const struct bytes locator = next(&page);
+
+        if (locator.data != NULL) visit(context, place, locator);
+    }
+    store_value_free(&value);
+    return TALLY_OK;
+}
+
+/* ---- writing ---- */
+
+static enum tally_err append(struct locators *page, struct bytes locator)
+{
+    const size_t size = page->size + sizeof(uint32_t) + locator.size;
+
+    if (size > page->room) {
+        uint8_t *grown = realloc(page->data, 2 * size);
+
+        if (grown == NULL) return TALLY_E_NO_MEMORY;
+        page->data = grown;
+        page->room = 2 * size;
+    }
+    struct bytes_writer writer = bytes_writer(page->data + page->size, size - page->size);
+    bytes_put_u32(&writer, (uint32_t)locator.size);
+    bytes_put(&writer, locator.data, locator.size);
+    page->size = size;
+    return TALLY_OK;
+}
+
+enum tally_err locators_resume(struct locators *page, const struct entries *entries,
+                               uint64_t records)
+{
+    struct entry_key key;
+    struct bytes value;
+
+    page->first = first_of(records);
+    codec_key_page(page->first, &key);
+    enum tally_err err = entry_get(entries, &key, &value);
+    if (err != TALLY_OK || value.data == NULL) return err;
+    struct bytes_reader stored = bytes_reader(value.data, value.size);
+    page->joined = true;
+    for (uint64_t index = page->first; index < records && err == TALLY_OK; index++)
+        err = append(page, next(&stored));
+    if (err != TALLY_OK || bytes_reader_done(&stored)) return err;
+    return entry_damaged(entries, "page of the newest records");
+}
+
+static enum tally_err begin(struct locators *page, const struct entries *entries,
+                            uint64_t first)
+{
+    struct governance governance = {.level = 0};
+    enum tally_err err = locators_put(page, entries);
+
+    if (err == TALLY_OK && first > 0) err = governance_get(entries, &governance);
+    page->first = first;
+    page->joined = governance.level >= LEVEL_STANDING;
+    page->size = 0;
+    return err;
+}
+
+enum tally_err locators_add(struct locators *page, const struct entries *entries,
+                            uint64_t index, struct bytes locator)
+{
+    const enum tally_err err =
+        index == first_of(index) ? begin(page, entries, index) : TALLY_OK;
+    struct entry_key key;
+
+    if (err != TALLY_OK) return err;
+    if (page->joined) {
+        page->changed = true;
+        return append(page, locator);
+    }
+    codec_key_record(index, &key);
+    return entry_put(entries, &key, locator);
+}
+
+enum tally_err locators_put(struct locators *page, const struct entries *entries)
+{
+    struct entry_key key;
+
+    if (!page->changed) return TALLY_OK;
+    page->changed = false;
+    codec_key_page(page->first, &key);
+    return entry_put(entries, &key, bytes_of(page->data, page->size));
+}
+
+void locators_free(struct locators *page)
+{
+    free(page->data);
+}

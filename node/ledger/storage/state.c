@@ -1,0 +1,404 @@
+#include "ledger/storage/state.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "ledger/storage/recent_ids.h"
+#include "ledger/storage/topics.h"
+
+enum {
+    CACHE_SLOTS = 4096,  /* 2 MiB */
+    CACHE_ROOM = 496,    /* key and value together; larger ones are not cached */
+    ABSENT = UINT16_MAX, /* as a value_size: the store has no such key */
+    PUTS_FIRST = 1024,   /* room to begin with */
+};
+
+/* Where a pending put is. Small: what a look-up costs is the memory that it touches. */
+struct slot {
+    uint32_t hash; /* the lower half */
+    uint32_t put;  /* its number, from 1; 0: the slot is free */
+};
+
+/* A value as of now, pending or not: state_set writes through. */
+struct cached {
+    uint64_t hash;
+    uint16_t key_size, value_size; /* key_size 0: empty */
+    uint8_t room[CACHE_ROOM];
+};
+
+struct ledger_state {
+    struct store *store;
+    uint64_t seed;
+    bool decisions_only;
+    struct arena *arena; /* keys and values of pending puts */
+    struct store_put *puts;
+    size_t puts_count, puts_room;
+    struct slot *slots;
+    size_t slots_count; /* a power of two, at least twice the puts */
+    uint32_t *written;  /* numbers of puts to STORE_STATE: state_written() */
+    size_t written_count, written_room;
+    struct cached *cache;
+    struct topics *topics;
+    struct recent_ids ids;
+};
+
+static bool is_event_id(enum store_family family, struct bytes key)
+{
+    return family == STORE_STATE && key.data[0] == 'i';
+}
+
+static uint64_t id_beginning(struct bytes key)
+{
+    struct bytes_reader reader = bytes_reader(key.data + 1, key.size - 1);
+
+    return bytes_get_u64(&reader);
+}
+
+static bool take_largest_id(void *context, struct bytes key, struct bytes value)
+{
+    (void)value;
+    ((struct recent_ids *)context)->older = id_beginning(key);
+    return false;
+}
+
+static uint64_t mix(uint64_t a, uint64_t b)
+{
+    const unsigned __int128 product = (unsigned __int128)a * b;
+
+    return (uint64_t)product ^ (uint64_t)(product >> 64);
+}
+
+static uint64_t hash_of(const struct ledger_state *state, enum store_family family,
+                        struct bytes key)
+{
+    const uint64_t factor = state->seed | UINT64_C(0x9e3779b97f4a7c15);
+    uint64_t hash = state->seed ^ ((uint64_t)family << 56) ^ key.size;
+    uint64_t word = 0;
+    size_t at = 0;
+
+    for (; key.size - at >= sizeof word; at += sizeof word) {
+        memcpy(&word, key.data + at, sizeof word);
+        hash = mix(hash ^ word, factor);
+    }
+    for (word = 0; at < key.size; at++) word = word << 8 | key.data[at];
+    hash = mix(hash ^ word, factor);
+    return hash ^ hash >> 29;
+}
+
+enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
+{
+    struct ledger_state *state = calloc(1, sizeof *state);
+
+    if (state == NULL) return TALLY_E_NO_MEMORY;
+    state->store = store;
+    state->puts_room = PUTS_FIRST;
+    state->slots_count = 2 * (size_t)PUTS_FIRST;
+    state->puts = calloc(state->puts_room, sizeof *state->puts);
+    state->slots = calloc(state->slots_count, sizeof *state->slots);
+    state->cache = calloc(CACHE_SLOTS, sizeof *state->cache);
+    if (state->puts == NULL || state->slots == NULL || state->cache == NULL ||
+        arena_open(0, &state->arena) != TALLY_OK || topics_open(&state->topics) != TALLY_OK) {
+        state_close(state);
+        return TALLY_E_NO_MEMORY;
+    }
+    if (getentropy(&state->seed, sizeof state->seed) != 0) {
+        state_close(state);
+        return TALLY_E_IO;
+    }
+    if (store_scan_back(store, STORE_STATE, bytes_of("i", 1), take_largest_id, &state->ids,
+                        NULL) != TALLY_OK)
+        state->ids.older = UINT64_MAX; /* whoever asks meets the damage */
+    *ret_state = state;
+    return TALLY_OK;
+}
+
+void state_decisions_only(struct ledger_state *state)
+{
+    state->decisions_only = true;
+}
+
+static bool dropped(const struct ledger_state *state, enum store_family family)
+{
+    return state->decisions_only && family != STORE_STATE && family != STORE_META;
+}
+
+void state_close(struct ledger_state *state)
+{
+    if (state == NULL) return;
+    arena_close(state->arena);
+    topics_close(state->topics);
+    free(state->puts);
+    free(state->slots);
+    free(state->written);
+    free(state->cache);
+    free(state);
+}
+
+/* ---- the cache ---- */
+
+/* Event ids are looked up once, tree nodes and lists not at all. */
+static bool cacheable(enum store_family family, struct bytes key)
+{
+    return family == STORE_STATE && !is_event_id(family, key);
+}
+
+static struct cached *cache_slot(struct ledger_state *state, uint64_t hash)
+{
+    return &state->cache[hash % CACHE_SLOTS];
+}
+
+/* The value's data is NULL when it is known that there is none. */
+static bool cache_get(struct ledger_state *state, uint64_t hash, struct bytes key,
+                      struct bytes *ret_value)
+{
+    const struct cached *cached = cache_slot(state, hash);
+
+    if (cached->hash != hash || cached->key_size != key.size) return false;
+    if (memcmp(cached->room, key.data, key.size) != 0) return false;
+    *ret_value = cached->value_size == ABSENT
+                     ? (struct bytes){0}
+                     : bytes_of(cached->room + cached->key_size, cached->value_size);
+    return true;
+}
+
+static void cache_set(struct ledger_state *state, uint64_t hash, struct bytes key,
+                      struct bytes value)
+{
+    struct cached *cached = cache_slot(state, hash);
+
+    if (key.size + value.size > CACHE_ROOM) {
+        cached->key_size = 0; /* whatever is there might be this key's old value */
+        return;
+    }
+    cached->hash = hash;
+    cached->key_size = (uint16_t)key.size;
+    cached->value_size = (uint16_t)value.size;
+    memcpy(cached->room, key.data, key.size);
+    if (value.size > 0) memcpy(cached->room + key.size, value.data, value.size);
+}
+
+/* Most of what decisions ask for is not there: no mark, no incident, no hold. */
+static void cache_absent(struct ledger_state *state, uint64_t hash, struct bytes key)
+{
+    cache_set(state, hash, key, (struct bytes){0});
+    if (cache_slot(state, hash)->key_size > 0) cache_slot(state, hash)->value_size = ABSENT;
+}
+
+/* ---- pending puts ---- */
+
+static struct store_put *put_in(const struct ledger_state *state, const struct slot *slot)
+{
+    return &state->puts[slot->put - 1];
+}
+
+/* The slot of the key, or the free one where it belongs. */
+static struct slot *find(const struct ledger_state *state, uint64_t hash,
+                         enum store_family family, struct bytes key)
+{
+    for (size_t at = hash & (state->slots_count - 1);;
+         at = (at + 1) & (state->slots_count - 1)) {
+        struct slot *slot = &state->slots[at];
+
+        if (slot->put == 0) return slot;
+        if (slot->hash != (uint32_t)hash) continue;
+        if (put_in(state, slot)->family == family && bytes_equal(put_in(state, slot)->key, key))
+            return slot;
+    }
+}
+
+/* Twice the room for puts, and slots in proportion. */
+static enum tally_err grow(struct ledger_state *state)
+{
+    const size_t room = state->puts_room * 2, count = state->slots_count * 2;
+    struct store_put *puts = realloc(state->puts, room * sizeof *puts);
+    struct slot *slots;
+
+    if (puts == NULL) return TALLY_E_NO_MEMORY;
+    state->puts = puts;
+    slots = calloc(count, sizeof *slots);
+    if (slots == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < state->slots_count; i++) {
+        const struct slot *from = &state->slots[i];
+        size_t at = from->hash & (count - 1);
+
+        if (from->put == 0) continue;
+        while (slots[at].put != 0) at = (at + 1) & (count - 1);
+        slots[at] = *from;
+    }
+    free(state->slots);
+    state->slots = slots;
+    state->slots_count = count;
+    state->puts_room = room;
+    return TALLY_OK;
+}
+
+enum tally_err state_add(struct ledger_state *state, enum store_family family, struct bytes key,
+                         struct bytes value)
+{
+    uint8_t *copy;
+
+    ASSERT(key.size > 0);
+    if (dropped(state, family)) return TALLY_OK;
+    if (state->puts_count == state->puts_room && grow(state) != TALLY_OK) {
+        return TALLY_E_NO_MEMORY;
+    }
+    copy = arena_alloc(state->arena, key.size + value.size);
+    if (copy == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(copy, key.data, key.size);
+    if (value.size > 0) memcpy(copy + key.size, value.data, value.size);
+    state->puts[state->puts_count++] =
+        (struct store_put){.family = family,
+                           .key = bytes_of(copy, key.size),
+                           .value = bytes_of(copy + key.size, value.size)};
+    return TALLY_OK;
+}
+
+enum tally_err state_erase(struct ledger_state *state, enum store_family family,
+                           struct bytes key)
+{
+    const enum tally_err err = state_add(state, family, key, (struct bytes){0});
+
+    ASSERT(family != STORE_STATE && !dropped(state, family));
+    if (err == TALLY_OK) state->puts[state->puts_count - 1].erase = true;
+    return err;
+}
+
+static enum tally_err note_written(struct ledger_state *state, size_t put)
+{
+    if (state->written_count == state->written_room) {
+        const size_t room = state->written_room == 0 ? PUTS_FIRST : 2 * state->written_room;
+        uint32_t *written = realloc(state->written, room * sizeof *written);
+
+        if (written == NULL) return TALLY_E_NO_MEMORY;
+        state->written = written;
+        state->written_room = room;
+    }
+    state->written[state->written_count++] = (uint32_t)put;
+    return TALLY_OK;
+}
+
+enum tally_err state_set(struct ledger_state *state, enum store_family family, struct bytes key,
+                         struct bytes value)
+{
+    const uint64_t hash = hash_of(state, family, key);
+    struct slot *slot;
+    enum tally_err err;
+
+    if (dropped(state, family)) return TALLY_OK;
+    /* Room first: growing moves the slots. */
+    if (state->puts_count == state->puts_room && grow(state) != TALLY_OK) {
+        return TALLY_E_NO_MEMORY;
+    }
+    slot = find(state, hash, family, key);
+    if (is_event_id(family, key)) recent_ids_add(&state->ids, id_beginning(key), hash);
+    /* Of the event hashes, only those that something refers to are worth a place; they are
+     * written once, so that what a look-up caches stays true. */
+    if (cacheable(family, key) && key.data[0] != 'e') cache_set(state, hash, key, value);
+    if (slot->put != 0) {
+        struct store_put *put = put_in(state, slot);
+
+        if (put->value.size == value.size) {
+            /* The bytes are in our own arena; the put only lends them to the store. */
+            if (value.size > 0) memcpy((uint8_t *)put->value.data, value.data, value.size);
+        } else {
+            put->value = arena_copy(state->arena, value);
+            if (put->value.data == NULL) return TALLY_E_NO_MEMORY;
+        }
+    } else {
+        err = state_add(state, family, key, value);
+        if (err != TALLY_OK) return err;
+        *slot = (struct slot){.hash = (uint32_t)hash, .put = (uint32_t)state->puts_count};
+    }
+    return family == STORE_STATE ? note_written(state, slot->put - 1) : TALLY_OK;
+}
+
+static enum tally_err copy_out(struct bytes value, struct arena *arena, struct bytes *ret_value)
+{
+    *ret_value = arena_copy(arena, value);
+    return ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+enum tally_err state_get(struct ledger_state *state, enum store_family family, struct bytes key,
+                         struct arena *arena, struct bytes *ret_value, struct tally_diag *diag)
+{
+    const uint64_t hash = hash_of(state, family, key);
+    struct store_value stored;
+    const struct slot *slot;
+    struct bytes value;
+    enum tally_err err;
+
+    if (is_event_id(family, key) && recent_ids_new(&state->ids, id_beginning(key), hash))
+        return TALLY_E_NOT_FOUND;
+    if (cacheable(family, key) && cache_get(state, hash, key, &value)) {
+        return value.data == NULL ? TALLY_E_NOT_FOUND : copy_out(value, arena, ret_value);
+    }
+    slot = find(state, hash, family, key);
+    if (slot->put != 0) return copy_out(put_in(state, slot)->value, arena, ret_value);
+    err = store_get(state->store, family, key, &stored, diag);
+    /* state_set does not write event hashes through. */
+    if (err == TALLY_E_NOT_FOUND && cacheable(family, key) && key.data[0] != 'e')
+        cache_absent(state, hash, key);
+    if (err != TALLY_OK) return err;
+    value = bytes_of(stored.data, stored.size);
+    if (cacheable(family, key)) cache_set(state, hash, key, value);
+    err = copy_out(value, arena, ret_value);
+    store_value_free(&stored);
+    return err;
+}
+
+enum tally_err state_topic(struct ledger_state *state, struct bytes key,
+                           struct state_topic **ret_topic, struct tally_diag *diag)
+{
+    return topics_find(state->topics, state->store, key, hash_of(state, STORE_STATE, key),
+                       ret_topic, diag);
+}
+
+void state_topic_changed(struct ledger_state *state, struct state_topic *topic, bool told)
+{
+    topics_changed(state->topics, topic, told);
+}
+
+void state_written(struct ledger_state *state, state_visit *visit, void *context)
+{
+    for (size_t i = 0; i < state->written_count; i++) {
+        const struct store_put *put = &state->puts[state->written[i]];
+
+        visit(context, put->key, put->value);
+    }
+    state->written_count = 0;
+    topics_told(state->topics, visit, context);
+}
+
+void state_pending(struct ledger_state *state, state_visit *visit, void *context)
+{
+    for (size_t i = 0; i < state->puts_count; i++)
+        if (state->puts[i].family == STORE_STATE)
+            visit(context, state->puts[i].key, state->puts[i].value);
+}
+
+/* By family and key: a store finds a place faster from the place of a neighbour. A key is put
+ * once, so that nothing else depends on the order. */
+static int compare_puts(const void *a, const void *b)
+{
+    const struct store_put *x = a, *y = b;
+
+    if (x->family != y->family) return x->family < y->family ? -1 : 1;
+    return bytes_compare(x->key, y->key);
+}
+
+enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
+{
+    enum tally_err err = topics_put(state->topics, state);
+
+    if (err != TALLY_OK || state->puts_count == 0) return err;
+    qsort(state->puts, state->puts_count, sizeof *state->puts, compare_puts);
+    err = store_put(state->store, state->puts, state->puts_count, diag);
+    if (err != TALLY_OK) return err;
+    topics_flushed(state->topics);
+    state->puts_count = state->written_count = 0;
+    memset(state->slots, 0, state->slots_count * sizeof *state->slots);
+    arena_reset(state->arena, 0);
+    return TALLY_OK;
+}

@@ -1,0 +1,68 @@
+/* state - A write buffer and cache between apply and the store.
+ *
+ * It holds the writes since the last flush and makes them visible to reads. It also caches the
+ * values that most events need (keys and principals), and decoded topics (per-subject state). A
+ * flush writes everything in one store_put(), with only the last value of each key.
+ *
+ * Results never depend on what is cached or how writes are grouped. The hash seed is random so
+ * that an attacker cannot choose colliding event ids, but it affects no result.
+ *
+ * Only the apply thread uses it, through ledger.c. codec.h defines the keys and
+ * values. */
+#ifndef STORAGE_STATE_H
+#define STORAGE_STATE_H
+
+#include <stddef.h>
+#include <tally/err.h>
+
+#include "base/arena.h"
+#include "base/bytes.h"
+#include "ledger/storage/codec.h"
+#include "store/store.h"
+
+struct ledger_state;
+
+/* Errors: TALLY_E_NO_MEMORY, TALLY_E_IO (no seed from the operating system). */
+TALLY_NODISCARD enum tally_err state_open(struct store *store, struct ledger_state **ret_state);
+/* From now on, discard writes to families other than STORE_STATE and STORE_META. A replay uses
+ * this because it serves no receipts or lists. */
+void state_decisions_only(struct ledger_state *state);
+void state_close(struct ledger_state *state); /* drops what is pending; NULL is accepted */
+
+/* The value of a key now; the copy lives in `arena`.
+ * Errors: TALLY_E_NOT_FOUND, TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err state_get(struct ledger_state *state, enum store_family family,
+                                         struct bytes key, struct arena *arena,
+                                         struct bytes *ret_value, struct tally_diag *diag);
+/* Write a key; later state_gets see it. Key and value are copied. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err state_set(struct ledger_state *state, enum store_family family,
+                                         struct bytes key, struct bytes value);
+/* Write a key that was never written before and is not read before the next flush. */
+TALLY_NODISCARD enum tally_err state_add(struct ledger_state *state, enum store_family family,
+                                         struct bytes key, struct bytes value);
+/* Remove a key that is neither read nor written before the next flush; not of STORE_STATE. */
+TALLY_NODISCARD enum tally_err state_erase(struct ledger_state *state, enum store_family family,
+                                           struct bytes key);
+/* The current state of a topic. Its key must not be accessed through the other functions. */
+struct state_topic {
+    struct topic topic; /* zeros when it was never written */
+    bool found;
+};
+/* The topic is valid until the next flush. Errors: as state_get, except TALLY_E_NOT_FOUND. */
+TALLY_NODISCARD enum tally_err state_topic(struct ledger_state *state, struct bytes key,
+                                           struct state_topic **ret_topic,
+                                           struct tally_diag *diag);
+/* Call this after modifying a topic in place; it also sets `found`. `told` is true if more than
+ * its record list changed. */
+void state_topic_changed(struct ledger_state *state, struct state_topic *topic, bool told);
+/* Called for keys of STORE_STATE with their values as of now. */
+typedef void state_visit(void *context, struct bytes key, struct bytes value);
+/* Visit the entries written since the last call or flush. A key may be visited several
+ * times. */
+void state_written(struct ledger_state *state, state_visit *visit, void *context);
+/* Every put since the last flush, each key once; topics are left out. */
+void state_pending(struct ledger_state *state, state_visit *visit, void *context);
+/* Write them all. Errors: as store_put; the state must then be closed. */
+TALLY_NODISCARD enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag);
+
+#endif

@@ -1,0 +1,197 @@
+/* Opens the data directory at startup: the key, the safety file, disk space and the
+ * database. */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/os/clock.h"
+#include "formats/event/level.h"
+#include "run/run_internal.h"
+
+enum { APPLY_BLOCKS = 32, SAY_EVERY_MS = 5000 };
+
+static void close_database(struct run *run)
+{
+    ledger_close(run->ledger);
+    store_close(run->store);
+    run->ledger = NULL;
+    run->store = NULL;
+}
+
+/* Nothing is lost wherever a process ends; but nobody waits for its signals yet. */
+static void end_if_asked(const struct run *run)
+{
+    sigset_t signals;
+
+    if (sigpending(&signals) != 0) return;
+    if (!sigismember(&signals, SIGTERM) && !sigismember(&signals, SIGINT)) return;
+    run_log(run, RUN_LOG_INFO, "stopped", "status=0");
+    fflush(stderr);
+    _exit(0);
+}
+
+/* A node that is asked what it has not applied yet would say that it was never recorded. After
+ * a clean stop nothing is left to do. */
+static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
+{
+    const uint64_t commit = store_hard_state(run->store).commit, last = store_last(run->store);
+    const uint64_t to = commit < last ? commit : last;
+    uint64_t said_ms = clock_monotonic_ms();
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK && ledger_applied(run->ledger) < to) {
+        const uint64_t from = ledger_applied(run->ledger) + 1;
+        const uint64_t end = to - from < APPLY_BLOCKS ? to : from + APPLY_BLOCKS - 1;
+        struct job_applied applied = {0};
+
+        run_space_before_write(run);
+        err = job_apply(run->store, run->ledger, from, end, false, &applied, diag);
+        job_applied_free(&applied);
+        if (err == TALLY_E_BUSY) run_fatal(run, "apply_failed", err, diag); /* starts again */
+        end_if_asked(run);
+        if (clock_monotonic_ms() - said_ms < SAY_EVERY_MS) continue;
+        said_ms = clock_monotonic_ms();
+        run_log(run, RUN_LOG_INFO, "applying", "blocks=%llu of=%llu", (unsigned long long)end,
+                (unsigned long long)to);
+    }
+    return err;
+}
+
+static enum tally_err restore_blocks(struct run *run, const struct witness_log *said,
+                                     struct tally_diag *diag)
+{
+    size_t count = 0;
+    const enum tally_err err =
+        job_restore(run->store, said, witness_carried(run->witness), &count, diag);
+
+    if (err == TALLY_OK && count > 0)
+        run_log(run, RUN_LOG_INFO, "blocks_restored", "blocks=%zu last=%llu", count,
+                (unsigned long long)said->last_index);
+    return err;
+}
+
+/* Open what the disk holds and look at what a start needs of it. */
+static enum tally_err try_database(struct run *run, struct arena *arena,
+                                   struct ledger_identity *ret_identity,
+                                   struct tally_diag *diag)
+{
+    const struct witness_data witness = witness_data(run->witness);
+    struct store_value checkpoint = {0};
+    struct store_block *blocks = NULL;
+    struct node_start start;
+    char path[4096];
+    bool renewed = false;
+    enum tally_err err = run_path(run->config->data, "db", path, diag);
+
+    if (err == TALLY_OK) {
+        err = run->read_only ? store_rocksdb_open_read_only(path, &run->store, diag)
+                             : store_rocksdb_open(path, &run->store, diag);
+    }
+    if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* there was one: a key is here */
+    if (err == TALLY_OK && !run->read_only) run_space_spare(run);
+    if (err == TALLY_OK && !run->read_only) err = restore_blocks(run, &witness.log, diag);
+    if (err == TALLY_OK && !run->read_only) err = ledger_renew(run->store, &renewed, diag);
+    if (renewed)
+        run_log(run, RUN_LOG_INFO, "state_renewed",
+                "blocks=%llu why=\"an older tallyd stored less derived state, so the blocks "
+                "are applied again\"",
+                (unsigned long long)store_last(run->store));
+    if (err == TALLY_OK) err = ledger_open(run->store, &run->ledger, diag);
+    if (err == TALLY_OK && !run->read_only) err = apply_committed(run, diag);
+    if (err == TALLY_OK) err = ledger_read_identity(run->store, arena, ret_identity, diag);
+    if (err == TALLY_OK) {
+        err = job_start(run->store, run->ledger, &witness, arena, &start, &blocks, &checkpoint,
+                        diag);
+    }
+    free(blocks);
+    store_value_free(&checkpoint);
+    if (err == TALLY_OK && !run->read_only) {
+        err = run_genesis_keep(run->config->data, run->store, diag);
+    }
+    return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
+}
+
+static enum tally_err open_database(struct run *run, struct arena *arena,
+                                    struct ledger_identity *ret_identity,
+                                    struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_E_CORRUPT;
+
+    if (run_rebuild_wanted(run->config->data)) {
+        tally_diag_set(diag, "the node found damage during its previous run");
+    } else {
+        err = try_database(run, arena, ret_identity, diag);
+    }
+    if (err != TALLY_E_CORRUPT) return err;
+    close_database(run);
+    if (run->read_only) {
+        run_log(run, RUN_LOG_ERROR, "database_damaged", "why=\"%s\"", diag->text);
+        tally_diag_set(diag, "the database is damaged and there is not enough disk space to "
+                             "repair it; free space and start the node again");
+        return TALLY_E_IO;
+    }
+    err = run_rebuild(run, diag->text, diag);
+    return err == TALLY_OK ? try_database(run, arena, ret_identity, diag) : err;
+}
+
+/* A missing safety file cannot be repaired, because the node's votes and cosignatures are
+ * unknown. */
+static enum tally_err open_witness(struct run *run, struct tally_diag *diag)
+{
+    char path[4096];
+    enum tally_err err = run_path(run->config->data, "witness", path, diag);
+
+    if (err == TALLY_OK) err = witness_open(path, &run->witness, diag);
+    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
+        tally_diag_set(diag,
+                       "safety file %s or its journal is missing or damaged, so this node's "
+                       "votes and cosignatures are unknown; replace it with a new member, or "
+                       "see `tallyd recover` in docs/operations/backup-and-recovery.md",
+                       path);
+        return TALLY_E_CORRUPT;
+    }
+    if (err == TALLY_OK && witness_repaired(run->witness) > 0) {
+        run_log(run, RUN_LOG_WARNING, "witness_repaired", "copies=%u",
+                witness_repaired(run->witness));
+    }
+    return err;
+}
+
+enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally_diag *diag)
+{
+    char path[4096];
+    struct ledger_identity identity;
+    struct witness_data data = {0};
+    enum tally_err err = run_path(run->config->data, "node.key", path, diag);
+
+    if (err == TALLY_OK) err = keyfile_node_load(path, &run->keys, diag);
+    if (err == TALLY_E_NOT_FOUND) {
+        tally_diag_set(diag, "%s is not a data directory; create one with `tallyd init`",
+                       run->config->data);
+    }
+    if (err == TALLY_OK) err = run_halt_check(run->config->data, diag);
+    if (err == TALLY_OK) err = open_witness(run, diag);
+    if (err == TALLY_OK) err = run_space_begin(run, diag);
+    if (err == TALLY_OK) err = open_database(run, arena, &identity, diag);
+    if (err == TALLY_OK) {
+        data = witness_data(run->witness);
+        err = publish_config_load(&identity, &run->keys, data.node_id, &run->publish, diag);
+    }
+    if (err != TALLY_OK) return err;
+    run_log_key_load(run);
+    strcpy(run->ledger_name, identity.name);
+    atomic_store(&run->time_ms, ledger_time_ms(run->ledger));
+    atomic_store(&run->applied, ledger_applied(run->ledger));
+    if (memcmp(&data.ledger_id, &run->publish.ledger_id, 32) != 0 ||
+        data.node_id != run->publish.self || data.incarnation != run->keys.incarnation) {
+        tally_diag_set(
+            diag, "the safety file (`witness`) in %s belongs to a different ledger or node",
+            run->config->data);
+        return TALLY_E_WRONG_LEDGER;
+    }
+    if (run->read_only || ledger_level(run->ledger) < LEVEL_STANDING) return TALLY_OK;
+    err = run_path(run->config->data, "witness", path, diag);
+    return err == TALLY_OK ? witness_use_journal(run->witness, path, diag) : err;
+}

@@ -1,0 +1,233 @@
+/* The scrub thread repeatedly reads all stored data at a limited rate, so that damage is found
+ * while the other members can still repair it. */
+#include <stdlib.h>
+
+#include "base/os/clock.h"
+#include "crypto/hash.h"
+#include "formats/record/block.h"
+#include "ledger/read/scrub.h"
+#include "run/run_internal.h"
+
+enum {
+    RATE_PER_MS = 16 * 1024,   /* bytes: 16 MiB a second */
+    RESTS = 9,                 /* times as long as it works: small records cost much more */
+    PAUSE_MS = 10 * 60 * 1000, /* between two passes */
+    AGAIN_MS = 30 * 1000,      /* after one that was broken off */
+    READ_BLOCKS = 64,
+    RECORDS_A_TURN = 64,
+};
+
+static void check(struct run *run, enum tally_err err, const struct tally_diag *diag)
+{
+    if (err == TALLY_E_CORRUPT || err == TALLY_E_IO) {
+        run_fatal(run, "scrub_found_damage", err, diag);
+    }
+}
+
+/* After reading so much since the last rest. False: the node stops. */
+static bool rest_after(struct run *run, uint64_t size)
+{
+    const uint64_t worked_us = clock_monotonic_us() - run->scrubbed.rested_us;
+    const uint64_t by_size = size / RATE_PER_MS, by_time = worked_us * RESTS / 1000;
+    const uint64_t ms = by_size > by_time ? by_size : by_time;
+    const bool goes_on = run_rest(run, atomic_load(&run->scrubbed.hurry) ? 0 : ms);
+
+    run->scrubbed.rested_us = clock_monotonic_us();
+    return goes_on;
+}
+
+/* A scan holds on to all files that it may come to: it ends soon, and does not rest. */
+static bool goes_on(void *context)
+{
+    return run_rest(context, 0);
+}
+
+/* The result of a pass. BROKEN_OFF means that it was incomplete or could not repair some
+ * damage. */
+enum outcome { STOPPED, BROKEN_OFF, WHOLE };
+
+/* Have a damaged block put right, and those like it behind it: *ret_last is the last. */
+static bool mend(struct run *run, uint64_t from, const char *why, uint64_t *ret_last)
+{
+    struct tally_diag diag = {{0}};
+    const enum tally_err err = job_mend(run->store, from, run_ask_block, run, ret_last, &diag);
+
+    atomic_store(&run->scrubbed.hurry, true);
+    if (err == TALLY_OK) {
+        run_log(run, RUN_LOG_WARNING, "blocks_mended", "from=%llu to=%llu why=\"%s\"",
+                (unsigned long long)from, (unsigned long long)*ret_last, why);
+        return true;
+    }
+    if (err != TALLY_E_NOT_FOUND) check(run, err, &diag);
+    run_log(run, RUN_LOG_ERROR, "blocks_damaged", "from=%llu to=%llu why=\"%s\" rest=\"%s\"",
+            (unsigned long long)from, (unsigned long long)*ret_last, why, diag.text);
+    return false;
+}
+
+/* Do these blocks follow each other, and *previous? */
+static enum tally_err check_chain(const struct store_block *blocks, size_t count,
+                                  struct tally_hash *previous, struct tally_diag *diag)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct block_header header;
+        const enum tally_err err = block_header_decode(blocks[i].data, &header, diag);
+
+        if (err != TALLY_OK) return TALLY_E_CORRUPT;
+        if (header.index != blocks[i].index ||
+            (!hash_is_zero(previous) && !hash_equal(&header.previous, previous))) {
+            tally_diag_set(diag, "block %llu does not follow the one before it",
+                           (unsigned long long)blocks[i].index);
+            return TALLY_E_CORRUPT;
+        }
+        block_hash(&header, previous);
+    }
+    return TALLY_OK;
+}
+
+/* The blocks that are applied: frame, place, predecessor. */
+static enum outcome scrub_blocks(struct run *run, uint64_t *ret_size, uint64_t *ret_mended)
+{
+    const uint64_t last = atomic_load(&run->applied);
+    struct tally_hash previous = {0}; /* zeros: not known */
+    enum outcome outcome = WHOLE;
+    size_t at_once = READ_BLOCKS;
+
+    for (uint64_t from = 1; from <= last;) {
+        struct tally_diag diag = {{0}};
+        struct store_block *blocks = NULL;
+        size_t count = 0, size = 0;
+        enum tally_err err =
+            store_read(run->store, from, at_once, LIMIT_BLOCK_SIZE, &blocks, &count, &diag);
+
+        if (err == TALLY_E_CORRUPT) {
+            if (at_once > 1) { /* which one is it? */
+                at_once = 1;
+                continue;
+            }
+            const uint64_t first = from;
+            if (!mend(run, first, diag.text, &from)) outcome = BROKEN_OFF;
+            from++;
+            *ret_mended += from - first;
+            previous = (struct tally_hash){0};
+            at_once = READ_BLOCKS;
+            if (!run_rest(run, 0)) return STOPPED;
+            continue;
+        }
+        if (err == TALLY_OK) err = check_chain(blocks, count, &previous, &diag);
+        for (size_t i = 0; i < count; i++) size += blocks[i].data.size;
+        free(blocks);
+        check(run, err, &diag);
+        if (err != TALLY_OK) return BROKEN_OFF; /* no memory */
+        from += count;
+        *ret_size += size;
+        if (!rest_after(run, size)) return STOPPED;
+    }
+    return outcome;
+}
+
+/* Something else cannot be read. When the blocks are whole, it is what was derived from them,
+ * and a new database is made of them. */
+static enum outcome blocks_first(struct run *run, enum tally_err err,
+                                 const struct tally_diag *diag)
+{
+    uint64_t size = 0, mended = 0;
+
+    if (err != TALLY_E_CORRUPT) {
+        check(run, err, diag);
+        return BROKEN_OFF; /* no memory */
+    }
+    const enum outcome outcome = scrub_blocks(run, &size, &mended);
+    if (outcome == WHOLE && mended == 0) check(run, err, diag);
+    return outcome == WHOLE ? BROKEN_OFF : outcome;
+}
+
+static enum outcome scrub_records(struct run *run, struct arena *arena, uint64_t *ret_records)
+{
+    struct ledger_scrub scrub = {0};
+    struct tally_diag diag = {{0}};
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK) {
+        const uint64_t size = scrub.size;
+
+        for (int i = 0; i < RECORDS_A_TURN && err == TALLY_OK; i++) {
+            err = ledger_scrub_next(run->store, &scrub, arena, &diag);
+        }
+        if (!rest_after(run, scrub.size - size)) return STOPPED;
+    }
+    *ret_records = scrub.frontier.size;
+    return err == TALLY_E_NOT_FOUND ? WHOLE : blocks_first(run, err, &diag);
+}
+
+/* A table file that is damaged at its end is found when it is opened: perhaps at the next
+ * start, when nothing in the database could be read any more. Now a new one can be made of it.
+ */
+static void check_tables(struct run *run)
+{
+    struct tally_diag diag = {{0}};
+    char path[4096];
+    enum tally_err err = run_path(run->config->data, "db", path, &diag);
+
+    if (err == TALLY_OK) err = store_rocksdb_opens_again(path, &diag);
+    if (err == TALLY_E_CORRUPT) check(run, err, &diag);
+}
+
+static enum outcome pass(struct run *run, struct arena *arena)
+{
+    const uint64_t began_ms = clock_monotonic_ms();
+    uint64_t size = 0, mended = 0, records = 0, keys = 0;
+    struct tally_diag diag = {{0}};
+    enum outcome outcome;
+    enum tally_err err;
+
+    run->scrubbed.rested_us = clock_monotonic_us();
+    store_forget(run->store); /* what is in memory says nothing about the disk */
+    outcome = scrub_blocks(run, &size, &mended);
+    if (outcome == WHOLE && mended > 0) check_tables(run);
+    if (outcome == WHOLE) outcome = scrub_records(run, arena, &records);
+    atomic_store(&run->scrubbed.hurry, false);
+    if (outcome != WHOLE) return outcome;
+    err = ledger_scrub_rest(run->store, goes_on, run, &keys, &diag);
+    if (!run_rest(run, 0)) return STOPPED;
+    if (err == TALLY_OK) err = run_genesis_keep(run->config->data, run->store, &diag);
+    if (err != TALLY_OK) return blocks_first(run, err, &diag);
+    store_forget(run->store); /* nor should what was read last hide damage to come */
+    atomic_store(&run->scrubbed.records, records);
+    atomic_store(&run->scrubbed.ended_ms, clock_wall_ms());
+    run_log(run, RUN_LOG_INFO, "scrubbed", "bytes=%llu records=%llu keys=%llu ms=%llu",
+            (unsigned long long)size, (unsigned long long)records, (unsigned long long)keys,
+            (unsigned long long)(clock_monotonic_ms() - began_ms));
+    return WHOLE;
+}
+
+void *run_scrub_main(void *context)
+{
+    struct run *run = context;
+    struct arena *arena = NULL;
+    enum outcome outcome;
+
+    if (arena_open(0, &arena) != TALLY_OK) abort();
+    run_step_back();
+    do {
+        run_certificates(run);
+        outcome = pass(run, arena);
+    } while (outcome == WHOLE ? run_rest_or_asked(run, PAUSE_MS)
+                              : outcome == BROKEN_OFF && run_rest(run, AGAIN_MS));
+    arena_close(arena);
+    return NULL;
+}
+
+void run_scrub_now(struct run *run)
+{
+    pthread_mutex_lock(&run->rest.lock);
+    run->rest.asked = true;
+    pthread_cond_broadcast(&run->rest.wake);
+    pthread_mutex_unlock(&run->rest.lock);
+}
+
+void run_met_damage(struct run *run, const struct tally_diag *diag)
+{
+    if (!atomic_exchange(&run->scrubbed.hurry, true)) /* else that was said */
+        run_log(run, RUN_LOG_WARNING, "read_met_damage", "why=\"%s\"", diag->text);
+    run_scrub_now(run);
+}

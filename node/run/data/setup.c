@@ -1,0 +1,207 @@
+#include "run/data/setup.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "base/text/text.h"
+#include "crypto/keyfile.h"
+#include "formats/event/event_types.h"
+#include "run/run.h"
+
+enum { CONFIG_TEXT_SIZE = 4096 };
+
+/* name, data, key, address, address */
+static const char config_text[] =
+    "# Configuration of node %s. Start the node with `tallyd run --config=FILE`, and\n"
+    "# validate this file with `tallyd config --config=FILE`. docs/reference/configuration.md "
+    "describes\n"
+    "# every key. Relative paths are resolved from the directory of this file.\n"
+    "\n"
+    "# The data directory. Never start a node from a copy of it.\n"
+    "data: %s\n"
+    "\n"
+    "# The first start creates the data directory from the ledger's genesis file (written by\n"
+    "# `tally setup`) and moves this node's key into it. Later starts need neither file.\n"
+    "init: {genesis: ledger.genesis, key: %s.key}\n"
+    "\n"
+    "# The addresses on which the node accepts other members and clients. Both use TLS with\n"
+    "# keys that are recorded in the ledger, so you do not need to create certificates.\n"
+    "listen:\n"
+    "  peers: tls+tcp://%s:7400\n"
+    "  clients: tls+tcp://%s:7500\n"
+    "\n"
+    "# The ledger records the addresses of the other members. List a member here only if its\n"
+    "# address has changed, for example:\n"
+    "#   - {name: n2, peer: tls+tcp://10.0.1.1:7400, client: tls+tcp://10.0.1.1:7500}\n"
+    "peers: []\n"
+    "\n"
+    "# Optional settings:\n"
+    "# advertise: tls+tcp://n1.example:7500   address for clients (default: listen.clients)\n"
+    "# profile: lan           lan (default), or wan if sites are more than 50 ms apart\n"
+    "# future_ms: 5000        how far a block's time may be ahead of this node's clock\n"
+    "# log: info              debug, info (default), warning or error\n"
+    "# watch: 127.0.0.1:7600  endpoint for Prometheus and health checks (default: off)\n";
+
+/* "etc/n1.yaml" without its ending. */
+static int stem_size(const char *path)
+{
+    const char *end = strrchr(path, '.');
+
+    return end != NULL && strchr(end, '/') == NULL && end != path ? (int)(end - path)
+                                                                  : (int)strlen(path);
+}
+
+/* A host or an IP address, as it stands in a URL. */
+static enum tally_err check_address(const char *address, struct tally_diag *diag)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+    const size_t size = strlen(address);
+    const bool six = size > 2 && address[0] == '[' && address[size - 1] == ']' &&
+                     strspn(address + 1, "0123456789abcdefABCDEF:.") == size - 2;
+
+    if (size == 0 || size > LIMIT_URL_SIZE / 2 || (!six && strspn(address, letters) != size)) {
+        tally_diag_set(
+            diag,
+            "invalid address '%.80s': give a host name or IP address without a port, such as "
+            "10.0.0.1 or [2001:db8::1]; ports are set in the configuration file",
+            address);
+        return TALLY_E_INVALID;
+    }
+    if (strspn(address, "[]0.:") == size) {
+        tally_diag_set(diag,
+                       "'%s' is a wildcard address; give the address at which other nodes and "
+                       "clients reach this node",
+                       address);
+        return TALLY_E_INVALID;
+    }
+    return TALLY_OK;
+}
+
+enum tally_err setup_write(const char *path, const char *name, const char *address,
+                           const char *data, struct tally_diag *diag)
+{
+    const char *slash = strrchr(path, '/');
+    const char *file = slash == NULL ? path : slash + 1;
+    char key[DISK_PATH_MAX], stem[DISK_PATH_MAX], own[DISK_PATH_MAX + 8];
+    char config[CONFIG_TEXT_SIZE + DISK_PATH_MAX];
+    struct text text = text_begin(config, sizeof config);
+    enum tally_err err = check_address(address, diag);
+
+    if (err != TALLY_OK) return err;
+    if (disk_exists(path)) {
+        tally_diag_set(diag, "configuration file %s already exists", path);
+        return TALLY_E_CONFLICT;
+    }
+    if (snprintf(key, sizeof key, "%.*s.key", stem_size(path), path) >= (int)sizeof key) {
+        tally_diag_set(diag, "the path of the configuration file is too long");
+        return TALLY_E_INVALID;
+    }
+    (void)snprintf(stem, sizeof stem, "%.*s", stem_size(file), file);
+    (void)snprintf(own, sizeof own, "%s.data", stem);
+    if (!disk_exists(key)) err = keyfile_node_create(key, name, diag);
+    if (err != TALLY_OK) return err;
+    text_put(&text, config_text, name, data == NULL ? own : data, stem, address, address);
+    return file_create(path, bytes_of(config, text.at), 0644, diag);
+}
+
+/* The same URL at another host. */
+static void at_address(const char *url, const char *address, char ret_url[LIMIT_URL_SIZE + 1])
+{
+    const int scheme = (int)(strstr(url, "://") - url) + 3;
+
+    if (address == NULL)
+        (void)snprintf(ret_url, LIMIT_URL_SIZE + 1, "%s", url);
+    else
+        (void)snprintf(ret_url, LIMIT_URL_SIZE + 1, "%.*s%s%s", scheme, url, address,
+                       strrchr(url, ':'));
+}
+
+/* Of a node that has started, the key is in its data directory. */
+static enum tally_err load_keys(const struct node_config *config, struct node_keys *ret_keys,
+                                struct tally_diag *diag)
+{
+    char path[DISK_PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/node.key", config->data);
+    if (!disk_exists(path) && config->init.key.text != NULL)
+        return keyfile_node_load(config->init.key.text, ret_keys, diag);
+    return keyfile_node_load(path, ret_keys, diag);
+}
+
+enum tally_err setup_line(const struct node_config *config, const char *site,
+                          const char *address, char ret_line[MEMBER_LINE_SIZE],
+                          struct tally_diag *diag)
+{
+    const char *client =
+        config->advertise[0] == '\0' ? config->client_listen : config->advertise;
+    struct ledger_member member = {0};
+    struct node_public known;
+    struct node_keys keys;
+    enum tally_err err = address == NULL ? TALLY_OK : check_address(address, diag);
+
+    if (err == TALLY_OK && site != NULL && !event_segment_valid(site)) {
+        tally_diag_set(diag, "invalid site name '%.80s': use only a-z 0-9 . _ -", site);
+        err = TALLY_E_INVALID;
+    }
+    if (err == TALLY_OK && address == NULL && node_config_everywhere(config->peer_listen)) {
+        tally_diag_set(diag,
+                       "%s is a wildcard address; use --address to give the address at which "
+                       "others reach this node",
+                       config->peer_listen);
+        err = TALLY_E_INVALID;
+    }
+    if (err == TALLY_OK) err = load_keys(config, &keys, diag);
+    if (err != TALLY_OK) return err;
+    keyfile_node_public(&keys, &known);
+    keyfile_node_wipe(&keys);
+    member_line_name(&member, &known);
+    (void)snprintf(member.site, sizeof member.site, "%s", site == NULL ? known.name : site);
+    at_address(config->peer_listen, address, member.peer_url);
+    at_address(client, address, member.client_url);
+    member_line_put(&member, ret_line);
+    return TALLY_OK;
+}
+
+enum tally_err setup_data(const struct node_config *config, uint32_t member,
+                          struct tally_diag *diag)
+{
+    const char *genesis_path = config->init.genesis.text, *key = config->init.key.text;
+    char path[DISK_PATH_MAX];
+    uint8_t *genesis = NULL;
+    size_t size = 0;
+
+    (void)snprintf(path, sizeof path, "%s/node.key", config->data);
+    if (config->init.place.line == 0 || disk_exists(path)) return TALLY_OK;
+    if (disk_exists(config->data)) {
+        tally_diag_set(diag,
+                       "data directory %s has no node key, so the first start did not finish; "
+                       "remove the directory and start the node again",
+                       config->data);
+        return TALLY_E_CONFLICT;
+    }
+    if (!disk_exists(key)) {
+        tally_diag_set(diag,
+                       "neither %s nor %s exists; the first start moves the key into the data "
+                       "directory, so check that its disk is mounted; if the disk is lost, add "
+                       "the node as a new member",
+                       config->data, key);
+        return TALLY_E_NOT_FOUND;
+    }
+    if (!disk_exists(genesis_path)) {
+        tally_diag_set(
+            diag,
+            "genesis file %s does not exist; `tally setup` creates it from the member lines of "
+            "all nodes; copy it to that path and start the node again",
+            genesis_path);
+        return TALLY_E_NOT_FOUND;
+    }
+    enum tally_err err = file_read(genesis_path, LIMIT_GENESIS_SIZE, &genesis, &size, diag);
+    if (err == TALLY_OK)
+        err = run_init(config->data, bytes_of(genesis, size), key, member, diag);
+    free(genesis);
+    return err;
+}

@@ -1,0 +1,33 @@
+/* setup - Creates a new node's key, configuration file, member line and data directory. */
+#ifndef DATA_SETUP_H
+#define DATA_SETUP_H
+
+#include <tally/err.h>
+
+#include "config/node_config.h"
+#include "formats/event/member_line.h"
+
+/* Write a new node's configuration file `path` (NAME.yaml), and its key beside it (NAME.key)
+ * unless that exists.
+ *   address  the host name or IP address at which other nodes and clients reach it
+ *   data     the data directory; NULL means NAME.data beside the configuration file
+ * Errors: TALLY_E_INVALID, TALLY_E_CONFLICT (the configuration file exists), TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err setup_write(const char *path, const char *name,
+                                           const char *address, const char *data,
+                                           struct tally_diag *diag);
+
+/* Format the member line, which describes a node to `tally setup` and `tally cluster add`.
+ *   site     NULL means the node's name
+ *   address  NULL means the addresses in the configuration
+ * Errors: TALLY_E_INVALID, and those of keyfile_node_load. */
+TALLY_NODISCARD enum tally_err setup_line(const struct node_config *config, const char *site,
+                                          const char *address, char ret_line[MEMBER_LINE_SIZE],
+                                          struct tally_diag *diag);
+
+/* Make the data directory that the section `init` describes, unless there is one.
+ *   member  as run_init's join_as
+ * Errors: TALLY_E_NOT_FOUND (no genesis or no key), those of run_init. */
+TALLY_NODISCARD enum tally_err setup_data(const struct node_config *config, uint32_t member,
+                                          struct tally_diag *diag);
+
+#endif

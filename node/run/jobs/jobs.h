@@ -1,0 +1,171 @@
+/* jobs - Performs the storage and verification work for the actions of node/core/node.h.
+ *
+ * The threads of a real node and the simulator share these functions, so they use no threads,
+ * sockets or clock. All except job_apply() are thread-safe. Running out of memory aborts the
+ * process. */
+#ifndef JOBS_JOBS_H
+#define JOBS_JOBS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <tally/eligibility.h>
+#include <tally/err.h>
+
+#include "base/arena.h"
+#include "core/node.h"
+#include "core/publish.h"
+#include "formats/record/block.h"
+#include "ledger/ledger.h"
+#include "store/store.h"
+
+/* VERIFY: check the leader's signature, the body hash and all signatures in the block. If they
+ * are valid, add its batches to the decoded-batch cache. */
+bool job_verify(const struct tally_hash *ledger_id, const struct node_action *verify,
+                struct shelf *shelf, struct tally_diag *diag);
+
+/* WRITE: store the blocks and hard state in one batch. The batch is synced unless `carried` is
+ * set, which means that the safety file's journal will hold the blocks. The caller updates the
+ * safety file before and after. Errors: as store_append. */
+TALLY_NODISCARD enum tally_err job_write(struct store *store, const struct node_action *write,
+                                         bool carried, struct tally_diag *diag);
+
+/* Results of one APPLY, copied out of the ledger's arena. */
+struct job_applied {
+    struct ledger_block_result *results;
+    size_t count;
+    struct ledger_event_result *events; /* the results point into these two */
+    uint16_t *rules;
+    uint8_t *configs;
+    uint32_t level; /* feature level of the next record */
+};
+/* APPLY blocks from..to of the store and flush. Errors: as ledger_apply; the node must stop. */
+TALLY_NODISCARD enum tally_err job_apply(struct store *store, struct ledger *ledger,
+                                         uint64_t from, uint64_t to, bool verified,
+                                         struct job_applied *ret_applied,
+                                         struct tally_diag *diag);
+void job_applied_free(struct job_applied *applied);
+
+/* The header of a stored block. Errors: as store_read; TALLY_E_MALFORMED. */
+TALLY_NODISCARD enum tally_err job_header(struct store *store, uint64_t index,
+                                          struct block_header *ret_header,
+                                          struct tally_diag *diag);
+/* The hash of a stored block. Errors: as job_header. */
+TALLY_NODISCARD enum tally_err job_block_hash(struct store *store, uint64_t index,
+                                              struct tally_hash *ret_hash,
+                                              struct tally_diag *diag);
+/* READ: complete the AppendEntries of a READ action with blocks from the disk. *ret_message is
+ * malloc'd, holds the blocks, and may hold fewer than were asked for.
+ * Errors: TALLY_E_NOT_FOUND, TALLY_E_CORRUPT, TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err job_read(struct store *store, const struct node_action *action,
+                                        struct node_message **ret_message, uint64_t *ret_size,
+                                        struct tally_diag *diag);
+
+/* The result of the ingress checks on an append. */
+struct job_ingress {
+    uint32_t events_count;
+    bool known;                       /* already recorded; `events` has the original results */
+    struct node_answer_event *events; /* in the arena; NULL unless known */
+    uint64_t index_max;
+    enum tally_err refused; /* from ledger_ingress, for the leader to confirm; see the diag */
+};
+/* Check an append against the limits, its signatures and the applied state, and add a new batch
+ * to the decoded-batch cache. Errors: as batch_check, and those of reading. An error of
+ * ledger_ingress that newer state could resolve is returned in `refused` instead. */
+TALLY_NODISCARD enum tally_err job_ingress(struct store *store,
+                                           const struct tally_hash *ledger_id,
+                                           struct buffer *batch, struct shelf *shelf,
+                                           struct arena *arena, struct job_ingress *ret_ingress,
+                                           struct tally_diag *diag);
+
+/* The proof file of a record under a published checkpoint that covers it.
+ *   leaf  of the record before, or zeros: see ledger_read_next_leaf()
+ * Errors: TALLY_E_NOT_FOUND, TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err job_receipt(struct store *store, uint64_t index,
+                                           struct bytes checkpoint, struct arena *arena,
+                                           struct ledger_leaf *leaf, struct bytes *ret_proof,
+                                           struct tally_diag *diag);
+/* The answer to a check as of a published checkpoint, with its proof file. Errors: as
+ * ledger_prove_check(). */
+TALLY_NODISCARD enum tally_err job_prove_check(struct store *store, struct map *map,
+                                               const struct tally_question *question,
+                                               struct bytes checkpoint, uint64_t now_ms,
+                                               struct arena *arena,
+                                               struct tally_answer *ret_answer,
+                                               struct tally_diag *diag);
+/* How many records are about a subject, as of a published checkpoint: the proof file. Errors:
+ * as ledger_prove_subject(). */
+TALLY_NODISCARD enum tally_err job_prove_subject(struct store *store, struct map *map,
+                                                 const char *subject, struct bytes checkpoint,
+                                                 struct arena *arena, struct bytes *ret_proof,
+                                                 struct tally_diag *diag);
+/* Build the consistency proof from the first `since` records to a published checkpoint of at
+ * least that size. `ret_path` and errors are as for ledger_read_consistency. */
+TALLY_NODISCARD enum tally_err job_growth(struct store *store, uint64_t since,
+                                          struct bytes checkpoint, struct tally_hash *ret_path,
+                                          uint32_t *ret_count, struct tally_diag *diag);
+
+/* Compute what the safety file must record before a WRITE starts (a truncation may remove the
+ * block that it names) and after the write is durable. While the log is rolled back, the file
+ * keeps the more up-to-date of the old and new ends, by Raft's voting order. */
+struct witness_log job_witness_before(const struct witness_log *old,
+                                      const struct node_action *write);
+struct witness_log job_witness_after(const struct witness_log *old,
+                                     const struct node_action *write);
+bool job_witness_same(const struct witness_log *a, const struct witness_log *b);
+/* Return true if the WRITE only extends the recorded log, so that the journal may hold its
+ * blocks. */
+bool job_witness_may_carry(const struct witness_log *old, const struct node_action *write);
+
+/* Request block `index` with this hash from other members. Returns an untrusted copy, or NULL
+ * if no member has it. */
+typedef struct buffer *job_ask(void *context, uint64_t index, const struct tally_hash *hash);
+/* Return true if the block has this hash and its body matches its header. */
+bool job_block_is(struct bytes block, const struct tally_hash *hash);
+/* Repair a block that store_read() reports as damaged, and any consecutive damaged blocks after
+ * it, up to *ret_last. Copies are verified against the hash chain from the next intact block.
+ * Errors: TALLY_E_NOT_FOUND (no member has the block, or no intact block follows yet), and
+ * those of store_read and store_mend. */
+TALLY_NODISCARD enum tally_err job_mend(struct store *store, uint64_t index, job_ask *ask,
+                                        void *context, uint64_t *ret_last,
+                                        struct tally_diag *diag);
+
+/* At startup, restore blocks from the journal that a power failure removed from the log. Only
+ * blocks on the hash chain to the one in the safety file are used. If they do not extend the
+ * log, it is left unchanged. Errors: as store_append. */
+TALLY_NODISCARD enum tally_err job_restore(struct store *store, const struct witness_log *said,
+                                           struct witness_blocks carried, size_t *ret_restored,
+                                           struct tally_diag *diag);
+
+/* Return the newer of the hard states in the database and the safety file. The database may
+ * have been rolled back. */
+struct store_hard_state job_hard_state(struct store *store, const struct witness_log *said);
+/* Read the input of node_open() from the store and the safety file. The Configs live in
+ * `arena`, and the caller frees *ret_blocks and *ret_checkpoint. Errors: TALLY_E_CORRUPT,
+ * TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err job_start(struct store *store, const struct ledger *ledger,
+                                         const struct witness_data *witness,
+                                         struct arena *arena, struct node_start *ret_start,
+                                         struct store_block **ret_blocks,
+                                         struct store_value *ret_checkpoint,
+                                         struct tally_diag *diag);
+/* Keep the newest published checkpoint in the store. Errors: as store_put. */
+TALLY_NODISCARD enum tally_err job_keep_checkpoint(struct store *store, struct bytes checkpoint,
+                                                   struct tally_diag *diag);
+/* The checkpoint that was kept last. Errors: as store_get. */
+TALLY_NODISCARD enum tally_err job_checkpoint(struct store *store,
+                                              struct store_value *ret_checkpoint);
+
+/* Check that the last cosigned tree is a prefix of the stored one, which must have at least as
+ * many records. This runs before a process first cosigns, because the database may have been
+ * replaced. Errors: TALLY_E_SPLIT_VIEW (it is not a prefix), TALLY_E_CORRUPT, TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err job_signed_before(struct store *store,
+                                                 const struct witness_data *witness,
+                                                 struct tally_diag *diag);
+/* Copy the readable, correctly chained prefix of a damaged store's log, and its hard state,
+ * into a store that has only the genesis block. Nothing is copied if the log does not follow
+ * that block. Errors: TALLY_E_CORRUPT (in the new store), TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err job_salvage(struct store *from, struct store *to,
+                                           struct tally_diag *diag);
+
+#endif

@@ -1,0 +1,80 @@
+/* Restores blocks from the safety file's journal. A power failure can remove the end of the
+ * log, or a part just before the end; see docs/internals/storage.md. */
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "formats/record/block.h"
+#include "run/jobs/jobs.h"
+
+struct chained {
+    struct store_block block;
+    struct tally_hash hash, previous;
+};
+
+/* The block of hash `wanted` and those before it, newest first, as far as they are carried. A
+ * hash is that of the header: of two with the same one, the older was refused and truncated. */
+static size_t find_chain(struct witness_blocks carried, struct tally_hash wanted,
+                         struct chained *ret_chain)
+{
+    size_t count = 0;
+
+    for (size_t i = carried.count; i-- > 0;) {
+        struct block_header header;
+        struct tally_hash hash;
+
+        if (block_header_decode(carried.items[i], &header, NULL) != TALLY_OK) continue;
+        block_hash(&header, &hash);
+        if (!hash_equal(&hash, &wanted)) continue;
+        ret_chain[count++] =
+            (struct chained){{header.index, carried.items[i]}, hash, header.previous};
+        wanted = header.previous;
+    }
+    return count;
+}
+
+/* Does the log have the block of this hash? TALLY_E_MISMATCH: another one; else as
+ * job_header. */
+static enum tally_err has(struct store *store, uint64_t index, const struct tally_hash *hash)
+{
+    struct tally_hash stored;
+    const enum tally_err err = job_block_hash(store, index, &stored, NULL);
+
+    if (err != TALLY_OK) return err;
+    return hash_equal(&stored, hash) ? TALLY_OK : TALLY_E_MISMATCH;
+}
+
+/* Is the newest block of the log that can be compared the chain's, or the one before that? */
+static bool continues(struct store *store, const struct chained *chain, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const enum tally_err err = has(store, chain[i].block.index, &chain[i].hash);
+
+        if (err == TALLY_OK || err == TALLY_E_MISMATCH) return err == TALLY_OK;
+    }
+    return count > 0 &&
+           has(store, chain[count - 1].block.index - 1, &chain[count - 1].previous) == TALLY_OK;
+}
+
+enum tally_err job_restore(struct store *store, const struct witness_log *said,
+                           struct witness_blocks carried, size_t *ret_restored,
+                           struct tally_diag *diag)
+{
+    struct chained *chain = calloc(carried.count + 1, sizeof *chain);
+    enum tally_err err = TALLY_OK;
+
+    ASSERT(chain != NULL);
+    size_t count = find_chain(carried, said->last_hash, chain);
+    if (!continues(store, chain, count)) count = 0;
+    for (*ret_restored = 0; count > 0 && err == TALLY_OK; count--) {
+        const struct store_block *block = &chain[count - 1].block;
+        const struct store_append append = {.blocks = block, .blocks_count = 1};
+
+        if (has(store, block->index, &chain[count - 1].hash) == TALLY_OK) continue;
+        err = block->index > store_last(store) ? store_append(store, &append, diag)
+                                               : store_mend(store, block, diag);
+        ++*ret_restored;
+    }
+    free(chain);
+    return err;
+}

@@ -1,0 +1,167 @@
+/* The monitoring endpoint. The event loop publishes a status snapshot, and the other values can
+ * be read from any thread. The lock is never held during I/O. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "net/page_net.h"
+#include "run/run_internal.h"
+
+enum { LOOK_MS = 100, STATUS_GOOD = 200, STATUS_NO_PAGE = 404, STATUS_NOT_NOW = 503 };
+
+struct run_watch {
+    struct page_net *net;
+    pthread_mutex_t lock;
+    struct watch now; /* under the lock; changed by the loop alone */
+    uint64_t started_ms;
+};
+
+void run_count_sync(struct run *run, uint64_t us)
+{
+    atomic_fetch_add(&run->counted.syncs[watch_sync_place(us)], 1);
+    atomic_fetch_add(&run->counted.syncs_us, us);
+}
+
+void run_count_events(struct run *run, const struct ledger_block_result *result)
+{
+    for (uint32_t i = 0; i < result->events_count; i++) {
+        const struct ledger_event_result *event = &result->events[i];
+
+        if (event->outcome == LEDGER_VOID)
+            atomic_fetch_add(&run->counted.verdicts[WATCH_VOID], 1);
+        else if (event->outcome == LEDGER_RECORDED)
+            atomic_fetch_add(&run->counted.verdicts[event->allowed ? WATCH_ALLOW : WATCH_DENY],
+                             1);
+    }
+}
+
+/* 0 when the system does not say. */
+static uint64_t memory_size(void)
+{
+    FILE *file = fopen("/proc/self/statm", "re");
+    char line[128] = "";
+    char *rest = line;
+
+    if (file == NULL) return 0;
+    if (fgets(line, sizeof line, file) != NULL) (void)strtoull(line, &rest, 10);
+    fclose(file);
+    return strtoull(rest, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+static uint64_t age_s(uint64_t since_ms, uint64_t now_ms)
+{
+    return since_ms < now_ms ? (now_ms - since_ms) / 1000 : 0;
+}
+
+static void gather(struct run *run, const struct watch *watch, struct watch_figures *figures)
+{
+    struct queue *const queues[WATCH_QUEUES] = {
+        [WATCH_LOOP] = run->inbox,      [WATCH_WRITES] = run->writes,
+        [WATCH_APPLIES] = run->applies, [WATCH_CHECKS] = run->works,
+        [WATCH_ASKS] = run->asks,       [WATCH_READS] = run->reads};
+    const uint64_t now_ms = clock_wall_ms(), scrubbed_ms = atomic_load(&run->scrubbed.ended_ms);
+    const uint64_t started_ms = run->watch->started_ms;
+
+    *figures = (struct watch_figures){
+        .syncs_us = atomic_load(&run->counted.syncs_us),
+        .requests = client_net_held(run->clients),
+        .checkpoint_age_s = age_s(watch->published_wall_ms, now_ms),
+        .scrub_age_s = age_s(scrubbed_ms > 0 ? scrubbed_ms : started_ms, now_ms),
+        .memory_size = memory_size(),
+        .certificate_end_s = run_certificates_end(run),
+        .started_s = started_ms / 1000,
+    };
+    for (uint32_t i = 0; i < watch->status.members_count; i++)
+        figures->reachable[i] = serve_reachable(run, watch->status.members[i].id);
+    for (size_t i = 0; i <= WATCH_SYNC_BOUNDS; i++)
+        figures->syncs[i] = atomic_load(&run->counted.syncs[i]);
+    for (size_t i = 0; i < WATCH_VERDICTS; i++)
+        figures->verdicts[i] = atomic_load(&run->counted.verdicts[i]);
+    for (size_t i = 0; i < WATCH_QUEUES; i++) figures->queues[i] = queue_count(queues[i]);
+    if (disk_available(run->config->data, &figures->free_size, NULL) != TALLY_OK)
+        figures->free_size = 0;
+}
+
+static unsigned ready(const struct watch *watch, uint64_t now_ms, struct text *to)
+{
+    if (watch_ready(watch, now_ms, to)) return STATUS_GOOD;
+    if (watch->status.trouble != TALLY_TROUBLE_NONE)
+        text_put(to, "%s\n", serve_trouble(watch->status.trouble));
+    return STATUS_NOT_NOW;
+}
+
+/* On the thread of the page_net. */
+static unsigned on_page(void *context, const char *path, struct text *page)
+{
+    struct run *run = context;
+    const uint64_t now_ms = clock_monotonic_ms();
+    struct watch_figures figures;
+    struct watch watch;
+
+    pthread_mutex_lock(&run->watch->lock);
+    watch = run->watch->now;
+    pthread_mutex_unlock(&run->watch->lock);
+    if (strcmp(path, "/livez") == 0)
+        return watch_lives(&watch, now_ms, page) ? STATUS_GOOD : STATUS_NOT_NOW;
+    if (strcmp(path, "/readyz") == 0) return ready(&watch, now_ms, page);
+    if (strcmp(path, "/metrics") != 0) {
+        text_put(page, "not found; the available paths are /metrics, /livez and /readyz\n");
+        return STATUS_NO_PAGE;
+    }
+    gather(run, &watch, &figures);
+    watch_metrics(&watch, &figures, page);
+    return STATUS_GOOD;
+}
+
+void run_watch_look(struct run *run, uint64_t now_ms)
+{
+    struct run_watch *watch = run->watch;
+    struct node_status status;
+
+    if (watch == NULL || now_ms < watch->now.looked_ms + LOOK_MS) return;
+    node_status(run->node, now_ms, &status);
+    pthread_mutex_lock(&watch->lock);
+    watch_look(&watch->now, &status, now_ms, clock_wall_ms());
+    pthread_mutex_unlock(&watch->lock);
+}
+
+void run_watch_open(struct run *run)
+{
+    const char *address = run->config->watch;
+    struct tally_diag diag = {{0}};
+    struct run_watch *watch;
+    enum tally_err err;
+
+    if (address == NULL) return;
+    watch = calloc(1, sizeof *watch);
+    ASSERT(watch != NULL);
+    (void)pthread_mutex_init(&watch->lock, NULL);
+    watch->started_ms = clock_wall_ms() - (clock_monotonic_ms() - run->started_ms);
+    run->watch = watch;
+    run_watch_look(run, clock_monotonic_ms());
+    /* The checkpoint that was there at the start is as old as the newest record, or older. */
+    watch->now.published_wall_ms = atomic_load(&run->time_ms);
+    err = page_net_open(address, on_page, run, &watch->net, &diag);
+    if (err == TALLY_OK) {
+        run_log(run, RUN_LOG_INFO, "watch_listens", "url=http://%s/metrics", address);
+        return;
+    }
+    run_log(run, RUN_LOG_WARNING, "watch_failed", "error=%s why=\"%s\"", tally_err_name(err),
+            diag.text);
+    run_watch_close(run);
+}
+
+void run_watch_close(struct run *run)
+{
+    struct run_watch *watch = run->watch;
+
+    if (watch == NULL) return;
+    page_net_close(watch->net);
+    run->watch = NULL;
+    (void)pthread_mutex_destroy(&watch->lock);
+    free(watch);
+}

@@ -1,0 +1,77 @@
+/* Generates a certificate from the node's key, and warns of certificate files that expire soon.
+ * The certificates of a cluster often all expire on the same day. */
+#include <stdlib.h>
+
+#include "base/os/clock.h"
+#include "crypto/certificate.h"
+#include "crypto/pem.h"
+#include "run/run_internal.h"
+
+enum { DAY_S = 24 * 60 * 60, SOON_DAYS = 30 };
+
+bool run_names_keys(const struct run *run)
+{
+    const struct publish_member *own = publish_member(&run->publish, run->publish.self);
+
+    if (own != NULL) return sign_key_given(own->tls_key);
+    for (uint32_t i = 0; i < run->publish.members_count; i++)
+        if (sign_key_given(run->publish.members[i].tls_key)) return true;
+    return false;
+}
+
+enum tally_err run_certificate(struct run *run, const char *url, const char *section,
+                               struct wire_tls *tls, struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (!wire_url_tls(url) || tls->cert != NULL) return TALLY_OK;
+    if (!run_names_keys(run)) {
+        tally_diag_set(diag,
+                       "'%.80s' requires the configuration section tls.%s, because the ledger "
+                       "has no TLS key for this node",
+                       url, section);
+        return TALLY_E_MALFORMED;
+    }
+    if (run->certificate.text[0] == '\0')
+        err = certificate_make(run->keys.name, &run->keys.tls, &run->certificate);
+    tls->cert = run->certificate.text;
+    tls->key = run->certificate.key;
+    return err;
+}
+
+static void look(const struct run *run, const char *path, uint64_t now_s)
+{
+    uint64_t end_s = 0;
+
+    if (path == NULL || pem_file_end(path, &end_s, NULL) != TALLY_OK) return;
+    if (end_s <= now_s)
+        run_log(run, RUN_LOG_ERROR, "certificate_expired", "file=%s days_ago=%llu", path,
+                (unsigned long long)((now_s - end_s) / DAY_S));
+    else if (end_s - now_s < SOON_DAYS * DAY_S)
+        run_log(run, RUN_LOG_WARNING, "certificate_expires", "file=%s days_left=%llu", path,
+                (unsigned long long)((end_s - now_s) / DAY_S));
+}
+
+void run_certificates(struct run *run)
+{
+    const uint64_t now_s = clock_wall_ms() / 1000;
+
+    if (now_s / DAY_S == run->certificates_day) return;
+    run->certificates_day = now_s / DAY_S;
+    look(run, run->config->peer_tls.cert, now_s);
+    look(run, run->config->peer_tls.ca, now_s);
+    look(run, run->config->client_tls.cert, now_s);
+}
+
+uint64_t run_certificates_end(const struct run *run)
+{
+    const char *const files[] = {run->config->peer_tls.cert, run->config->peer_tls.ca,
+                                 run->config->client_tls.cert};
+    uint64_t first_s = 0, end_s = 0;
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        if (files[i] == NULL || pem_file_end(files[i], &end_s, NULL) != TALLY_OK) continue;
+        if (first_s == 0 || end_s < first_s) first_s = end_s;
+    }
+    return first_s;
+}

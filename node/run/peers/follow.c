@@ -1,0 +1,315 @@
+/* A node that returns after all other members were replaced trusts none of the current members'
+ * keys. It first follows the chain of Configs. Each is proven by a checkpoint that the previous
+ * members cosigned (publish_config_follow in core/publish.h).
+ *
+ * Every member stores these proofs, which are ordinary receipts, as configs/VERSION.tlog-proof
+ * in its data directory, and serves them on the client port. They are verified on receipt, so
+ * their source need not be trusted. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os/clock.h"
+#include "base/os/file.h"
+#include "client/perform.h"
+#include "formats/event/ledger_config.h"
+#include "run/run_internal.h"
+#include "wire/wire.h"
+
+enum {
+    LOOK_MS = 1000,
+    PATIENCE_MS = 4000, /* something is missing for so long: then others are asked, ... */
+    AGAIN_MS = 10000,   /* ... and again */
+    ASK_MS = 1500,
+    ANSWER_SIZE_MAX = 1024 * 1024, /* of proofs in one answer; one more may be above it */
+    URLS_MAX = 2 * NODE_PEERS_MAX,
+};
+
+struct follower {
+    struct run *run;
+    struct publish_config *known,
+        *next;               /* the newest Config that is proven; room for one more */
+    uint64_t lacks_since_ms; /* 0: nothing is missing */
+    uint64_t ask_at_ms;
+};
+
+/* ---- the proofs that are kept ---- */
+
+static bool proof_path(const struct run *run, uint64_t version, char ret_path[4096])
+{
+    char name[64];
+
+    if (version == 0)
+        (void)snprintf(name, sizeof name, "configs");
+    else
+        (void)snprintf(name, sizeof name, "configs/%llu.tlog-proof",
+                       (unsigned long long)version);
+    return run_path(run->config->data, name, ret_path, NULL) == TALLY_OK;
+}
+
+static void keep(const struct run *run, uint64_t version, struct bytes proof)
+{
+    char path[4096];
+
+    if (!proof_path(run, 0, path) || (mkdir(path, 0700) != 0 && errno != EEXIST)) return;
+    /* One that is not there can be had from others. */
+    if (!proof_path(run, version, path) || file_write(path, proof, 0644, NULL) != TALLY_OK)
+        return;
+}
+
+/* The data is NULL when there is none. */
+static struct bytes kept(const struct run *run, uint64_t version, struct arena *arena)
+{
+    struct bytes proof = {0};
+    uint8_t *data = NULL;
+    size_t size = 0;
+    char path[4096];
+
+    if (!proof_path(run, version, path) ||
+        file_read(path, LIMIT_PROOF_FILE_SIZE, &data, &size, NULL) != TALLY_OK)
+        return proof;
+    proof = arena_copy(arena, bytes_of(data, size));
+    free(data);
+    return proof;
+}
+
+/* Of the Config in force by our log; 0: it cannot be read. */
+static uint64_t own_version(struct run *run)
+{
+    struct ledger_identity identity;
+    struct ledger_config config = {.version = 0};
+    struct arena *arena = NULL;
+
+    if (arena_open(0, &arena) != TALLY_OK) return 0;
+    if (ledger_read_identity(run->store, arena, &identity, NULL) != TALLY_OK ||
+        ledger_config_decode(identity.config, arena, &config, NULL) != TALLY_OK)
+        config.version = 0;
+    arena_close(arena);
+    return config.version;
+}
+
+void run_follow_applied(struct run *run, const struct ledger_block_result *result)
+{
+    if (result->config.size > 0) run->follow.record = result->first_record;
+}
+
+void run_follow_published(struct run *run, uint64_t size, struct bytes checkpoint)
+{
+    struct ledger_leaf leaf = {.block = 0};
+    struct arena *arena = NULL;
+    struct bytes proof;
+
+    if (run->follow.record == 0 || size <= run->follow.record || !run->follow.started) return;
+    if (arena_open(0, &arena) != TALLY_OK) return;
+    const uint64_t version = own_version(run);
+
+    if (version > 0 && job_receipt(run->store, run->follow.record, checkpoint, arena, &leaf,
+                                   &proof, NULL) == TALLY_OK)
+        keep(run, version, proof);
+    run->follow.record = 0;
+    arena_close(arena);
+}
+
+void serve_configs(struct run *run, struct served_request *request)
+{
+    enum { PROOFS_MAX = 256 };
+    struct tally_bytes *proofs = arena_zalloc(request->arena, PROOFS_MAX, sizeof *proofs);
+    struct rpc_response response = {.kind = RPC_CONFIGS, .configs.proofs = proofs};
+    size_t size = 0;
+
+    for (size_t i = 0; proofs != NULL && i < PROOFS_MAX && size < ANSWER_SIZE_MAX; i++) {
+        const struct bytes proof =
+            kept(run, request->rpc.config_version + i + 1, request->arena);
+
+        if (proof.data == NULL) break;
+        proofs[response.configs.proofs_count++] = serve_lend(proof);
+        size += proof.size;
+    }
+    serve_answer(request, &response);
+}
+
+/* ---- following them ---- */
+
+/* Is it the proof of the next Config? Then that one is known from now on. */
+static bool follow(struct follower *follower, struct bytes proof)
+{
+    struct publish_config *known = follower->known;
+
+    if (publish_config_follow(known, proof, follower->next, NULL) != TALLY_OK) return false;
+    follower->known = follower->next;
+    follower->next = known;
+    return true;
+}
+
+/* As far as the proofs that are here lead. */
+static void follow_kept(struct follower *follower)
+{
+    struct arena *arena = NULL;
+    struct bytes proof;
+    bool more = arena_open(0, &arena) == TALLY_OK;
+
+    while (more) {
+        proof = kept(follower->run, follower->known->version + 1, arena);
+        more = proof.data != NULL && follow(follower, proof);
+        arena_reset(arena, 0);
+    }
+    arena_close(arena);
+}
+
+/* Ask one node. True: it led further. */
+static bool ask(struct follower *follower, const char *url)
+{
+    const struct rpc_request request = {.kind = RPC_CONFIGS,
+                                        .config_version = follower->known->version};
+    const struct tally_client_options options = {
+        .urls = url, .ca_file = wire_url_tls(url) ? WIRE_ANYONE : NULL, .timeout_ms = ASK_MS};
+    struct tally_client *client = NULL;
+    struct result *result = NULL;
+    bool further = false;
+
+    if (tally_client_open(&options, &client, NULL) != TALLY_OK) return false;
+    if (client_perform(client, &request, 0, &result, NULL) == TALLY_OK) {
+        const struct rpc_configs *configs = &result->response.configs;
+
+        for (size_t i = 0; i < configs->proofs_count; i++) {
+            const struct bytes proof =
+                bytes_of(configs->proofs[i].data, configs->proofs[i].size);
+
+            if (!follow(follower, proof)) break;
+            keep(follower->run, follower->known->version, proof);
+            further = true;
+        }
+        tally_client_result_free(&result->response.append);
+    }
+    tally_client_close(client);
+    return further;
+}
+
+/* Whoever answers will do: members by our log, and by the configuration. */
+static uint32_t list_urls(struct run *run, char (*ret_urls)[LIMIT_URL_SIZE + 1])
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < run->config->peers_count && count < URLS_MAX; i++)
+        (void)snprintf(ret_urls[count++], LIMIT_URL_SIZE + 1, "%s",
+                       run->config->peers[i].client_url);
+    pthread_mutex_lock(&run->directory.lock);
+    for (uint32_t i = 0; i < run->directory.count && count < URLS_MAX; i++)
+        if (run->directory.places[i].client_url[0] != '\0')
+            memcpy(ret_urls[count++], run->directory.places[i].client_url, LIMIT_URL_SIZE + 1);
+    pthread_mutex_unlock(&run->directory.lock);
+    return count;
+}
+
+static void ask_around(struct follower *follower)
+{
+    static char urls[URLS_MAX][LIMIT_URL_SIZE + 1]; /* of the one thread */
+    struct run *run = follower->run;
+    const uint32_t count = list_urls(run, urls);
+    const uint64_t before = follower->known->version;
+
+    for (uint32_t i = 0; i < count && run_rest(run, 0); i++)
+        while (ask(follower, urls[i])) {
+        }
+    if (follower->known->version == before) return;
+    run_log(run, RUN_LOG_INFO, "configs_followed", "version=%llu from=%llu",
+            (unsigned long long)follower->known->version, (unsigned long long)before);
+}
+
+/* ---- whether anything is missing ---- */
+
+/* The Config that our log has in force, or (`former`) the one before, becomes the known one. */
+static void begin_with_own(struct follower *follower, bool former)
+{
+    struct run *run = follower->run;
+    struct ledger_identity identity;
+    struct arena *arena = NULL;
+    struct bytes before;
+
+    if (arena_open(0, &arena) != TALLY_OK) return;
+    if (ledger_read_identity(run->store, arena, &identity, NULL) == TALLY_OK) {
+        if (former && ledger_read_former(run->store, arena, &before, NULL) == TALLY_OK)
+            identity.config = before;
+        if (publish_config_load(&identity, NULL, 0, follower->next, NULL) == TALLY_OK) {
+            struct publish_config *known = follower->known;
+
+            follower->known = follower->next;
+            follower->next = known;
+        }
+    }
+    arena_close(arena);
+}
+
+/* Nobody else is a member, or one of them is heard. */
+static bool is_heard(struct run *run)
+{
+    bool heard;
+
+    pthread_mutex_lock(&run->directory.lock);
+    heard = run->directory.count == 0 && run->config->peers_count == 0;
+    for (uint32_t i = 0; i < run->directory.count && !heard; i++)
+        heard = peer_net_connected(run->peers, run->directory.places[i].id);
+    pthread_mutex_unlock(&run->directory.lock);
+    return heard;
+}
+
+/* Have the event loop connect to the members of the newest Config; see introduce.c. */
+static void meet(struct follower *follower)
+{
+    struct run *run = follower->run;
+    const struct publish_config *known = follower->known;
+
+    pthread_mutex_lock(&run->follow.lock);
+    run->follow.met_count = 0;
+    for (uint32_t i = 0; i < known->members_count; i++)
+        if (known->members[i].id != run->publish.self)
+            run->follow.met[run->follow.met_count++] = known->members[i];
+    pthread_mutex_unlock(&run->follow.lock);
+}
+
+static void look(struct follower *follower)
+{
+    const uint64_t now_ms = clock_monotonic_ms(), own = own_version(follower->run);
+
+    follow_kept(follower);
+    if (own <= follower->known->version && is_heard(follower->run)) {
+        follower->lacks_since_ms = 0;
+        return;
+    }
+    if (follower->lacks_since_ms == 0) follower->lacks_since_ms = now_ms;
+    if (now_ms < follower->lacks_since_ms + PATIENCE_MS || now_ms < follower->ask_at_ms) return;
+    ask_around(follower);
+    follower->ask_at_ms = clock_monotonic_ms() + AGAIN_MS;
+    /* Nobody has a proof, which is rare; what our own log says is as good. */
+    if (own > follower->known->version) begin_with_own(follower, false);
+    if (own < follower->known->version) meet(follower);
+}
+
+static void *follow_main(void *context)
+{
+    struct follower follower = {.run = context,
+                                .known = calloc(1, sizeof *follower.known),
+                                .next = calloc(1, sizeof *follower.next)};
+
+    if (follower.known != NULL && follower.next != NULL) {
+        begin_with_own(&follower, true);
+        while (run_rest(follower.run, LOOK_MS)) look(&follower);
+    }
+    free(follower.known);
+    free(follower.next);
+    return NULL;
+}
+
+void run_follow_start(struct run *run)
+{
+    if (run->read_only || !run_names_keys(run)) return;
+    run->follow.started = pthread_create(&run->follow.thread, NULL, follow_main, run) == 0;
+}
+
+void run_follow_stop(struct run *run)
+{
+    if (run->follow.started) pthread_join(run->follow.thread, NULL);
+}

@@ -1,0 +1,277 @@
+/* Distributes the ledger's log key from the members that have it to those that lack it.
+ *   draw   while the Config names no key, the leader generates one, offers it to all, and
+ *          proposes it once a quorum of voters has stored it
+ *   offer  announces the key to a member that may lack it
+ *   ask    requests the key with a fresh encryption key, signed with the requester's peer key,
+ *          because sessions authenticate but do not encrypt
+ *   give   sends the key, sealed to that fresh key
+ *   held   confirms that the key is stored on disk
+ * Everything runs on the event loop. This node's keys are in `log.key` in the data
+ * directory. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "base/os/file.h"
+#include "crypto/secret.h"
+#include "run/run_internal.h"
+
+enum {
+    LOOK_MS = 250,
+    MISSING_MS = 30 * 1000,                /* between two lines about it */
+    MESSAGE_BYTES = 18 + 32 + 4 + 32 + 32, /* the signed part of a request */
+};
+static const char domain[18] = "tally/log-key/v1\n"; /* with its NUL */
+
+/* ---- keys that are held ---- */
+
+static const struct sign_key *find(const struct run *run, const uint8_t *public_key)
+{
+    for (uint32_t i = 0; i < run->log_key.count; i++)
+        if (memcmp(run->log_key.keys[i].public_key, public_key, SIGN_PUBLIC_BYTES) == 0)
+            return &run->log_key.keys[i];
+    return NULL;
+}
+
+/* The seeds, one after the other. */
+static bool save(const struct run *run)
+{
+    uint8_t seeds[RUN_LOG_KEYS_MAX * SIGN_SEED_BYTES];
+    const size_t size = run->log_key.count * (size_t)SIGN_SEED_BYTES;
+    char path[4096];
+
+    for (uint32_t i = 0; i < run->log_key.count; i++)
+        memcpy(seeds + (size_t)i * SIGN_SEED_BYTES, run->log_key.keys[i].secret,
+               SIGN_SEED_BYTES);
+    const bool saved = run_path(run->config->data, "log.key", path, NULL) == TALLY_OK &&
+                       file_write(path, bytes_of(seeds, size), 0600, NULL) == TALLY_OK;
+    secret_wipe(seeds, sizeof seeds);
+    return saved;
+}
+
+void run_log_key_load(struct run *run)
+{
+    uint8_t *seeds = NULL;
+    size_t size = 0;
+    char path[4096];
+
+    if (run_path(run->config->data, "log.key", path, NULL) != TALLY_OK ||
+        file_read_private(path, RUN_LOG_KEYS_MAX * SIGN_SEED_BYTES, &seeds, &size, NULL) !=
+            TALLY_OK)
+        return; /* others have it */
+    for (size_t at = 0; at + SIGN_SEED_BYTES <= size; at += SIGN_SEED_BYTES)
+        sign_keypair_from_seed(seeds + at, &run->log_key.keys[run->log_key.count++]);
+    secret_wipe(seeds, size);
+    free(seeds);
+}
+
+/* Hold one more; the oldest goes when there are too many. False: it is not on the disk. */
+static bool hold(struct run *run, const struct sign_key *key)
+{
+    struct sign_key *keys = run->log_key.keys;
+
+    if (find(run, key->public_key) != NULL) return true;
+    if (run->log_key.count == RUN_LOG_KEYS_MAX)
+        memmove(keys, keys + 1, --run->log_key.count * sizeof *keys);
+    keys[run->log_key.count++] = *key;
+    if (save(run)) return true;
+    run->log_key.count--;
+    return false;
+}
+
+/* Once a key is named the others are of no use. */
+static void hold_alone(struct run *run, const struct sign_key *key)
+{
+    const struct sign_key kept = *key;
+
+    if (run->log_key.count == 1) return;
+    run->log_key.keys[0] = kept;
+    run->log_key.count = 1;
+    (void)!save(run);
+}
+
+static void tell_node(struct run *run, const struct sign_key *key, bool shared)
+{
+    struct node_event event = {.type = NODE_LOG_KEY, .log_key = {key, shared}};
+
+    run_step(run, &event);
+}
+
+/* ---- messages ---- */
+
+static void send(struct run *run, uint32_t to, const struct peer_log_key *log_key)
+{
+    const struct peer_message message = {.kind = PEER_MESSAGE_LOG_KEY, .log_key = *log_key};
+    struct buffer *bytes = NULL;
+
+    if (peer_message_encode(&message, &bytes, NULL) != TALLY_OK) return;
+    (void)peer_net_send(run->peers, to, PEER_CONTROL, buffer_bytes(bytes));
+    buffer_release(bytes);
+}
+
+static void send_all(struct run *run, const struct publish_config *config,
+                     const struct peer_log_key *log_key)
+{
+    for (uint32_t i = 0; i < config->members_count; i++)
+        if (config->members[i].id != run->publish.self)
+            send(run, config->members[i].id, log_key);
+}
+
+/* Build the message with which a requester binds its fresh key to this log key. */
+static void asked_message(const struct run *run, uint32_t asker,
+                          const struct peer_log_key *log_key, uint8_t message[MESSAGE_BYTES])
+{
+    struct bytes_writer writer = bytes_writer(message, MESSAGE_BYTES);
+
+    bytes_put(&writer, domain, sizeof domain);
+    bytes_put(&writer, run->publish.ledger_id.bytes, 32);
+    bytes_put_u32(&writer, asker);
+    bytes_put(&writer, log_key->public_key, 32);
+    bytes_put(&writer, log_key->fresh_key, 32);
+}
+
+static struct peer_log_key make_question(struct run *run, const uint8_t *public_key)
+{
+    struct peer_log_key log_key = {.kind = PEER_LOG_KEY_ASK};
+    uint8_t message[MESSAGE_BYTES];
+
+    if (!run->log_key.asking) seal_key_new(&run->log_key.fresh);
+    run->log_key.asking = true;
+    memcpy(log_key.public_key, public_key, sizeof log_key.public_key);
+    memcpy(log_key.fresh_key, run->log_key.fresh.public_key, sizeof log_key.fresh_key);
+    asked_message(run, run->publish.self, &log_key, message);
+    sign_detached(&run->keys.peer, message, sizeof message, log_key.signature);
+    return log_key;
+}
+
+/* Only a member of now gets it, whose key signed the question. */
+static void give(struct run *run, const struct publish_member *asker,
+                 const struct peer_log_key *question)
+{
+    const struct sign_key *key = find(run, question->public_key);
+    struct peer_log_key answer = {.kind = PEER_LOG_KEY_GIVE};
+    uint8_t message[MESSAGE_BYTES];
+
+    asked_message(run, asker->id, question, message);
+    if (key == NULL || sign_verify(asker->peer_key, message, sizeof message,
+                                   question->signature, SIGN_SIGNATURE_BYTES) != TALLY_OK)
+        return;
+    memcpy(answer.public_key, question->public_key, sizeof answer.public_key);
+    if (seal_close(key->secret, question->fresh_key, answer.sealed))
+        send(run, asker->id, &answer);
+}
+
+static void take(struct run *run, const struct peer_log_key *answer)
+{
+    uint8_t seed[SIGN_SEED_BYTES];
+    struct sign_key key;
+
+    if (!run->log_key.asking || !seal_open(answer->sealed, &run->log_key.fresh, seed)) return;
+    sign_keypair_from_seed(seed, &key);
+    if (memcmp(key.public_key, answer->public_key, sizeof key.public_key) == 0 &&
+        hold(run, &key)) {
+        secret_wipe(&run->log_key.fresh, sizeof run->log_key.fresh);
+        run->log_key.asking = false;
+    }
+    secret_wipe(seed, sizeof seed);
+    sign_key_wipe(&key);
+}
+
+void run_on_log_key(struct run *run, uint32_t from, const struct peer_log_key *message)
+{
+    struct peer_log_key answer = {.kind = PEER_LOG_KEY_HELD};
+    const struct publish_member *member;
+    struct node_log_key now;
+
+    node_log_key(run->node, &now);
+    member = publish_member(now.config, from);
+    if (member == NULL) return;
+    switch (message->kind) {
+    case PEER_LOG_KEY_OFFER:
+        if (!now.due) return;
+        if (find(run, message->public_key) == NULL)
+            answer = make_question(run, message->public_key);
+        memcpy(answer.public_key, message->public_key, sizeof answer.public_key);
+        send(run, from, &answer);
+        return;
+    case PEER_LOG_KEY_ASK:
+        give(run, member, message);
+        return;
+    case PEER_LOG_KEY_GIVE:
+        if (now.due || memcmp(message->public_key, now.config->log_key, 32) == 0)
+            take(run, message);
+        return;
+    case PEER_LOG_KEY_HELD:
+        if (memcmp(message->public_key, run->log_key.drawn.public_key, 32) != 0) return;
+        for (uint32_t i = 0; i < now.config->members_count; i++)
+            if (&now.config->members[i] == member) run->log_key.held_by |= UINT32_C(1) << i;
+        return;
+    }
+}
+
+/* ---- what is to be done ---- */
+
+/* We lead, and the Config names none. One that was drawn under another Config may have been
+ * named, and taken out of use, meanwhile. */
+static void draw(struct run *run, const struct publish_config *config)
+{
+    struct peer_log_key offer = {.kind = PEER_LOG_KEY_OFFER};
+    const struct sign_key *drawn = &run->log_key.drawn;
+    uint32_t voters = 0, holders = 0;
+
+    if (run->log_key.drawn_at != config->version) {
+        sign_keypair_new(&run->log_key.drawn, NULL);
+        run->log_key.drawn_at = config->version;
+        run->log_key.held_by = 0;
+    }
+    if (!hold(run, drawn)) return;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (!config->members[i].voter) continue;
+        voters++;
+        holders +=
+            config->members[i].id == run->publish.self || (run->log_key.held_by >> i & 1);
+    }
+    memcpy(offer.public_key, drawn->public_key, sizeof offer.public_key);
+    if (2 * holders <= voters)
+        send_all(run, config, &offer);
+    else
+        tell_node(run, drawn, true);
+}
+
+void run_log_key(struct run *run, uint64_t now_ms)
+{
+    const struct sign_key *key;
+    struct peer_log_key question;
+    struct node_log_key now;
+
+    if (now_ms < run->log_key.at_ms || run->read_only) return;
+    run->log_key.at_ms = now_ms + LOOK_MS;
+    node_log_key(run->node, &now);
+    if (now.due && now.leads) draw(run, now.config);
+    if (now.due || !sign_key_given(now.config->log_key)) return;
+    key = find(run, now.config->log_key);
+    if (key != NULL && now.config->version == run->log_key.told_at) return;
+    if (key != NULL) {
+        run->log_key.told_at = now.config->version;
+        hold_alone(run, key);
+        tell_node(run, &run->log_key.keys[0], false);
+        run_log(run, RUN_LOG_INFO, "log_key_held", "config=%llu",
+                (unsigned long long)now.config->version);
+        run->log_key.missing_ms = 0;
+    } else if (publish_member(now.config, run->publish.self) != NULL) {
+        question = make_question(run, now.config->log_key);
+        send_all(run, now.config, &question);
+        if (run->log_key.missing_ms == 0) run->log_key.missing_ms = now_ms;
+        if (now_ms < run->log_key.missing_ms + MISSING_MS) return;
+        run->log_key.missing_ms = now_ms;
+        run_log(run, RUN_LOG_WARNING, "log_key_missing", "config=%llu",
+                (unsigned long long)now.config->version);
+    }
+}
+
+void run_keys_wipe(struct run *run)
+{
+    keyfile_node_wipe(&run->keys);
+    secret_wipe(&run->certificate, sizeof run->certificate);
+    secret_wipe(&run->log_key, sizeof run->log_key);
+}

@@ -1,0 +1,152 @@
+/* Serves receipts and status proofs. */
+#include "base/os/clock.h"
+#include "formats/event/level.h"
+#include "run/run_internal.h"
+
+/* Bytes in one answer, and those of one more proof, which are below LIMIT_PROOF_FILE_SIZE. */
+enum { PROOFS_SIZE_MAX = 2 * 1024 * 1024 };
+
+void serve_prove(struct run *run, struct served_request *request)
+{
+    const struct tally_prove_query *prove = &request->rpc.prove;
+    struct tally_diag diag = {{0}};
+    uint64_t size = 0;
+    enum tally_err err = ledger_read_size(run->store, &size, &diag);
+
+    if (err == TALLY_OK && prove->index >= size) {
+        tally_diag_set(&diag, "record %llu does not exist; this node has %llu records",
+                       (unsigned long long)prove->index, (unsigned long long)size);
+        err = TALLY_E_NOT_FOUND;
+    }
+    if (err != TALLY_OK) {
+        serve_error(run, request, err, &diag);
+        return;
+    }
+    const uint64_t there = size - 1 - prove->index; /* behind the first record */
+    const uint64_t last = prove->index + (prove->count - 1 < there ? prove->count - 1 : there);
+
+    serve_wait(run, request, NODE_WAIT_PROOF, prove->since > last ? prove->since - 1 : last,
+               prove->cosignatures_min, prove->wait_ms);
+}
+
+/* The receipts, and how the tree grew. */
+static enum tally_err read_proofs(struct run *run, struct served_request *request,
+                                  struct bytes checkpoint, struct tally_prove_result *ret_prove,
+                                  struct tally_diag *diag)
+{
+    const struct tally_prove_query *prove = &request->rpc.prove;
+    struct tally_bytes *more = arena_zalloc(request->arena, prove->count, sizeof *more);
+    struct tally_hash *growth =
+        arena_zalloc(request->arena, LIMIT_PROOF_HASHES, sizeof *growth);
+    struct ledger_leaf leaf = {.block = 0};
+    uint32_t count = 0;
+    size_t size = 0;
+
+    if (more == NULL || growth == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < prove->count && size < PROOFS_SIZE_MAX; i++) {
+        struct bytes proof = {0};
+        const enum tally_err err = job_receipt(run->store, prove->index + i, checkpoint,
+                                               request->arena, &leaf, &proof, diag);
+
+        if (err == TALLY_E_NOT_FOUND && i > 0) break; /* so many there are */
+        if (err != TALLY_OK) return err;
+        if (i == 0)
+            ret_prove->proof = serve_lend(proof);
+        else
+            more[ret_prove->more_count++] = serve_lend(proof);
+        size += proof.size;
+    }
+    ret_prove->more = more;
+    ret_prove->growth = growth;
+    if (prove->since == 0) return TALLY_OK;
+    const enum tally_err err =
+        job_growth(run->store, prove->since, checkpoint, growth, &count, diag);
+    ret_prove->growth_count = count;
+    return err;
+}
+
+void serve_prove_answer(struct run *run, struct served_request *request,
+                        struct bytes checkpoint)
+{
+    struct rpc_response response = {.kind = RPC_PROVE};
+    struct tally_diag diag = {{0}};
+    const enum tally_err err = read_proofs(run, request, checkpoint, &response.prove, &diag);
+
+    if (err != TALLY_OK) {
+        serve_error(run, request, err, &diag);
+        return;
+    }
+    serve_answer(request, &response);
+}
+
+/* ---- answers about the present ---- */
+
+enum {
+    PROVE_PRESENT_MS = 5000,
+    YOUNG_MS = 60 * 1000, /* an idle ledger cosigns again for a proof once it is so old */
+};
+
+static void wait_for_newer(struct run *run, struct served_request *request, uint64_t index,
+                           uint64_t age_ms)
+{
+    const uint64_t now_ms = clock_wall_ms();
+
+    serve_wait_young(run, request, NODE_WAIT_PROOF, index, 0,
+                     now_ms > age_ms ? now_ms - age_ms : 0, PROVE_PRESENT_MS);
+}
+
+void serve_prove_present(struct run *run, struct served_request *request)
+{
+    struct tally_diag diag = {{0}};
+    uint32_t level = 0;
+    uint64_t size = 0;
+    enum tally_err err = ledger_read_size(run->store, &size, &diag);
+
+    if (err == TALLY_OK) err = ledger_read_level(run->store, &level, &diag);
+    if (err == TALLY_OK && level < LEVEL_STANDING) {
+        tally_diag_set(&diag,
+                       "the ledger is at feature level %u, but status proofs require level %d; "
+                       "run 'tally cluster upgrade'",
+                       (unsigned)level, LEVEL_STANDING);
+        err = TALLY_E_LEVEL;
+    }
+    if (err == TALLY_OK)
+        wait_for_newer(run, request, size - 1, YOUNG_MS);
+    else
+        serve_error(run, request, err, &diag);
+}
+
+static enum tally_err prove_present(struct run *run, struct served_request *request,
+                                    struct bytes checkpoint, struct rpc_response *response,
+                                    struct tally_diag *diag)
+{
+    struct map *map = ledger_map(run->ledger);
+    struct bytes proof = {0};
+    enum tally_err err;
+
+    if (request->rpc.kind == RPC_CHECK)
+        return job_prove_check(run->store, map, &request->rpc.question, checkpoint,
+                               clock_wall_ms(), request->arena, &response->answer, diag);
+    err = job_prove_subject(run->store, map, request->rpc.subject, checkpoint, request->arena,
+                            &proof, diag);
+    if (err == TALLY_OK) err = serve_find_subject(run, request, response, diag);
+    response->subject.proof = serve_lend(proof);
+    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err; /* that is proven, too */
+}
+
+void serve_prove_present_answer(struct run *run, struct served_request *request,
+                                struct bytes checkpoint)
+{
+    struct rpc_response response = {.kind = request->rpc.kind};
+    struct tally_diag diag = {{0}};
+    uint64_t size = 0;
+    enum tally_err err = prove_present(run, request, checkpoint, &response, &diag);
+
+    if (err == TALLY_E_BUSY) err = ledger_read_size(run->store, &size, &diag);
+    if (err != TALLY_OK)
+        serve_error(run, request, err, &diag);
+    else if (size > 0) /* the answer changed since: there is a newer checkpoint soon */
+        wait_for_newer(run, request, size - 1, 0);
+    else
+        serve_answer(request, &response);
+}

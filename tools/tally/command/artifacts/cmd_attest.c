@@ -1,0 +1,442 @@
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <tally/manifest.h>
+#include <time.h>
+
+#include "artifact/manifest.h"
+#include "base/os/file.h"
+#include "cli/attest_text.h"
+#include "cli/out.h"
+#include "client/workflow/register/folder.h"
+#include "command/commands.h"
+#include "crypto/hash.h"
+#include "crypto/pem.h"
+#include "formats/event/event_types.h"
+#include "log/cluster.h"
+#include "submit/signers.h"
+
+/* The verifier's name in the record also shows whether the files were compared. */
+static const char verifier[] = "tally-" TALLY_VERSION;
+static const char signature_only[] = "tally-" TALLY_VERSION "-signature-only";
+
+/* ---- reading the document ------------------------------------------------------------ */
+
+/* If --kind was given, it must agree with the kind that was detected from the content. */
+static enum tally_err choose_kind(struct cli *cli, struct attest_view *view)
+{
+    const char *word = cli_text(cli, "kind");
+    const enum attest_kind said = word == NULL ? ATTEST_UNKNOWN : attest_kind_of(word);
+
+    if (said == ATTEST_UNKNOWN && view->kind == ATTEST_UNKNOWN)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "cannot determine the kind of document from the content of %s; add "
+                         "--kind=KIND, where KIND is model-card, data-sheet, annex-iv, dpia, "
+                         "fria, conformity, cyclonedx or spdx",
+                         cli->arguments[0]);
+    if (view->kind != ATTEST_UNKNOWN && said != ATTEST_UNKNOWN && said != view->kind)
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--kind=%s does not match %s, whose content is of kind %s; correct or omit --kind",
+            word, cli->arguments[0], attest_kind_word(view->kind));
+    if (view->kind == ATTEST_UNKNOWN && attest_kind_signs(said))
+        return cli_failf(
+            cli, TALLY_E_MALFORMED,
+            "%s is not a signature bundle, a DSSE envelope or a statement of kind %s",
+            cli->arguments[0], word);
+    if (view->kind == ATTEST_UNKNOWN) view->kind = said;
+    return TALLY_OK;
+}
+
+static enum tally_err read_document(struct cli *cli, struct arena *arena,
+                                    struct attest_found *found)
+{
+    struct tally_diag diag = {""};
+    uint8_t *data = NULL;
+    size_t size = 0;
+    enum tally_err err = file_read(cli->arguments[0], ATTEST_SIZE_MAX, &data, &size, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = attest_read(bytes_of(data, size), arena, &found->view, &diag);
+    free(data);
+    if (err != TALLY_OK)
+        return cli_failf(cli, err, "%s: %s; nothing was recorded", cli->arguments[0],
+                         diag.text);
+    return choose_kind(cli, &found->view);
+}
+
+/* Checks that the subject and the kind are valid and that the options do not conflict. */
+static enum tally_err check_options(struct cli *cli)
+{
+    const char *subject = cli_text(cli, "subject"), *kind = cli_text(cli, "kind");
+    const char *why = "";
+
+    if (event_subject_kind(subject, &why) == SUBJECT_NONE)
+        return cli_failf(cli, TALLY_E_INVALID, "--subject=%.200s: %s", subject, why);
+    if (kind != NULL && attest_kind_of(kind) == ATTEST_UNKNOWN)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--kind=%.60s is not a known kind; use oms, in-toto, slsa, cyclonedx, "
+                         "spdx, model-card, data-sheet, annex-iv, dpia, fria or conformity",
+                         kind);
+    if (cli_text(cli, "public-key") != NULL && cli_text(cli, "root") != NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give either --public-key or --root, but not both");
+    return TALLY_OK;
+}
+
+/* ---- its signature ------------------------------------------------------------------- */
+
+/* A signed document requires --public-key or --root; an unsigned one allows neither. */
+static enum tally_err check_trust(struct cli *cli, const struct attest_found *found)
+{
+    if (found->view.has_envelope && found->trust_option == NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "%s is signed, so add --public-key=PEM or --root=PEM to verify it; a "
+                         "key or certificate inside the file is not trusted",
+                         cli->arguments[0]);
+    if (!found->view.has_envelope && found->trust_option != NULL)
+        return cli_failf(cli, TALLY_E_SIGNATURE,
+                         "%s has no signature to verify with %s; nothing was recorded",
+                         cli->arguments[0], found->trust_option);
+    return TALLY_OK;
+}
+
+static enum tally_err load_trust(struct cli *cli, struct attest_found *found,
+                                 struct pem_key **ret_key, struct pem_root **ret_root)
+{
+    const char *key = cli_text(cli, "public-key"), *root = cli_text(cli, "root");
+    const char *path = key != NULL ? key : root;
+    struct tally_diag diag = {""};
+    uint8_t *data = NULL;
+    size_t size = 0;
+    enum tally_err err = file_read(path, PEM_SIZE_MAX, &data, &size, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    const struct bytes pem = bytes_of(data, size);
+    err =
+        key != NULL ? pem_key_parse(pem, ret_key, &diag) : pem_root_parse(pem, ret_root, &diag);
+    free(data);
+    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
+    err = key != NULL ? pem_key_digest(*ret_key, &found->trust_digest)
+                      : pem_root_digest(*ret_root, &found->trust_digest);
+    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, NULL);
+}
+
+/* A signature that does not verify is recorded only with --record-failed. */
+static enum tally_err judge(struct cli *cli, enum tally_err err, struct attest_found *found)
+{
+    if (err == TALLY_OK) {
+        found->verdict = found->result.time_unproven ? ATTEST_TIME_UNPROVEN : ATTEST_VERIFIED;
+        return TALLY_OK;
+    }
+    found->verdict = ATTEST_FAILED;
+    if (err == TALLY_E_SIGNATURE && cli_flag(cli, "record-failed")) return TALLY_OK;
+    return cli_failf(cli, err, "%s: %s; nothing was recorded", cli->arguments[0],
+                     found->why.text);
+}
+
+static enum tally_err verify(struct cli *cli, struct arena *arena, struct attest_found *found)
+{
+    struct dsse_trust trust = {.now_s = (uint64_t)time(NULL)};
+    struct pem_root *root = NULL;
+    struct pem_key *key = NULL;
+    enum tally_err err = TALLY_OK;
+
+    found->verdict = ATTEST_UNSIGNED;
+    if (cli_text(cli, "public-key") != NULL) found->trust_option = "--public-key";
+    if (cli_text(cli, "root") != NULL) found->trust_option = "--root";
+    err = check_trust(cli, found);
+    if (err != TALLY_OK || found->trust_option == NULL) return err;
+    err = load_trust(cli, found, &key, &root);
+    if (err == TALLY_OK) {
+        trust.key = key;
+        trust.root = root;
+        err = judge(
+            cli, dsse_verify(&found->view.envelope, &trust, arena, &found->result, &found->why),
+            found);
+    }
+    pem_key_free(key);
+    pem_root_free(root);
+    return err;
+}
+
+/* ---- the directory ------------------------------------------------------------------- */
+
+/* Reports how the directory differs from the statement. */
+static enum tally_err refuse_other(struct cli *cli, const struct attest_found *found)
+{
+    const uint32_t *counts = found->compared.counts;
+
+    if (counts[COMPARE_DIFFERS] > 0 || counts[COMPARE_MISSING] > 0)
+        return cli_failf(cli, TALLY_E_MISMATCH,
+                         "%s: %u files differ and %u are missing, so the statement does not "
+                         "describe the artifact in %s; nothing was recorded",
+                         cli->arguments[0], counts[COMPARE_DIFFERS], counts[COMPARE_MISSING],
+                         cli_text(cli, "dir"));
+    return cli_failf(cli, TALLY_E_MISMATCH,
+                     "%s: the signature does not cover %zu files in %s; ask the signer to sign "
+                     "the whole model; nothing was recorded",
+                     cli->arguments[0], found->compared.unsigned_count, cli_text(cli, "dir"));
+}
+
+static enum tally_err compare(struct cli *cli, struct arena *arena, struct attest_found *found)
+{
+    const struct statement *statement = &found->view.statement;
+    const char *directory = cli_text(cli, "dir");
+
+    if (directory == NULL) return TALLY_OK;
+    enum tally_err err =
+        folder_read(&cli->talk, directory, &statement->claims, &found->manifest);
+    if (err != TALLY_OK) return err;
+    found->has_directory = true;
+    folder_tell(&cli->talk, &found->manifest);
+    err = compare_directory(&found->view, &found->manifest, arena, &found->compared);
+    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
+    if (statement->files_count > 0) attest_warn(cli, found);
+    if (found->compared.answer == COMPARE_OTHER) {
+        (void)folder_check(&cli->talk, directory, &found->manifest, true);
+        return refuse_other(cli, found);
+    }
+    return TALLY_OK;
+}
+
+/* A valid signature is no evidence for an artifact that it was not compared with. */
+static void lower_verdict(struct cli *cli, struct attest_found *found)
+{
+    if (found->result.verified == 0 ||
+        (found->has_directory && found->compared.answer == COMPARE_SAME))
+        return;
+    found->verdict = ATTEST_NOT_COMPARED;
+    cli_note(cli,
+             "%s: the signature is valid, but the signed digests were not compared with the "
+             "artifact's files; %s. The verdict is 'not compared', which no policy accepts as "
+             "evidence",
+             cli->arguments[0],
+             found->has_directory ? "ask the signer to use SHA-256 digests"
+                                  : "add --dir=DIR to compare them");
+}
+
+/* Checks whether the directory has the recorded root once the signature file is excluded.
+ * Signing tools add that file to the directory after it was registered. */
+static bool recorded_without_it(const struct attest_found *found, struct arena *arena,
+                                const uint8_t *recorded)
+{
+    const struct tally_manifest *manifest = &found->manifest;
+    struct tally_manifest_file *files =
+        arena_alloc(arena, manifest->files_count * sizeof *files);
+    struct tally_hash root;
+    size_t count = 0;
+
+    for (size_t i = 0; files != NULL && i < manifest->files_count; i++)
+        if (!hash_equal(&manifest->files[i].digest, &found->view.digest))
+            files[count++] = manifest->files[i];
+    if (count == 0) return false;
+    manifest_root(files, count, &root);
+    return memcmp(root.bytes, recorded, TALLY_HASH_BYTES) == 0;
+}
+
+/* Fetches the subject's manifest root, if it has one, and checks --dir against it. The event
+ * must contain that root. */
+static enum tally_err find_root(struct submit *submit, const struct attest_found *found,
+                                struct arena *arena, uint8_t ret_root[TALLY_HASH_BYTES],
+                                bool *ret_has_root)
+{
+    struct cli *cli = submit->cli;
+    const char *subject = cli_text(cli, "subject");
+    const struct tally_subject_result *result = NULL;
+    struct tally_manifest whole = {0};
+    struct tally_diag diag = {""};
+    const enum tally_err err = cluster_calls->subject(submit->client, subject, &result, &diag);
+
+    if (err == TALLY_E_NOT_FOUND)
+        return cli_failf(cli, err, "the subject '%s' is not registered", subject);
+    if (err != TALLY_OK) return cluster_fail(cli, err, &diag);
+    *ret_has_root = result->has_manifest_root;
+    memcpy(ret_root, result->manifest_root, TALLY_HASH_BYTES);
+    cluster_calls->free_result(result);
+    if (!found->has_directory) return TALLY_OK;
+    if (!*ret_has_root)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--dir cannot be used because the subject '%s' has no registered "
+                         "artifact; omit --dir",
+                         subject);
+    const bool same = recorded_without_it(found, arena, ret_root) ||
+                      folder_recorded(&cli->talk, cli_text(cli, "dir"), &found->manifest,
+                                      ret_root, &whole) != NULL;
+
+    tally_manifest_free(&whole);
+    if (!same)
+        return cli_failf(
+            cli, TALLY_E_MISMATCH,
+            "the files in %s differ from the artifact that was registered for '%s'",
+            cli_text(cli, "dir"), subject);
+    return TALLY_OK;
+}
+
+/* ---- the event ----------------------------------------------------------------------- */
+
+/* Returns NULL if memory runs out. */
+static json_t *make_draft(struct cli *cli, const struct attest_found *found,
+                          const uint8_t *root)
+{
+    json_t *payload =
+        json_pack("{s:s, s:o, s:s, s:s}", "kind", attest_kind_name(found->view.kind), "digest",
+                  out_json_hex(found->view.digest.bytes, TALLY_HASH_BYTES), "verdict",
+                  attest_verdict_name(found->verdict), "verifier",
+                  found->verdict == ATTEST_NOT_COMPARED ? signature_only : verifier);
+
+    if (found->trust_option != NULL)
+        (void)json_object_set_new(payload, "trust_digest",
+                                  out_json_hex(found->trust_digest.bytes, TALLY_HASH_BYTES));
+    if (root != NULL)
+        (void)json_object_set_new(payload, "manifest_root",
+                                  out_json_hex(root, TALLY_HASH_BYTES));
+    if (found->view.statement.predicate[0] != '\0')
+        (void)json_object_set_new(payload, "predicate",
+                                  json_string(found->view.statement.predicate));
+    return json_pack("{s:s, s:o}", "subject", cli_text(cli, "subject"), "attestation_attached",
+                     payload);
+}
+
+static enum tally_err record(struct submit *submit, const struct attest_found *found,
+                             struct arena *arena)
+{
+    struct cli *cli = submit->cli;
+    uint8_t root[TALLY_HASH_BYTES];
+    bool has_root = false;
+    enum tally_err err = find_root(submit, found, arena, root, &has_root);
+
+    if (err != TALLY_OK) return err;
+    json_t *draft = make_draft(cli, found, has_root ? root : NULL);
+    if (draft == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    err = signers_draft(submit, EVENT_ATTESTATION_ATTACHED, draft);
+    json_decref(draft);
+    if (err != TALLY_OK) return err;
+    if (!cli_flag(cli, "json")) attest_print(cli, found);
+    submit->extra = attest_json(found);
+    if (submit->extra == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    err = submit_send(submit);
+    json_decref(submit->extra);
+    return err;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    struct attest_found found = {.trust_option = NULL};
+    struct arena *arena = NULL;
+    char receipt[DISK_PATH_MAX];
+    struct submit submit;
+    enum tally_err err = check_options(cli);
+
+    if (err == TALLY_OK && arena_open(0, &arena) != TALLY_OK)
+        err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (err != TALLY_OK) return err;
+    submit_name_receipt(cli, cli_text(cli, "subject"), EVENT_ATTESTATION_ATTACHED, receipt);
+    err = submit_open(cli, &submit);
+    if (err == TALLY_OK) err = read_document(cli, arena, &found);
+    if (err == TALLY_OK) err = verify(cli, arena, &found);
+    if (err == TALLY_OK) err = compare(cli, arena, &found);
+    if (err == TALLY_OK) lower_verdict(cli, &found);
+    if (err == TALLY_OK) err = record(&submit, &found, arena);
+    tally_manifest_free(&found.manifest);
+    submit_close(&submit);
+    arena_close(arena);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    CLI_CLUSTER,
+    CLI_KEY("secret key of the event's author"),
+    SIGNERS_WITH,
+    {.name = "subject",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "SUBJECT",
+     .text = "subject that the document is about, such as model/M/version/V or base/B"},
+    {.name = "kind",
+     .type = CLI_TEXT,
+     .argument = "KIND",
+     .text = "kind of document, if it cannot be detected from FILE: model-card, data-sheet, "
+             "dpia, ..."},
+    {.name = "public-key",
+     .type = CLI_TEXT,
+     .argument = "PEM",
+     .text = "public key to verify the signature with"},
+    {.name = "root",
+     .type = CLI_TEXT,
+     .argument = "PEM",
+     .text = "root certificate that the signer's certificate must chain to"},
+    {.name = "dir",
+     .type = CLI_TEXT,
+     .argument = "DIR",
+     .text = "adapter directory to compare with the files that the statement lists"},
+    {.name = "record-failed",
+     .type = CLI_FLAG,
+     .text =
+         "if the signature does not verify, record the attestation with the verdict 'failed'"},
+    SUBMIT_RECEIPT,
+    SUBMIT_ACK,
+    SUBMIT_TRUST,
+    SUBMIT_DENIAL,
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID,
+     "the options do not apply to FILE, or a key type or digest algorithm is not supported"},
+    {TALLY_E_MALFORMED,
+     "FILE is not a complete bundle, envelope or statement, or a PEM file is invalid"},
+    {TALLY_E_SIGNATURE, "the signature is invalid or absent; nothing was recorded"},
+    {TALLY_E_NOT_FOUND, "a file does not exist, or the subject is not registered"},
+    {TALLY_E_TIMEOUT,
+     "the request timed out and its outcome is unknown; run the same command again"},
+    {TALLY_E_CONFLICT, "FILE.pending contains a different event"},
+    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
+                     "requires did not arrive in time"},
+    {TALLY_E_MISMATCH, "DIR does not match the statement or the subject's registered artifact"},
+    SUBMIT_DENIED,
+    {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
+    {TALLY_E_TOO_LARGE, "FILE is larger than 128 MiB, or a PEM file is larger than 64 KiB"},
+    {TALLY_E_SIGNERS, "signatures are missing; pass FILE.pending to the next signer"},
+};
+const struct cli_command command_attest = {
+    .name = "attest",
+    .arguments = "FILE",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "record a document or a signed statement about a subject",
+    .description =
+        "Records an attestation.attached event with the SHA-256 of FILE, its kind and a "
+        "verdict, and saves the receipt. The ledger does not store FILE itself.\n\n"
+        "The command verifies OpenSSF Model Signing bundles, and in-toto or SLSA statements in "
+        "a DSSE envelope. It verifies them against the key of --public-key or the certificate "
+        "of --root, and never against a key that appears only in the bundle. The key type "
+        "determines the hash: SHA-256 for P-256, SHA-384 for P-384 and SHA-512 for P-521; "
+        "Ed25519 defines its own. A certificate that is not currently valid gives the verdict "
+        "'time unproven', because timestamps and transparency log entries in a bundle are not "
+        "verified. Revocation lists are not checked. FILE must contain one statement, so split "
+        "a .jsonl file that has several.\n\n"
+        "CycloneDX and SPDX documents in JSON are detected from their content. For other "
+        "documents, give the kind with --kind. Documents are recorded as unsigned: the digest "
+        "identifies the document but does not show that its claims are true.\n\n"
+        "With --dir, the command compares the files that the statement lists with DIR. It "
+        "supports SHA-2, SHA-3, BLAKE2 and BLAKE3 digests, of whole files or of pieces. DIR "
+        "must be the artifact that was registered for the subject. The attestation is refused "
+        "if a file differs, is missing, or belongs to the model but is not covered by the "
+        "signature. Without --dir, or with an unsupported digest such as SHA-1, the verdict is "
+        "'not compared', which no policy accepts as evidence.\n\n"
+        "The receipt, FILE.pending and retries work as in 'tally append'.",
+    .examples = "tally attest --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
+                "--trust=acme.trust --subject=model/credit-scorer/version/7 "
+                "--public-key=signer.pem --dir=./credit-scorer-lora --out=oms.tlog-proof "
+                "model.sig\n"
+                "tally attest --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
+                "--subject=model/credit-scorer/version/7 --kind=model-card "
+                "--out=card.tlog-proof README.md",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};

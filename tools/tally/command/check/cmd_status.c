@@ -1,0 +1,314 @@
+/* The command 'tally status', which lists the serving artifacts and whether each may run. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "artifact/weights.h"
+#include "base/os/clock.h"
+#include "base/text/text.h"
+#include "cli/out.h"
+#include "client/workflow/workflow.h"
+#include "command/check/present.h"
+#include "command/check/question.h"
+#include "command/check/serving.h"
+#include "command/commands.h"
+#include "crypto/keyfile.h"
+#include "explain/packs.h"
+#include "log/cluster.h"
+
+enum { ARENA_SIZE_MAX = 64 * 1024 * 1024, FILES_MAX = 1024 };
+
+/* Computes the digest of the weights from the file hashes in --file. */
+static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights)
+{
+    struct tally_hash files[FILES_MAX];
+    const char *at = cli_text(cli, "file");
+    char text[OUT_HEX_SIZE + 1];
+    bool valid = true;
+    size_t count = 0;
+
+    while (valid && text_part(&at, text, sizeof text))
+        valid = count < FILES_MAX &&
+                bytes_unhex(text, strlen(text), files[count++].bytes, TALLY_HASH_BYTES);
+    if (!valid || count == 0)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "invalid value --file=%s; give the SHA-256 of each weights file as 64 "
+                         "hexadecimal digits, separated by commas",
+                         cli_text(cli, "file"));
+    weights_name_of(files, count, ret_weights);
+    return TALLY_OK;
+}
+
+/* The entries that may not run (bad) and those that may (good). */
+struct rows {
+    json_t *bad, *good;
+};
+
+static bool add_row(void *context, const struct tally_serving *item)
+{
+    const struct rows *rows = context;
+
+    return json_array_append_new(item->answer->check.answer == TALLY_OK ? rows->good
+                                                                        : rows->bad,
+                                 serving_json(item)) == 0;
+}
+
+static const char *text_in(const json_t *row, const char *name)
+{
+    return json_string_value(json_object_get(row, name));
+}
+
+static bool may_run(const json_t *row)
+{
+    return json_is_true(json_object_get(row, "may_run"));
+}
+
+static void print(struct cli *cli, const json_t *rows)
+{
+    size_t i, k;
+    json_t *row, *warning;
+
+    json_array_foreach(rows, i, row)
+    {
+        serving_print(cli, may_run(row) ? "yes" : "no", row);
+        if (!may_run(row)) out_line(cli, "", "%s", text_in(row, "why"));
+        json_array_foreach(json_object_get(row, "warnings"), k, warning)
+        {
+            present_warning(cli, "", "but ", text_in(warning, "type"),
+                            text_in(warning, "text"));
+        }
+        if (text_in(row, "valid_until") != NULL)
+            out_line(cli, "", "until %s", text_in(row, "valid_until"));
+    }
+}
+
+/* The rows of the JSON field "live". Scripts take a list without a no as "everything may run",
+ * so it also has whatever else is serving and may not. */
+static json_t *live_of(const json_t *rows)
+{
+    json_t *live = json_array(), *row;
+    size_t i;
+
+    json_array_foreach(rows, i, row)
+    {
+        if (may_run(row) && strcmp(text_in(row, "how"), "live") != 0) continue;
+        if (json_array_append(live, row) == 0) continue;
+        json_decref(live);
+        return NULL;
+    }
+    return live;
+}
+
+/* Looks for a newer installed edition of the policy, which takes effect only when someone
+ * publishes it. Errors are ignored, so that they do not prevent the status listing. */
+static json_t *find_newer(struct cli *cli, struct tally_client *client)
+{
+    struct history_policy policy;
+    struct arena *arena = NULL;
+    json_t *newer = NULL;
+    uint32_t level = 0;
+
+    if (arena_open(ARENA_SIZE_MAX, &arena) == TALLY_OK &&
+        cluster_level(cluster_of(client), &level, NULL) == TALLY_OK &&
+        history_policy_now(cluster_of(client), arena, &policy, NULL) == TALLY_OK)
+        newer = packs_newer(cli, &policy, level);
+    arena_close(arena);
+    return newer;
+}
+
+static void tell_newer(struct cli *cli, const json_t *newer)
+{
+    const json_t *rules = json_object_get(newer, "rules");
+    size_t i, k;
+    json_t *rule, *ask;
+
+    if (newer == NULL) return;
+    cli_note(cli,
+             "policy/%s is an earlier edition than the one installed with this program; run "
+             "'tally policy publish --policy=%s' to publish the installed edition, in which:",
+             text_in(newer, "policy"), text_in(newer, "policy"));
+    json_array_foreach(rules, i, rule)
+    {
+        cli_note(cli, "  %s is %s", text_in(rule, "rule"), text_in(rule, "change"));
+        json_array_foreach(json_object_get(rule, "asks"), k, ask)
+            cli_note(cli, "    %s", json_string_value(ask));
+    }
+}
+
+static void add_duty(const struct tally_duty *duty, json_t *duties)
+{
+    const struct event_type_info *type = event_type_info((enum event_type)duty->type);
+
+    (void)json_array_append_new(
+        duties, json_pack("{s:s, s:s, s:b, s:o}", "event", type == NULL ? "" : type->name,
+                          "subject", duty->subject, "late", duty->due_ms < clock_wall_ms(),
+                          "due", out_json_time(duty->due_ms)));
+}
+
+/* principal/<name of the key>; "": no key was named. */
+static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 1])
+{
+    struct tally_diag diag = {""};
+    struct user_key key;
+    enum tally_err err = sign_init();
+
+    ret_me[0] = '\0';
+    if (err != TALLY_OK || cli_text(cli, "key") == NULL) return err;
+    err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    (void)snprintf(ret_me, LIMIT_SUBJECT_SIZE + 1, "principal/%s", key.name);
+    keyfile_user_wipe(&key);
+    return TALLY_OK;
+}
+
+/* Counts the requests that can still be completed or, if `me` is not "", those that are waiting
+ * for `me`. Adds due tasks to `duties`. Returns NULL if the query fails. */
+static json_t *count_open(struct tally_client *client, const char *me, json_t *duties)
+{
+    char after[2 * LIMIT_SUBJECT_SIZE] = "";
+    const struct tally_approvals_query query = {.person = me, .after = after};
+    json_int_t count = 0;
+
+    do {
+        const struct tally_approvals_result *result = NULL;
+
+        if (cluster_calls->approvals(client, &query, &result, NULL) != TALLY_OK) return NULL;
+        for (size_t i = 0; i < result->approvals_count; i++)
+            count += (me[0] == '\0' ? result->approvals[i].stuck[0] == '\0'
+                                    : result->approvals[i].waits)
+                         ? 1
+                         : 0;
+        for (size_t i = 0; i < result->duties_count; i++) add_duty(&result->duties[i], duties);
+        (void)snprintf(after, sizeof after, "%s", result->next);
+        cluster_calls->free_result(result);
+    } while (after[0] != '\0');
+    return json_integer(count);
+}
+
+static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *newer,
+                           json_t *open, json_t *duties)
+{
+    const json_t *first = json_array_get(rows, 0);
+    enum tally_err err = TALLY_OK;
+    size_t i;
+    json_t *duty;
+
+    if (cli_flag(cli, "json"))
+        err = out_json(cli, json_pack("{s:o, s:O, s:O*, s:O*, s:O}", "live", live_of(rows),
+                                      "serving", rows, "newer_policy", newer, "open_requests",
+                                      open, "due", duties));
+    else
+        print(cli, rows);
+    if (err != TALLY_OK) return err;
+    json_array_foreach(duties, i, duty) cli_note(
+        cli, "%s %s: the response to %s of %s; run 'tally pending' for the command to use",
+        json_is_true(json_object_get(duty, "late")) ? "overdue since" : "due by",
+        text_in(duty, "due"), text_in(duty, "event"), text_in(duty, "subject"));
+    tell_newer(cli, newer);
+    if (json_integer_value(open) > 0)
+        cli_note(cli, "approval requests that %s: %lld; run 'tally pending' to list yours",
+                 cli_text(cli, "key") == NULL ? "are open" : "are waiting for you",
+                 (long long)json_integer_value(open));
+    if (json_array_size(rows) == 0) cli_note(cli, "nothing is live");
+    if (bad == 0) return TALLY_OK;
+    cli_note(cli,
+             "%zu of %zu entries should not be serving; run 'tally deploy rollback' or 'tally "
+             "deploy retire' for a deployment, or 'tally alias set' for an alias",
+             bad, json_array_size(rows));
+    return (enum tally_err)json_integer_value(json_object_get(first, "status"));
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    const char *text = cli_text(cli, "environment");
+    struct tally_serving_query query = {.strict = cli_flag(cli, "strict")};
+    const bool by_file = cli_text(cli, "file") != NULL;
+    char subject[LIMIT_SUBJECT_SIZE + 1], me[LIMIT_SUBJECT_SIZE + 1];
+    struct tally_client *client = NULL;
+    struct tally_hash weights;
+    json_t *bad = json_array(), *good = json_array(), *newer = NULL, *open = NULL;
+    json_t *duties = json_array();
+    enum tally_err err = find_me(cli, me);
+
+    if (err == TALLY_OK && text != NULL) {
+        err = workflow_subject(&cli->talk, "environment", SUBJECT_ENVIRONMENT, text, subject);
+        query.environment = subject + strlen("environment/");
+    }
+    if (err == TALLY_OK && by_file) err = take_files(cli, &weights);
+    if (by_file) query.weights = weights.bytes;
+    if (err == TALLY_OK) err = cluster_open(cli, true, &client);
+    if (err == TALLY_OK) {
+        err = serving_each(cli, client, query, add_row, &(struct rows){bad, good});
+        if (err == TALLY_OK) newer = find_newer(cli, client);
+        if (err == TALLY_OK) open = count_open(client, me, duties);
+        cluster_calls->close(client);
+    }
+    if (err == TALLY_OK) {
+        const size_t count = json_array_size(bad);
+
+        (void)json_array_extend(bad, good);
+        err = tell(cli, bad, count, newer, open, duties);
+    }
+    json_decref(bad);
+    json_decref(good);
+    json_decref(newer);
+    json_decref(open);
+    json_decref(duties);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    CLI_CLUSTER,
+    {.name = "environment",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "list only this environment (default: all environments)"},
+    {.name = "file",
+     .type = CLI_TEXT,
+     .argument = "SHA256[,SHA256]",
+     .text = "list only the entries that serve these weights, given as the SHA-256 of each "
+             "weights file"},
+    QUESTION_STRICT(""),
+    {.name = "key",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "count the approval requests that are waiting for the owner of this secret key; "
+             "only the key's name is used"},
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_NOT_APPROVED, "a serving artifact is not approved for its environment, is "
+                           "retired, or has an expired approval"},
+    {TALLY_E_REVOKED, "a serving artifact is revoked"},
+    {TALLY_E_BLOCKED, "a serving artifact is in quarantine, or was built on a revoked input"},
+    {TALLY_E_ABSENT, "an artifact was observed at an endpoint but was never registered"},
+    {TALLY_E_LEVEL, "with --strict: the node is too old to support this option"},
+    {TALLY_E_WITHDRAWN,
+     "a serving artifact was trained on data that are withdrawn or in quarantine"},
+    {TALLY_E_FAILED, "a serving artifact failed the latest evaluation of a test suite"},
+    {TALLY_E_IN_DOUBT,
+     "the approval of a serving artifact depends on a signature by a compromised key"},
+    {TALLY_E_WARNING, "with --strict: a serving artifact has a warning"},
+};
+const struct cli_command command_status = {
+    .name = "status",
+    .arguments = "",
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "list the serving artifacts and whether each may run",
+    .description =
+        "Lists every live version, rollout, observed artifact and alias of an environment, "
+        "each with its warnings. Entries that may not run come first. The exit status is the "
+        "one that 'tally check' gives for the first entry, so 0 means that every entry may "
+        "run. The output is an unverified response from the leader; 'tally report live' proves "
+        "the same facts for any point in time.\n\n"
+        "The command also reports the number of open approval requests, the emergencies that "
+        "must be reviewed and the erasures that are due. If a newer edition of the policy in "
+        "force is installed with this program, it lists the differences.",
+    .examples = "tally status --environment=production",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};

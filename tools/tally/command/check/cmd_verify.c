@@ -1,0 +1,499 @@
+#include <jansson.h>
+#include <string.h>
+#include <tally/receipt.h>
+
+#include "base/limits.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/text/duration.h"
+#include "cli/folder_differences.h"
+#include "cli/out.h"
+#include "client/workflow/register/folder.h"
+#include "command/check/present.h"
+#include "command/check/question.h"
+#include "command/commands.h"
+#include "formats/event/event_types.h"
+#include "formats/receipt/receipt.h"
+#include "formats/record/record.h"
+#include "report/evidence/pack.h"
+
+enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, TEXT_SIZE = 2048, MAX_AGE_MS = 24 * 3600 * 1000 };
+
+static const char *verdict_name(enum tally_verdict verdict)
+{
+    switch (verdict) {
+    case TALLY_VERDICT_NONE:
+        return "none";
+    case TALLY_VERDICT_ALLOWED:
+        return "allow";
+    case TALLY_VERDICT_DENIED:
+        return "deny";
+    case TALLY_VERDICT_VOID:
+        return "void";
+    }
+    return "?";
+}
+
+static json_t *json_people(const struct tally_receipt *receipt, json_t *cosigners)
+{
+    json_t *signers = json_array();
+
+    for (size_t i = 0; i < receipt->signers_count; i++)
+        (void)json_array_append_new(
+            signers,
+            json_pack("{s:o, s:o, s:s}", "key_id", out_json_hex(receipt->signers[i].key_id, 32),
+                      "public_key", out_json_hex(receipt->signers[i].public_key, 32), "meaning",
+                      receipt->signers[i].meaning));
+    for (size_t i = 0; i < receipt->cosigners_count; i++)
+        (void)json_array_append_new(
+            cosigners, json_pack("{s:s, s:o, s:o}", "name", receipt->cosigners[i].name,
+                                 "time_s", out_json_number(receipt->cosigners[i].time_s),
+                                 "time", out_json_time(receipt->cosigners[i].time_s * 1000)));
+    return signers;
+}
+
+static enum tally_err print_json(struct cli *cli, const struct tally_receipt *receipt)
+{
+    json_t *cosigners = json_array();
+    json_t *signers = json_people(receipt, cosigners);
+    json_t *object = json_pack(
+        "{s:s, s:s, s:o, s:o, s:o, s:s, s:s, s:s, s:s}", "verdict",
+        verdict_name(receipt->verdict), "kind", receipt->kind, "index",
+        out_json_number(receipt->index), "time_ms", out_json_number(receipt->time_ms), "time",
+        out_json_time(receipt->time_ms), "type", receipt->type, "subject", receipt->subject,
+        "actor", receipt->actor, "on_behalf_of", receipt->on_behalf_of);
+
+    if (object == NULL) return out_json(cli, NULL);
+    (void)json_object_set_new(
+        object, "failed_rules",
+        out_json_rules(receipt->failed_rules, receipt->failed_rules_count));
+    (void)json_object_set_new(object, "event_hash", out_json_hex(receipt->event_hash, 32));
+    (void)json_object_set_new(object, "claimed_time_ms",
+                              out_json_number(receipt->claimed_time_ms));
+    (void)json_object_set_new(object, "signers", signers);
+    if (receipt->has_manifest_root)
+        (void)json_object_set_new(object, "manifest_root",
+                                  out_json_hex(receipt->manifest_root, 32));
+    (void)json_object_set_new(object, "ledger_id", out_json_hex(receipt->ledger_id, 32));
+    (void)json_object_set_new(object, "origin", json_string(receipt->origin));
+    (void)json_object_set_new(object, "size", out_json_number(receipt->size));
+    (void)json_object_set_new(object, "root", out_json_hex(receipt->root, 32));
+    (void)json_object_set_new(object, "cosigners", cosigners);
+    (void)json_object_set_new(object, "tolerates", out_json_number(receipt->tolerated));
+    return out_json(cli, object);
+}
+
+static void print_cosigners(struct cli *cli, const struct tally_receipt *receipt)
+{
+    char time[OUT_TIME_SIZE];
+
+    for (size_t i = 0; i < receipt->cosigners_count; i++)
+        out_line(cli, i == 0 ? "cosigned" : "", "%s at %s", receipt->cosigners[i].name,
+                 out_time_s(receipt->cosigners[i].time_s, time));
+    out_line(cli, "tolerates", "%u compromised node keys", receipt->tolerated);
+}
+
+/* Is the receipt for an allowed event that registers or approves a version? */
+static bool is_of_version(const struct tally_receipt *receipt)
+{
+    return receipt->verdict == TALLY_VERDICT_ALLOWED &&
+           (strcmp(receipt->type, "version.registered") == 0 ||
+            strcmp(receipt->type, "approval.granted") == 0 ||
+            strcmp(receipt->type, "stage.transitioned") == 0);
+}
+
+static void print_text(struct cli *cli, const struct tally_receipt *receipt)
+{
+    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE], text[TEXT_SIZE];
+    const bool event = strcmp(receipt->kind, "event") == 0;
+
+    out_line(cli, "record", "%llu of the %llu in %s", (unsigned long long)receipt->index,
+             (unsigned long long)receipt->size, receipt->origin);
+    if (!event)
+        out_line(cli, "what", "%s (an internal record of the ledger, not an event)",
+                 receipt->kind);
+    if (event) {
+        out_line(cli, "what", "%s", receipt->type[0] == '\0' ? "(cut)" : receipt->type);
+        out_line(cli, "subject", "%s", receipt->subject);
+        out_line(cli, "by", "%s%s%s", out_actor(receipt->actor),
+                 receipt->on_behalf_of[0] == '\0' ? "" : " on behalf of ",
+                 receipt->on_behalf_of);
+        for (size_t i = 0; i < receipt->signers_count; i++)
+            out_line(cli, i == 0 ? "signed" : "", "%s by the key %s",
+                     receipt->signers[i].meaning, out_hex(receipt->signers[i].key_id, hex));
+    }
+    out_line(cli, "when", "%s", out_time_ms(receipt->time_ms, time));
+    if (event)
+        out_line(cli, "decision", "%s",
+                 out_decision(receipt->verdict == TALLY_VERDICT_ALLOWED, receipt->failed_rules,
+                              receipt->failed_rules_count, text, sizeof text));
+    if (is_of_version(receipt))
+        out_line(cli, "today",
+                 "not shown by a receipt; run 'tally check' to find out whether the version "
+                 "may run");
+    if (receipt->has_manifest_root)
+        out_line(cli, "adapter", "%s", out_hex(receipt->manifest_root, hex));
+    print_cosigners(cli, receipt);
+}
+
+/* The directory that is compared; NULL: none. */
+static const char *directory_of(const struct cli *cli)
+{
+    const char *adapter = cli_text(cli, "adapter"), *directory = cli_text(cli, "dir");
+
+    if (adapter != NULL) return adapter;
+    return directory != NULL || cli->arguments_count < 2 ? directory : cli->arguments[1];
+}
+
+/* Fails if the trust file has expired. */
+static enum tally_err check_expiry(struct cli *cli, const struct tally_receipt *receipt)
+{
+    char time[OUT_TIME_SIZE];
+
+    if (receipt->expires_s == 0 || clock_wall_ms() / 1000 < receipt->expires_s) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_STALE, "the trust file expired at %s",
+                     out_time_s(receipt->expires_s, time));
+}
+
+/* Returns the exit status for a valid receipt. */
+static enum tally_err judge(struct cli *cli, const struct tally_receipt *receipt)
+{
+    const enum tally_err err = check_expiry(cli, receipt);
+
+    if (err != TALLY_OK) return err;
+    switch (receipt->verdict) {
+    case TALLY_VERDICT_ALLOWED:
+        if (!cli_flag(cli, "json"))
+            (void)fprintf(cli->out, "proven and allowed%s\n",
+                          directory_of(cli) == NULL
+                              ? ""
+                              : ", and the directory matches the recorded artifact");
+        return TALLY_OK;
+    case TALLY_VERDICT_DENIED:
+        return cli_failf(cli, TALLY_E_DENIED,
+                         "the receipt is valid, but the event had no effect");
+    case TALLY_VERDICT_VOID:
+        return cli_failf(cli, TALLY_E_DENIED,
+                         "the receipt is valid, but the record is void: it failed verification "
+                         "after it was committed, and had no effect");
+    case TALLY_VERDICT_NONE:
+        break;
+    }
+    return cli_failf(cli, TALLY_E_INVALID,
+                     "the receipt is valid, but it is for an internal record of the ledger, "
+                     "not for an event");
+}
+
+/* Returns the record's artifact, or NULL. With --adapter, only an adapter is returned. */
+static const struct event_artifact *find_bytes(struct cli *cli, struct arena *arena,
+                                               const struct tally_receipt *receipt)
+{
+    struct record *record = arena_alloc(arena, sizeof *record);
+    struct event *event = arena_alloc(arena, sizeof *event);
+    const char *role = "adapter";
+
+    if (record == NULL || event == NULL ||
+        record_decode(bytes_of(receipt->record, receipt->record_size), arena, record, NULL) !=
+            TALLY_OK ||
+        record->kind != RECORD_EVENT || record_event(record, arena, event, NULL) != TALLY_OK)
+        return NULL;
+    if (cli_text(cli, "adapter") == NULL) role = event_type_info(event->type)->artifact;
+    return role == NULL ? NULL : event_artifact(event, role);
+}
+
+/* Checks that the directory matches the recorded artifact. */
+static enum tally_err compare(struct cli *cli, struct arena *arena,
+                              const struct tally_receipt *receipt,
+                              const struct tally_manifest *manifest)
+{
+    const char *directory = directory_of(cli);
+    const struct event_artifact *recorded = NULL;
+    struct tally_manifest whole = {0};
+    char then[OUT_HEX_SIZE], now[OUT_HEX_SIZE];
+
+    if (directory == NULL) return TALLY_OK;
+    recorded = find_bytes(cli, arena, receipt);
+    if (recorded == NULL)
+        return cli_failf(
+            cli, TALLY_E_MISMATCH,
+            "the record refers to no %s, so the directory cannot be compared with it",
+            cli_text(cli, "adapter") != NULL ? "adapter" : "files");
+    const struct tally_manifest *same =
+        folder_recorded(&cli->talk, directory, manifest, recorded->manifest_root.bytes, &whole);
+
+    if (same != NULL) folder_tell(&cli->talk, same);
+    tally_manifest_free(&whole);
+    if (same != NULL) return TALLY_OK;
+    (void)cli_failf(
+        cli, TALLY_E_MISMATCH, "the recorded manifest root is %s, but the directory's is %s",
+        out_hex(recorded->manifest_root.bytes, then), out_hex(manifest->root.bytes, now));
+    folder_differences(cli, cli_text(cli, "proof"), recorded, manifest);
+    folder_tell(&cli->talk, manifest);
+    (void)folder_check(&cli->talk, directory, manifest, true);
+    return TALLY_E_MISMATCH;
+}
+
+static enum tally_err check(struct cli *cli, struct arena *arena, struct bytes trust,
+                            struct bytes proof, const struct tally_manifest *manifest)
+{
+    struct tally_receipt *receipt = NULL;
+    enum tally_verdict verdict = TALLY_VERDICT_NONE;
+    struct tally_diag diag = {""};
+    enum tally_err err = tally_receipt_verify(trust.data, trust.size, proof.data, proof.size,
+                                              NULL, &verdict, &receipt, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (receipt_extra(receipt)->shown_count > 0)
+        cli_note(cli, "this file is a status proof; add --environment=NAME to check whether "
+                      "the artifact may run in that environment");
+    err = compare(cli, arena, receipt, manifest);
+    if (err == TALLY_OK && cli_flag(cli, "json"))
+        err = print_json(cli, receipt);
+    else if (err == TALLY_OK)
+        print_text(cli, receipt);
+    if (err == TALLY_OK) err = judge(cli, receipt);
+    tally_receipt_free(receipt);
+    return err;
+}
+
+/* ---- status proofs ------------------------------------------------------------------- */
+
+struct proven {
+    struct bytes trust, proof;
+    struct question question;
+    enum tally_err err;          /* of the verification */
+    struct tally_status *status; /* its result */
+    struct tally_diag diag;
+};
+
+static enum tally_err verify_status(struct proven *proven, struct tally_status **ret_status)
+{
+    return tally_status_verify_at(proven->trust.data, proven->trust.size, proven->proof.data,
+                                  proven->proof.size, &proven->question.asked, clock_wall_ms(),
+                                  ret_status, &proven->diag);
+}
+
+static bool retry_artifact(void *context)
+{
+    struct proven *proven = context;
+
+    proven->err = verify_status(proven, &proven->status);
+    return proven->err != TALLY_E_MISMATCH;
+}
+
+static bool retry_base(void *context)
+{
+    struct proven *proven = context;
+
+    tally_status_free(proven->status);
+    proven->status = NULL;
+    proven->err = verify_status(proven, &proven->status);
+    return true;
+}
+
+/* Answers from a status proof whether the artifact may run in the environment. */
+static enum tally_err check_present(struct cli *cli, struct bytes trust, struct bytes proof)
+{
+    const char *text = cli_text(cli, "max-age");
+    struct proven proven = {.trust = trust, .proof = proof};
+    uint64_t max_age_ms = MAX_AGE_MS;
+    enum tally_err err;
+
+    if (text != NULL && !duration_parse(text, &max_age_ms))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--max-age=%s is not a duration such as 10m or 12h", text);
+    err = question_read(cli, directory_of(cli), &proven.question);
+    if (err == TALLY_OK) {
+        proven.err = verify_status(&proven, &proven.status);
+        if (proven.err == TALLY_E_MISMATCH)
+            question_with_leftovers(&proven.question.artifact, retry_artifact, &proven);
+        if (proven.err == TALLY_OK && question_has_other_base(proven.status->details))
+            question_with_leftovers(&proven.question.base, retry_base, &proven);
+        err = proven.err;
+        /* The text of TALLY_E_MISMATCH blames the artifact, which may well be the right one. */
+        if (err == TALLY_E_MISMATCH)
+            cli_note(cli, "the status proof was made for a different artifact, environment, "
+                          "model or version; use the arguments that were given to 'tally "
+                          "check', or create a new proof with 'tally check --out'");
+        else if (err != TALLY_OK)
+            (void)cli_fail(cli, err, &proven.diag);
+    }
+    const struct tally_status *status = proven.status;
+
+    if (err == TALLY_OK) err = check_expiry(cli, status->receipt);
+    if (err == TALLY_OK) err = present_check_age(cli, status->time_ms, max_age_ms);
+    if (err == TALLY_OK) err = present_tell(cli, status->details, status, NULL);
+    if (err == TALLY_OK) err = status->answer.answer;
+    tally_status_free(proven.status);
+    question_free(&proven.question);
+    return err;
+}
+
+/* Reads an input file. A file that is too large is reported as malformed. */
+static enum tally_err load(struct cli *cli, const char *path, size_t size_max,
+                           struct arena *arena, struct bytes *ret_data)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err = disk_read(path, size_max, arena, ret_data, &diag);
+
+    if (err == TALLY_OK) return TALLY_OK;
+    return cli_fail(cli, err == TALLY_E_TOO_LARGE ? TALLY_E_MALFORMED : err, &diag);
+}
+
+/* Rejects the options for status proofs, which receipt verification would ignore. */
+static enum tally_err check_options(struct cli *cli)
+{
+    static const char *const present[] = {"max-age", "model", "version", "root", "base"};
+
+    for (size_t i = 0; i < CLI_COUNT(present); i++) {
+        if (cli_text(cli, present[i]) != NULL)
+            return cli_failf(cli, TALLY_E_INVALID, "--%s requires --environment", present[i]);
+    }
+    if (cli_flag(cli, "strict"))
+        return cli_failf(cli, TALLY_E_INVALID, "--strict requires --environment");
+    return TALLY_OK;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    const char *directory = directory_of(cli), *root = cli_text(cli, "root");
+    const bool present = cli_text(cli, "environment") != NULL;
+    struct tally_manifest manifest = {0};
+    struct bytes trust = {0}, proof = {0};
+    struct arena *arena = NULL;
+
+    if (cli_text(cli, "adapter") != NULL && cli_text(cli, "dir") != NULL)
+        return cli_failf(cli, TALLY_E_INVALID, "give either --adapter or --dir, but not both");
+    if (cli->arguments_count > 0) cli_default(cli, "proof", cli->arguments[0]);
+    const char *file = cli_text(cli, "proof");
+
+    if (file == NULL) {
+        (void)cli_failf(cli, TALLY_E_INVALID,
+                        "no proof was given; pass it as PROOF or with --proof=FILE");
+        return (enum tally_err)CLI_USAGE;
+    }
+    if (!present && check_options(cli) != TALLY_OK) return TALLY_E_INVALID;
+    if (present && (directory != NULL) == (root != NULL))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give either DIR or --root to identify the artifact, but not both");
+    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
+    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
+    err = load(cli, cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust);
+    if (err == TALLY_OK && !present && directory == NULL && pack_is(file)) {
+        err = pack_verify(cli, file, trust);
+        arena_close(arena);
+        return err;
+    }
+    if (err == TALLY_OK) err = load(cli, file, LIMIT_PROOF_FILE_SIZE, arena, &proof);
+    if (err == TALLY_OK && !present && directory != NULL)
+        err = folder_read(&cli->talk, directory, NULL, &manifest);
+    if (err == TALLY_OK)
+        err = present ? check_present(cli, trust, proof)
+                      : check(cli, arena, trust, proof, &manifest);
+    tally_manifest_free(&manifest);
+    arena_close(arena);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    {.name = "trust",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "trust file of the ledger",
+     .variable = "TALLY_TRUST"},
+    {.name = "proof",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "receipt (.tlog-proof), status proof, or directory written by 'tally report "
+             "pack', instead of PROOF"},
+    {.name = "adapter",
+     .type = CLI_TEXT,
+     .argument = "DIR",
+     .text = "check that this directory matches the adapter in the record"},
+    {.name = "dir",
+     .type = CLI_TEXT,
+     .argument = "DIR",
+     .text = "check that this directory matches the artifact in the record, which can also be "
+             "a base model, a data set or code"},
+    {.name = "environment",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "check whether the artifact may run in this environment; PROOF must be a status "
+             "proof from 'tally check --out'"},
+    {.name = "max-age",
+     .type = CLI_TEXT,
+     .argument = "SPAN",
+     .text = "with --environment: refuse a proof that is older than this (default 1d)"},
+    {.name = "model",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "with --environment: the --model that was given to 'tally check'"},
+    {.name = "version",
+     .type = CLI_TEXT,
+     .argument = "MODEL/VERSION",
+     .text = "with --environment: the --version that was given to 'tally check'"},
+    {.name = "root",
+     .type = CLI_TEXT,
+     .argument = "HEX",
+     .text = "with --environment: manifest root of the artifact, instead of DIR"},
+    QUESTION_BASE("with --environment: "),
+    QUESTION_STRICT("with --environment: "),
+    {.name = "quiet",
+     .type = CLI_FLAG,
+     .text = "with --environment: do not print the answer; the exit status gives it"},
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID,
+     "the receipt is valid but is not for an event; or DIR is not a valid adapter directory"},
+    {TALLY_E_MALFORMED, "the trust file, the proof or the record in the proof is malformed"},
+    {TALLY_E_PROOF, "the record is not included in the checkpoint's Merkle tree"},
+    {TALLY_E_SIGNATURE, "a signature on the checkpoint or the event does not verify; if the "
+                        "cluster's members have changed, run 'tally trust update'"},
+    {TALLY_E_SPLIT_VIEW,
+     "the proof's checkpoint conflicts with the one stored in the trust file"},
+    {TALLY_E_NOT_FOUND, "a file or DIR does not exist"},
+    {TALLY_E_IO, "a file cannot be read"},
+    {TALLY_E_QUORUM, "the proof has fewer cosignatures than the trust file requires; the trust "
+                     "file may predate a membership change"},
+    {TALLY_E_MISMATCH,
+     "DIR does not match the recorded artifact; the status proof was made for a different "
+     "artifact, environment, model or version; or an evidence page does not match its records"},
+    {TALLY_E_DENIED, "the receipt is valid, but the event was denied or is void"},
+    {TALLY_E_STALE, "the trust file has expired or predates a membership change; or the status "
+                    "proof is older than --max-age, or its answer of yes has expired"},
+    {TALLY_E_WRONG_LEDGER, "the proof belongs to a different ledger"},
+    {TALLY_E_LEVEL,
+     "with --base or --strict: the proof comes from a ledger below feature level 4"},
+};
+const struct cli_command command_verify = {
+    .name = "verify",
+    .arguments = "[PROOF [DIR]]",
+    .arguments_max = 2,
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "verify a receipt, a status proof or an evidence pack, offline",
+    .description =
+        "Verifies a receipt and prints the event, its actor, its time, the decision and the "
+        "cosigners. Exit status 0 means that the event was recorded and allowed. The command "
+        "needs no network and no cluster. It reads only the proof, the trust file and, if one "
+        "is given, the directory.\n\n"
+        "If the directory does not match the recorded artifact, the command names the files "
+        "that differ. For this it uses the file list that was written next to the receipt, "
+        "PROOF.files. The verdict does not depend on that list.\n\n"
+        "If PROOF is a directory written by 'tally report pack', the command verifies every "
+        "receipt in it and checks that the evidence page matches the receipts. It names each "
+        "file that was altered.\n\n"
+        "With --environment, PROOF is a status proof from 'tally check --out'. The command "
+        "evaluates the rules again on the ledger state in the proof. It gives the answer and "
+        "the exit status of 'tally check', as of the time of the proof.",
+    .examples = "tally verify --trust=acme.trust --proof=v7.tlog-proof "
+                "--adapter=./credit-scorer-lora\n"
+                "tally verify --trust=acme.trust scorer-evidence\n"
+                "tally verify --trust=acme.trust --environment=production --max-age=10m "
+                "scorer.status ./credit-scorer-lora",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};

@@ -1,0 +1,270 @@
+/* `tally cluster status` and `tally cluster watch`: show whether the ledger accepts events, and
+ * the state of each node. */
+#include <jansson.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/os/clock.h"
+#include "cli/out.h"
+#include "command/cluster/health.h"
+#include "command/cluster/nodes.h"
+#include "command/cluster/watch.h"
+#include "command/commands.h"
+
+enum { TIMEOUT_S = 5, WATCH_TIMEOUT_S = 1, ASK_AGAIN_MS = 100 };
+
+/* If no node reports a leader, an election may be in progress, so poll until the timeout. */
+static enum tally_err ask_for_leader(struct nodes *nodes, uint32_t timeout_ms)
+{
+    const struct timespec pause = {.tv_nsec = ASK_AGAIN_MS * 1000000L};
+    const uint64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
+
+    for (;;) {
+        const enum tally_err err = nodes_ask(nodes);
+
+        if (err != TALLY_OK || nodes_first(nodes) == NULL) return err;
+        if (nodes_newest(nodes) != NULL || clock_monotonic_ms() >= deadline_ms) return TALLY_OK;
+        nodes_free(nodes);
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
+static json_t *json_members(const struct tally_status_result *status)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < status->members_count; i++) {
+        const struct tally_member_status *member = &status->members[i];
+
+        (void)json_array_append_new(
+            list,
+            json_pack("{s:i, s:s, s:s, s:b, s:o, s:b, s:o}", "id", (int)member->id, "name",
+                      member->name, "site", member->site, "voter", member->voter, "match",
+                      out_json_number(member->match), "reachable", member->reachable,
+                      "heard_ms_ago", out_json_number(member->heard_ms_ago)));
+    }
+    return list;
+}
+
+static json_t *json_node(const struct node *node)
+{
+    const struct tally_status_result *status = node->status;
+    json_t *object =
+        json_pack("{s:s%, s:b}", "url", node->url, node->url_size, "reachable", status != NULL);
+
+    if (object == NULL) return NULL;
+    if (status == NULL) {
+        (void)json_object_set_new(object, "error", json_string(tally_err_text(node->err)));
+        (void)json_object_set_new(object, "why", json_string(node->diag.text));
+        return object;
+    }
+    json_t *facts = json_pack(
+        "{s:i, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:s}", "id", (int)status->node_id,
+        "name", status->node_name, "role", status->role, "term", out_json_number(status->term),
+        "blocks_last", out_json_number(status->blocks_last), "blocks_committed",
+        out_json_number(status->blocks_committed), "blocks_applied",
+        out_json_number(status->blocks_applied), "records", out_json_number(status->records),
+        "published", out_json_number(status->published), "version", status->version);
+
+    if (facts != NULL) (void)json_object_update(object, facts);
+    json_decref(facts);
+    (void)json_object_set_new(object, "time_ms", out_json_number(status->time_ms));
+    (void)json_object_set_new(object, "disk_written", out_json_number(status->disk_written));
+    (void)json_object_set_new(object, "uptime_ms", out_json_number(status->uptime_ms));
+    (void)json_object_set_new(object, "scrubbed_ms", out_json_number(status->scrubbed_ms));
+    (void)json_object_set_new(object, "scrubbed_records",
+                              out_json_number(status->scrubbed_records));
+    (void)json_object_set_new(object, "feature_level", out_json_number(status->feature_level));
+    (void)json_object_set_new(object, "trouble", json_string(status->trouble));
+    (void)json_object_set_new(object, "members", json_members(status));
+    return object;
+}
+
+static enum tally_err print_json(struct cli *cli, const struct nodes *nodes,
+                                 const struct health *health)
+{
+    const struct tally_status_result *any = nodes_first(nodes), *best = nodes_newest(nodes);
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < nodes->count; i++)
+        (void)json_array_append_new(list, json_node(&nodes->list[i]));
+    return out_json(
+        cli, json_pack("{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o}", "takes_events",
+                       health->err == TALLY_OK, "why", health->why, "do", health->todo,
+                       "ledger", any->ledger, "ledger_id", out_json_hex(any->ledger_id, 32),
+                       "origin", any->origin, "leader",
+                       best == NULL ? "" : nodes_name(best, best->leader_id), "nodes", list));
+}
+
+/* Prints the leader's view of the members: the role and replication lag of each. */
+static void print_members(struct cli *cli, const struct tally_status_result *leader)
+{
+    (void)fprintf(cli->out, "\n%-10s %4s %-10s %-8s %14s %12s\n", "member", "id", "site",
+                  "role", "blocks behind", "last seen ms");
+    for (size_t i = 0; i < leader->members_count; i++) {
+        const struct tally_member_status *member = &leader->members[i];
+        const uint64_t behind =
+            leader->blocks_last > member->match ? leader->blocks_last - member->match : 0;
+        char heard[24] = "not yet"; /* no contact under this leader */
+
+        if (member->match > 0)
+            (void)snprintf(heard, sizeof heard, "%llu",
+                           (unsigned long long)member->heard_ms_ago);
+        (void)fprintf(cli->out, "%-10s %4u %-10s %-8s %14llu %12s\n", member->name,
+                      (unsigned)member->id, member->site, member->voter ? "voter" : "learner",
+                      (unsigned long long)behind, heard);
+    }
+}
+
+/* Prints when the node last completed a scrub of its whole disk. */
+static void print_scrubbed(struct cli *cli, const struct tally_status_result *status)
+{
+    char time[OUT_TIME_SIZE];
+
+    if (status->scrubbed_ms == 0) {
+        out_line(cli, NULL, "%-10s no full disk scrub has completed since the node started",
+                 "");
+    } else {
+        out_line(cli, NULL, "%-10s disk scrub of %llu records found everything intact at %s",
+                 "", (unsigned long long)status->scrubbed_records,
+                 out_time_ms(status->scrubbed_ms, time));
+    }
+}
+
+static void print_node(struct cli *cli, const struct node *node)
+{
+    const struct tally_status_result *status = node->status;
+
+    if (status == NULL) {
+        out_line(cli, NULL, "%-10s %-10s %47s  %.*s", "?", "no answer", "", (int)node->url_size,
+                 node->url);
+        out_line(cli, NULL, "%-10s %s", "", node->diag.text);
+        return;
+    }
+    (void)fprintf(cli->out, "%-10s %-10s %8llu %12llu %12llu %12llu  %.*s\n", status->node_name,
+                  status->role, (unsigned long long)status->term,
+                  (unsigned long long)status->records, (unsigned long long)status->published,
+                  (unsigned long long)status->blocks_applied, (int)node->url_size, node->url);
+    if (status->trouble[0] != '\0') out_line(cli, NULL, "%-10s %s", "", status->trouble);
+    print_scrubbed(cli, status);
+}
+
+static void print_text(struct cli *cli, const struct nodes *nodes, const struct health *health)
+{
+    const struct tally_status_result *any = nodes_first(nodes), *best = nodes_newest(nodes);
+    const struct tally_status_result *leader =
+        best == NULL ? NULL : nodes_answer(nodes, best->leader_id);
+
+    out_line(cli, "events", "%s", health->why);
+    if (health->todo[0] != '\0') out_line(cli, "do", "%s", health->todo);
+    if (any != NULL) {
+        out_line(cli, "ledger", "%s, feature level %u", any->origin,
+                 (unsigned)any->feature_level);
+        out_line(cli, "leader", "%s",
+                 best == NULL ? "unknown" : nodes_name(best, best->leader_id));
+    }
+    (void)fprintf(cli->out, "\n%-10s %-10s %8s %12s %12s %12s  %s\n", "node", "role", "term",
+                  "records", "published", "blocks", "url");
+    for (size_t i = 0; i < nodes->count; i++) print_node(cli, &nodes->list[i]);
+    if (leader != NULL && strcmp(leader->role, "leader") == 0) print_members(cli, leader);
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    const uint32_t timeout_ms = (uint32_t)cli_number(cli, "timeout", TIMEOUT_S) * 1000;
+    struct nodes nodes = nodes_named(cli, timeout_ms);
+    struct health health;
+    enum tally_err err = ask_for_leader(&nodes, timeout_ms);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
+    health_of(&nodes, &health);
+    if (!cli_flag(cli, "json"))
+        print_text(cli, &nodes, &health);
+    else if (nodes_first(&nodes) != NULL)
+        err = print_json(cli, &nodes, &health);
+    if (err == TALLY_OK) err = health.err;
+    if (nodes_first(&nodes) == NULL)
+        (void)cli_fail(cli, err, &nodes.list[0].diag);
+    else if (health.err != TALLY_OK)
+        cli_note(cli, "events are %s", health.why);
+    nodes_free(&nodes);
+    return err;
+}
+
+/* ---- watch ----------------------------------------------------------------------------- */
+
+static enum tally_err run_watch(struct cli *cli)
+{
+    return watch_nodes(cli, (uint32_t)cli_number(cli, "timeout", WATCH_TIMEOUT_S) * 1000,
+                       print_text);
+}
+
+static const struct cli_option options[] = {
+    CLI_CLUSTER,
+    CLI_CA,
+    {.name = "timeout",
+     .type = CLI_NUMBER,
+     .min = 1,
+     .max = 3600,
+     .argument = "SECONDS",
+     .text = "time to wait for each node, and for a leader to be elected (default 5)"},
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID, "a URL is invalid"},
+    {TALLY_E_BUSY,
+     "events are not accepted because the leader has a problem, such as a full disk"},
+    {TALLY_E_TIMEOUT, "no node responded"},
+    {TALLY_E_QUORUM, "events are not accepted because there is no quorum or no leader"},
+};
+const struct cli_command command_cluster_status = {
+    .name = "cluster status",
+    .arguments = "",
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "show whether the ledger accepts events, and the state of each node",
+    .description = "Queries all nodes in parallel. The first line of the output shows whether "
+                   "the ledger currently accepts events and, if it does not, the reason. If an "
+                   "action is needed, the next line suggests it. A table of the nodes follows, "
+                   "including those that did not respond.\n\n"
+                   "The exit status is 0 if the ledger accepts events.",
+    .examples =
+        "tally cluster status --cluster=tls+tcp://10.0.0.1:7500,tls+tcp://10.0.1.1:7500 "
+        "--ca=nodes.pem",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};
+
+static const struct cli_option watch_options[] = {
+    CLI_CLUSTER,
+    CLI_CA,
+    {.name = "timeout",
+     .type = CLI_NUMBER,
+     .min = 1,
+     .max = 3600,
+     .argument = "SECONDS",
+     .text = "time to wait for each node (default 1)"},
+    {.name = "json",
+     .type = CLI_FLAG,
+     .text = "print one line of JSON for each change, even on a terminal"},
+};
+static const struct cli_exit watch_exits[] = {
+    {TALLY_E_INVALID, "a URL is invalid"},
+};
+const struct cli_command command_cluster_watch = {
+    .name = "cluster watch",
+    .arguments = "",
+    .options = watch_options,
+    .options_count = CLI_COUNT(watch_options),
+    .summary = "show the cluster status continuously",
+    .description =
+        "Polls the nodes once a second. On a terminal, the command displays the output of "
+        "'tally cluster status' and refreshes it until you press q or Ctrl-C. Otherwise it "
+        "prints one timestamped line at the start and another whenever the status changes.",
+    .examples = "tally cluster watch\n"
+                "tally cluster watch --json | while read -r line; do notify \"$line\"; done",
+    .exits = watch_exits,
+    .exits_count = CLI_COUNT(watch_exits),
+    .run = run_watch,
+};

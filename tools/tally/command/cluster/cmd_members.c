@@ -1,0 +1,401 @@
+/* `tally cluster add`, `promote` and `remove`: change the membership of the cluster. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os/disk.h"
+#include "cli/out.h"
+#include "command/commands.h"
+#include "crypto/keyfile.h"
+#include "formats/event/level.h"
+#include "formats/event/member_line.h"
+#include "formats/receipt/trust_file.h"
+#include "log/cluster.h"
+#include "submit/members.h"
+#include "submit/signers.h"
+
+/* ---- the event ---- */
+
+static enum tally_err policy_of(struct cli *cli, struct arena *arena,
+                                const struct ledger_config *next, const char **ret_policy)
+{
+    const char *path = cli_text(cli, "policy");
+    char *policy = arena_zalloc(arena, 1, LEDGER_PUBLICATION_SIZE);
+    struct tally_diag diag = {""};
+    struct bytes file;
+    enum tally_err err = policy == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    if (err == TALLY_OK && path == NULL) {
+        err = trust_file_policy(next, 0, policy, &diag);
+    } else if (err == TALLY_OK) {
+        err = disk_read_trust(path, LEDGER_PUBLICATION_SIZE - 1, arena, &file, &diag);
+        if (err == TALLY_OK && file.size > 0) memcpy(policy, file.data, file.size);
+    }
+    *ret_policy = policy;
+    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+}
+
+static json_t *member_json(const struct ledger_member *member)
+{
+    json_t *json = json_pack("{s:i, s:s, s:s, s:o, s:o, s:o, s:o, s:s}", "id", (int)member->id,
+                             "name", member->name, "site", member->site, "log_key",
+                             out_json_hex(member->log_key, SIGN_PUBLIC_BYTES), "cosign_key",
+                             out_json_hex(member->cosign_key, SIGN_PUBLIC_BYTES), "peer_key",
+                             out_json_hex(member->peer_key, SIGN_PUBLIC_BYTES), "incarnation",
+                             out_json_number(member->incarnation), "role",
+                             member->voter ? "MEMBER_ROLE_VOTER" : "MEMBER_ROLE_LEARNER");
+
+    if (sign_key_given(member->tls_key))
+        (void)json_object_set_new(json, "tls_key",
+                                  out_json_hex(member->tls_key, SIGN_PUBLIC_BYTES));
+    if (member->peer_url[0] != '\0')
+        (void)json_object_set_new(json, "peer_url", json_string(member->peer_url));
+    if (member->client_url[0] != '\0')
+        (void)json_object_set_new(json, "client_url", json_string(member->client_url));
+    return json;
+}
+
+/* Signs and appends the membership change. `next` is the resulting membership. */
+static enum tally_err authorise(struct submit *submit, const struct members *now,
+                                const char *action, const struct ledger_member *member,
+                                const struct ledger_config *next)
+{
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    const bool new_log_key =
+        cli_has(submit->cli, "new-log-key") && cli_flag(submit->cli, "new-log-key");
+    const char *policy = NULL;
+    json_t *draft;
+    enum tally_err err = policy_of(submit->cli, submit->arena, next, &policy);
+
+    if (err != TALLY_OK) return err;
+    if (new_log_key && now->status->feature_level < LEVEL_STANDING)
+        return cli_failf(
+            submit->cli, TALLY_E_INVALID,
+            "--new-log-key requires feature level 3; at lower levels each member has its own "
+            "log key, which is retired with the member, so omit the option");
+    (void)snprintf(subject, sizeof subject, "ledger/%s", now->status->ledger);
+    draft =
+        json_pack("{s:s, s:{s:s, s:o, s:s, s:o}}", "subject", subject, "ledger_member_changed",
+                  "action", action, "member", member_json(member), "publication_policy", policy,
+                  "config_version", out_json_number(now->config.version + 1));
+    if (draft == NULL) return cli_fail(submit->cli, TALLY_E_NO_MEMORY, NULL);
+    if (new_log_key)
+        (void)json_object_set_new(json_object_get(draft, "ledger_member_changed"),
+                                  "new_log_key", json_true());
+    err = signers_append(submit, EVENT_LEDGER_MEMBER_CHANGED, draft);
+    json_decref(draft);
+    return err;
+}
+
+/* ---- add, promote, remove ---- */
+
+/* Prints the member's state. `what` is the value of "is" in JSON output. `record` is the index
+ * of the record that made the change, or 0 if no change was needed. */
+static enum tally_err say(struct cli *cli, const char *what, const struct ledger_member *member,
+                          uint64_t record)
+{
+    const bool already = record == 0, removed = strcmp(what, "no member") == 0;
+
+    if (cli_flag(cli, "json")) {
+        json_t *json = json_pack("{s:s, s:i, s:s, s:b}", "member", member->name, "id",
+                                 (int)member->id, "is", what, "already", already);
+
+        if (!already) (void)json_object_set_new(json, "record", out_json_number(record));
+        return out_json(cli, json);
+    }
+    out_line(cli, "member", "%s is %s%s", member->name, already && !removed ? "already " : "",
+             removed ? "not a member" : what);
+    out_line(cli, "id", "%u", (unsigned)member->id);
+    if (!already) out_line(cli, "record", "%llu", (unsigned long long)record);
+    if (cli_has(cli, "node") && strcmp(what, "a learner") == 0) {
+        if (cli_text(cli, "node") != NULL)
+            out_line(cli, "next",
+                     "run 'tallyd init --genesis=G --key=K --data=D --member=%u', then start "
+                     "the node",
+                     (unsigned)member->id);
+        else
+            out_line(cli, "next",
+                     "on %s, in the directory with ledger.genesis: tallyd run --config=%s.yaml "
+                     "--member=%u",
+                     member->name, member->name, (unsigned)member->id);
+        out_line(cli, "then", "tally cluster promote %s", member->name);
+    }
+    if (removed && !already)
+        out_line(cli, "next",
+                 "stop %s once all other members are running and have caught up (see 'tally "
+                 "cluster status')",
+                 member->name);
+    return TALLY_OK;
+}
+
+static void take_url(const char *from, char to[LIMIT_URL_SIZE + 1])
+{
+    if (from != NULL) (void)snprintf(to, LIMIT_URL_SIZE + 1, "%s", from);
+}
+
+/* Reads the new node from its setup line or its key file, and applies the options. */
+static enum tally_err take_node(struct cli *cli, struct ledger_member *member)
+{
+    const char *file = cli_text(cli, "node"), *site = cli_text(cli, "site");
+    struct tally_diag diag = {""};
+    struct node_public keys;
+    enum tally_err err;
+
+    if (cli->arguments_count > 0 && file != NULL)
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "pass either --node or the line that 'tallyd setup' printed, not both");
+    if (cli->arguments_count == 0 && (file == NULL || site == NULL)) {
+        (void)cli_failf(cli, TALLY_E_INVALID,
+                        "no node is specified; pass the line that 'tallyd setup' printed on it "
+                        "(tally cluster add LINE), or both --node and --site");
+        return (enum tally_err)CLI_USAGE;
+    }
+    if (cli->arguments_count > 0) {
+        err = member_line_take(cli->arguments[0], member, &diag);
+    } else {
+        err = keyfile_node_public_load(file, &keys, &diag);
+        if (err == TALLY_OK) member_line_name(member, &keys);
+    }
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (site != NULL) (void)snprintf(member->site, sizeof member->site, "%s", site);
+    take_url(cli_text(cli, "peer-url"), member->peer_url);
+    take_url(cli_text(cli, "client-url"), member->client_url);
+    return TALLY_OK;
+}
+
+static enum tally_err add(struct submit *submit, struct members *now)
+{
+    struct ledger_config *next = arena_zalloc(submit->arena, 1, sizeof *next);
+    struct ledger_member member = {0};
+    const struct ledger_member *known;
+    enum tally_err err = take_node(submit->cli, &member);
+
+    if (err != TALLY_OK) return err;
+    if (next == NULL) return cli_fail(submit->cli, TALLY_E_NO_MEMORY, NULL);
+    member.id = now->status->next_member;
+    known = ledger_config_named(&now->config, member.name);
+    if (known != NULL && memcmp(known->peer_key, member.peer_key, SIGN_PUBLIC_BYTES) == 0) {
+        return say(submit->cli, known->voter ? "a voter" : "a learner", known, 0);
+    }
+    if (now->status->feature_level < LEVEL_STANDING)
+        memset(member.tls_key, 0, sizeof member.tls_key);
+    *next = now->config; /* adding a learner leaves the publication policy unchanged */
+    err = authorise(submit, now, "MEMBER_ACTION_ADD", &member, next);
+    if (err == TALLY_OK) err = members_wait_config(submit, now->config.version + 1);
+    return err == TALLY_OK ? say(submit->cli, "a learner", &member, submit->index) : err;
+}
+
+static enum tally_err promote(struct submit *submit, struct members *now)
+{
+    struct ledger_member *member = NULL;
+    enum tally_err err = members_find(submit, now, &member);
+
+    if (err != TALLY_OK) return err;
+    if (member->voter) return say(submit->cli, "a voter", member, 0);
+    err = members_wait_learner(submit, member);
+    if (err != TALLY_OK) return err;
+    members_free(now); /* the membership may have changed during the wait */
+    err = members_ask(submit, now);
+    if (err == TALLY_OK) err = members_find(submit, now, &member);
+    if (err != TALLY_OK) return err;
+    member->voter = true;
+    err = authorise(submit, now, "MEMBER_ACTION_PROMOTE", member, &now->config);
+    if (err == TALLY_OK) err = members_wait_config(submit, now->config.version + 1);
+    return err == TALLY_OK ? say(submit->cli, "a voter", member, submit->index) : err;
+}
+
+static enum tally_err remove_member(struct submit *submit, struct members *now)
+{
+    const char *name = submit->cli->arguments[0];
+    struct ledger_member member = {0}, *found = NULL;
+    enum tally_err err;
+    size_t at;
+
+    if (ledger_config_named(&now->config, name) == NULL) {
+        strncat(member.name, name, LIMIT_NAME_SIZE);
+        return say(submit->cli, "no member", &member, 0);
+    }
+    err = members_find(submit, now, &found);
+    if (err != TALLY_OK) return err;
+    member = *found;
+    at = (size_t)(found - now->config.members);
+    now->config.members_count--;
+    memmove(found, found + 1, (now->config.members_count - at) * sizeof *found);
+    err = authorise(submit, now, "MEMBER_ACTION_REMOVE", &member, &now->config);
+    if (err == TALLY_OK) err = members_wait_config(submit, now->config.version + 1);
+    return err == TALLY_OK ? say(submit->cli, "no member", &member, submit->index) : err;
+}
+
+/* Names the receipt after the member, unless --out is given. */
+static enum tally_err name_receipt(struct cli *cli, char receipt[DISK_PATH_MAX])
+{
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    struct ledger_member member = {0};
+    const char *name = member.name;
+    enum tally_err err = TALLY_OK;
+
+    if (cli_has(cli, "node"))
+        err = take_node(cli, &member);
+    else
+        name = cli->arguments[0];
+    if (err != TALLY_OK) return err;
+    (void)snprintf(subject, sizeof subject, "member/%s", name);
+    submit_name_receipt(cli, subject, EVENT_LEDGER_MEMBER_CHANGED, receipt);
+    return TALLY_OK;
+}
+
+static enum tally_err change(struct cli *cli,
+                             enum tally_err (*what)(struct submit *submit, struct members *now))
+{
+    char receipt[DISK_PATH_MAX];
+    struct submit submit;
+    struct members now;
+    enum tally_err err = name_receipt(cli, receipt);
+
+    if (err != TALLY_OK) return err;
+    err = submit_open(cli, &submit);
+
+    submit.quiet = true;
+    if (err == TALLY_OK) err = submit_ledger(&submit);
+    if (err == TALLY_OK) err = members_ask(&submit, &now);
+    if (err == TALLY_OK) {
+        err = what(&submit, &now);
+        members_free(&now);
+    }
+    submit_close(&submit);
+    return err;
+}
+
+static enum tally_err run_add(struct cli *cli)
+{
+    return change(cli, add);
+}
+
+static enum tally_err run_promote(struct cli *cli)
+{
+    return change(cli, promote);
+}
+
+static enum tally_err run_remove(struct cli *cli)
+{
+    return change(cli, remove_member);
+}
+
+#define CHANGE_OPTIONS                                                                         \
+    CLI_CLUSTER, CLI_KEY("secret key of a principal with the admin role"), SIGNERS_WITH,       \
+        SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK, SUBMIT_TRUST, SUBMIT_DENIAL,              \
+        {.name = "policy",                                                                     \
+         .type = CLI_TEXT,                                                                     \
+         .argument = "FILE",                                                                   \
+         .text = "file with the 'group' and 'quorum' lines of the publication policy to "      \
+                 "apply after the change (default: a majority of the voters)"},                \
+        {.name = "no-wait",                                                                    \
+         .type = CLI_FLAG,                                                                     \
+         .text = "do not wait for the change to take effect"},                                 \
+        CLI_CA,                                                                                \
+        {.name = "timeout",                                                                    \
+         .type = CLI_NUMBER,                                                                   \
+         .min = 1,                                                                             \
+         .max = 3600,                                                                          \
+         .argument = "SECONDS",                                                                \
+         .text = "time limit (default 30 for a response, 600 for the change to take effect)"}, \
+        CLI_JSON
+
+static const struct cli_option change_options[] = {CHANGE_OPTIONS};
+static const struct cli_option remove_options[] = {
+    CHANGE_OPTIONS,
+    {.name = "new-log-key",
+     .type = CLI_FLAG,
+     .text = "also replace the ledger's log key; always use this if the member's key was "
+             "compromised"},
+};
+static const struct cli_option add_options[] = {
+    {.name = "node",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "public key file of the new node (from 'tallyd keygen'), instead of LINE"},
+    {.name = "site",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "name of the node's site (a-z 0-9 . _ -); required with --node"},
+    {.name = "peer-url",
+     .type = CLI_TEXT,
+     .argument = "URL",
+     .text = "URL on which the node listens for other members, unless their configuration "
+             "files specify it"},
+    {.name = "client-url",
+     .type = CLI_TEXT,
+     .argument = "URL",
+     .text = "URL on which the node listens for clients"},
+    CHANGE_OPTIONS,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_NOT_FOUND, "the ledger has no member with this name"},
+    {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},
+    SUBMIT_DENIED,
+    {TALLY_E_UNKNOWN_KEY, "the key is not enrolled"},
+    {TALLY_E_SIGNERS, "the key does not belong to an administrator"},
+};
+
+const struct cli_command command_cluster_add = {
+    .name = "cluster add",
+    .arguments = "[LINE]",
+    .arguments_max = 1,
+    .options = add_options,
+    .options_count = CLI_COUNT(add_options),
+    .summary = "add a node to the cluster as a learner",
+    .description = "LINE is the line that 'tallyd setup' printed on the new node. The command "
+                   "records a ledger.member_changed event and waits until the new membership "
+                   "takes effect. It prints the node's member id, which the node needs for its "
+                   "first start: tallyd run --member=ID. A learner receives every block but "
+                   "does not vote or count towards a quorum.\n\n"
+                   "The command is idempotent: if the node is already a member, it prints the "
+                   "node's current role.",
+    .examples =
+        "tally cluster add --key=admin $(cat n4.line)\n"
+        "tally cluster add --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=admin "
+        "--node=n4.key.pub --site=berlin --peer-url=tls+tcp://10.0.3.1:7400 "
+        "--client-url=tls+tcp://10.0.3.1:7500 --ack=committed",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run_add,
+};
+const struct cli_command command_cluster_promote = {
+    .name = "cluster promote",
+    .arguments = "NAME",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = change_options,
+    .options_count = CLI_COUNT(change_options),
+    .summary = "promote a learner to a voter once it has caught up",
+    .description = "Waits until the learner is at most 64 blocks behind the leader, and prints "
+                   "its progress. Then records a ledger.member_changed event and waits until "
+                   "the change takes effect.",
+    .examples = "tally cluster promote n4 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
+                "--key=admin --ack=committed",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run_promote,
+};
+const struct cli_command command_cluster_remove = {
+    .name = "cluster remove",
+    .arguments = "NAME",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = remove_options,
+    .options_count = CLI_COUNT(remove_options),
+    .summary = "remove a member permanently",
+    .description =
+        "Records a ledger.member_changed event and waits until the change takes effect. The "
+        "member's id and keys can never be used again. If the removed member is the leader, it "
+        "steps down.\n\n"
+        "The removed member still holds the ledger's log key, but a signature by that key "
+        "proves nothing without cosignatures. With --new-log-key, the leader generates a new "
+        "log key, and every trust file must then be updated with 'tally trust update'.",
+    .examples = "tally cluster remove n2 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
+                "--key=admin --ack=committed",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run_remove,
+};

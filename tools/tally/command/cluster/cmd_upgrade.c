@@ -1,0 +1,265 @@
+/* `tally cluster upgrade`: moves the ledger to the next feature level once every voter supports
+ * it. */
+#include <jansson.h>
+#include <string.h>
+
+#include "cli/out.h"
+#include "command/check/serving.h"
+#include "command/commands.h"
+#include "formats/event/level.h"
+#include "log/cluster.h"
+#include "submit/members.h"
+#include "submit/signers.h"
+
+enum { ONE_MS = 3000 };
+
+/* Each member's signed statement of support for the next level, in Config order. */
+struct voices {
+    uint32_t level; /* the next level */
+    const struct ledger_config *config;
+    json_t *said[LIMIT_MEMBERS];
+};
+
+static bool take_voice(void *context, struct tally_client *client)
+{
+    const struct tally_status_result *status = NULL;
+    struct voices *voices = context;
+
+    if (tally_client_status(client, &status, NULL) != TALLY_OK) return true;
+    for (uint32_t i = 0; i < voices->config->members_count; i++) {
+        if (voices->config->members[i].id == status->node_id && voices->said[i] == NULL &&
+            status->feature_level + 1 == voices->level && status->level_support.size > 0)
+            voices->said[i] =
+                out_json_hex(status->level_support.data, status->level_support.size);
+    }
+    tally_client_result_free(status);
+    return true;
+}
+
+/* Returns the voters' statements for the event, or NULL if one is missing. All are required,
+ * because a voter that does not support the new level would stop. */
+static json_t *support_of(struct cli *cli, const struct voices *voices)
+{
+    const struct ledger_config *config = voices->config;
+    json_t *list = json_array();
+    bool missing = false;
+
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        const struct ledger_member *member = &config->members[i];
+
+        if (!member->voter) continue;
+        if (voices->said[i] != NULL) {
+            (void)json_array_append_new(list, json_pack("{s:i, s:O}", "member", (int)member->id,
+                                                        "signature", voices->said[i]));
+            continue;
+        }
+        cli_note(cli,
+                 "%s has not confirmed that it supports feature level %u; check that it is "
+                 "running, is listed in --cluster and has a recent enough tallyd",
+                 member->name, (unsigned)voices->level);
+        missing = true;
+    }
+    if (!missing) return list;
+    json_decref(list);
+    return NULL;
+}
+
+/* ---- answers that will change ---- */
+
+static bool add_change(void *changes, const struct tally_serving *item)
+{
+    const struct tally_answer *now = item->answer, *next = item->next_answer;
+    json_t *change;
+
+    if (now->check.answer == next->check.answer && now->valid_until_ms == next->valid_until_ms)
+        return true;
+    change = serving_json(item);
+    return json_array_append_new(changes, change) == 0 &&
+           json_object_set_new(change, "next", serving_answer_json(next)) == 0;
+}
+
+static void print_answer(struct cli *cli, const char *when, const json_t *answer)
+{
+    const char *until = json_string_value(json_object_get(answer, "valid_until"));
+
+    out_line(cli, "", "%s %s%s%s: %s", when,
+             json_is_true(json_object_get(answer, "may_run")) ? "yes" : "no",
+             until == NULL ? "" : " until ", until == NULL ? "" : until,
+             json_string_value(json_object_get(answer, "why")));
+}
+
+/* Fills `changes` with everything serving whose exit status or expiry differs at the next
+ * level, and prints the list unless --json is given. */
+static enum tally_err list_changes(struct cli *cli, struct tally_client *client, uint32_t level,
+                                   json_t *changes)
+{
+    const struct tally_serving_query query = {.next_level = true};
+    enum tally_err err;
+    json_t *change;
+    size_t i;
+
+    if (level + 1 != LEVEL_ELIGIBILITY) return TALLY_OK;
+    err = serving_each(cli, client, query, add_change, changes);
+    if (err != TALLY_OK || cli_flag(cli, "json")) return err;
+    if (json_array_size(changes) == 0)
+        out_line(cli, "changes",
+                 "none; the result stays the same for everything that is serving");
+    json_array_foreach(changes, i, change)
+    {
+        serving_print(cli, "changes", change);
+        print_answer(cli, "before:", change);
+        print_answer(cli, "after: ", json_object_get(change, "next"));
+    }
+    return TALLY_OK;
+}
+
+/* ---- the command ---- */
+
+/* `already` is true if the ledger needed no upgrade. */
+static enum tally_err say_level(struct cli *cli, uint32_t level, bool already, json_t *changes)
+{
+    const bool dry_run = cli_flag(cli, "dry-run");
+
+    if (cli_flag(cli, "json"))
+        return out_json(cli,
+                        json_pack("{s:i, s:b, s:b, s:O}", "feature_level", (int)level,
+                                  "already", already, "dry_run", dry_run, "changes", changes));
+    out_line(cli, "level", "the ledger is at feature level %u%s", (unsigned)level,
+             already   ? ", the newest that this program supports"
+             : dry_run ? "; run the command without --dry-run to upgrade it"
+                       : "");
+    return TALLY_OK;
+}
+
+static enum tally_err upgrade(struct submit *submit, const struct members *now, json_t *changes)
+{
+    struct voices voices = {.level = now->status->feature_level + 1, .config = &now->config};
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    json_t *draft = NULL, *support;
+    enum tally_err err;
+
+    cluster_each(submit->cli, ONE_MS, take_voice, &voices);
+    support = support_of(submit->cli, &voices);
+    for (uint32_t i = 0; i < now->config.members_count; i++) json_decref(voices.said[i]);
+    if (support == NULL)
+        return cli_failf(submit->cli, TALLY_E_LEVEL,
+                         "the upgrade was not submitted because not every voter has confirmed "
+                         "support for feature level %u",
+                         (unsigned)voices.level);
+    (void)snprintf(subject, sizeof subject, "ledger/%s", now->status->ledger);
+    draft = json_pack("{s:s, s:{s:i, s:o}}", "subject", subject, "ledger_upgraded",
+                      "feature_level", (int)voices.level, "support", support);
+    if (draft == NULL) return cli_fail(submit->cli, TALLY_E_NO_MEMORY, NULL);
+    err = list_changes(submit->cli, submit->client, now->status->feature_level, changes);
+    if (err == TALLY_OK) err = signers_append(submit, EVENT_LEDGER_UPGRADED, draft);
+    json_decref(draft);
+    return err == TALLY_OK ? say_level(submit->cli, voices.level, false, changes) : err;
+}
+
+static enum tally_err dry_run(struct cli *cli, json_t *changes)
+{
+    const struct tally_status_result *status = NULL;
+    struct tally_client *client = NULL;
+    struct tally_diag diag = {""};
+    enum tally_err err = cluster_open(cli, true, &client);
+
+    if (err != TALLY_OK) return err;
+    err = cluster_calls->status(client, &status, &diag);
+    if (err == TALLY_OK) {
+        const uint32_t level = status->feature_level;
+
+        cluster_calls->free_result(status);
+        err = list_changes(cli, client, level, changes);
+        if (err == TALLY_OK) err = say_level(cli, level, level >= LEVEL_NEWEST, changes);
+    } else {
+        err = cluster_fail(cli, err, &diag);
+    }
+    cluster_calls->close(client);
+    return err;
+}
+
+static enum tally_err sign_and_upgrade(struct cli *cli, json_t *changes)
+{
+    char receipt[DISK_PATH_MAX];
+    struct submit submit;
+    struct members now;
+
+    submit_name_receipt(cli, "ledger", EVENT_LEDGER_UPGRADED, receipt);
+    enum tally_err err = submit_open(cli, &submit);
+
+    submit.quiet = true;
+    if (err == TALLY_OK) err = submit_ledger(&submit);
+    if (err == TALLY_OK) err = members_ask(&submit, &now);
+    if (err == TALLY_OK) {
+        err = now.status->feature_level >= LEVEL_NEWEST
+                  ? say_level(cli, now.status->feature_level, true, changes)
+                  : upgrade(&submit, &now, changes);
+        members_free(&now);
+    }
+    submit_close(&submit);
+    return err;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    json_t *changes;
+    enum tally_err err;
+
+    if (!cli_flag(cli, "dry-run") && cli_text(cli, "key") == NULL) {
+        (void)cli_failf(cli, TALLY_E_INVALID,
+                        "--key=FILE is required unless --dry-run is given");
+        return (enum tally_err)CLI_USAGE;
+    }
+    changes = json_array();
+    err = cli_flag(cli, "dry-run") ? dry_run(cli, changes) : sign_and_upgrade(cli, changes);
+    json_decref(changes);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    CLI_CLUSTER,
+    {.name = "key",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "secret key of a principal with the admin role; not needed with --dry-run"},
+    {.name = "dry-run",
+     .type = CLI_FLAG,
+     .text = "list the 'tally check' results that would change, and record nothing"},
+    SIGNERS_WITH,
+    SIGNERS_AS_ROOT,
+    SUBMIT_RECEIPT,
+    SUBMIT_TRUST,
+    SUBMIT_ACK,
+    SUBMIT_DENIAL,
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},
+    SUBMIT_DENIED,
+    {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},
+    {TALLY_E_LEVEL, "a voter does not support the next feature level"},
+};
+const struct cli_command command_cluster_upgrade = {
+    .name = "cluster upgrade",
+    .arguments = "",
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "upgrade the ledger to the next feature level",
+    .description =
+        "A newer tallyd keeps applying the rules of the ledger's current feature level until "
+        "every voter runs it and you run this command. The command collects a signed statement "
+        "of support from each node in --cluster, and records a ledger.upgraded event with the "
+        "statements of all voters. An upgrade cannot be undone: afterwards, an older tallyd "
+        "refuses to start on this ledger.\n\n"
+        "Before upgrading from level 3 to level 4, the command lists every serving artifact "
+        "whose 'tally check' result will change. It does not ask for confirmation, so run it "
+        "with --dry-run first.",
+    .examples = "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --dry-run\n"
+                "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "
+                "--with=admin2 --ack=committed",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};

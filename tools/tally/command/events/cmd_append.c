@@ -1,0 +1,121 @@
+#include <jansson.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "base/os/disk.h"
+#include "command/commands.h"
+#include "formats/event/draft.h"
+#include "submit/signers.h"
+
+/* The JSON may be larger than the event that it describes, because hex doubles every byte. */
+enum { JSON_SIZE_MAX = 4 * LIMIT_EVENT_SIZE };
+
+static enum tally_err load_draft(struct submit *submit, json_t *draft, struct signers *signers)
+{
+    const struct event_type_info *info = draft_type(draft); /* NULL: submit_draft() refuses */
+    const enum tally_err err =
+        info == NULL || json_object_get(draft, "required_signers") != NULL
+            ? signers_open_listed(submit, signers)
+            : signers_open(submit, info->type, draft, signers);
+
+    return err == TALLY_OK ? submit_draft(submit, draft) : err;
+}
+
+static enum tally_err load_event(struct submit *submit, const char *path,
+                                 struct signers *signers)
+{
+    struct cli *cli = submit->cli;
+    struct tally_diag diag = {""};
+    struct bytes file = {0};
+    json_t *draft = NULL;
+
+    enum tally_err err = disk_read(path, JSON_SIZE_MAX, submit->arena, &file, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (pending_is(file)) {
+        err = signers_open_listed(submit, signers);
+        return err == TALLY_OK ? submit_file(submit, file) : err;
+    }
+    err = draft_parse(file, &draft, &diag);
+    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
+    err = load_draft(submit, draft, signers);
+    json_decref(draft);
+    return err;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    struct signers signers = {0};
+    struct submit submit;
+    enum tally_err err = submit_open(cli, &submit);
+
+    if (err == TALLY_OK) err = load_event(&submit, cli->arguments[0], &signers);
+    if (err == TALLY_OK) err = signers_sign(&signers);
+    signers_close(&signers);
+    if (err == TALLY_OK) err = submit_send(&submit);
+    submit_close(&submit);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    CLI_CLUSTER,
+    {.name = "key",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text =
+         "secret key to sign with; not needed for a .pending file that has all its signatures"},
+    SIGNERS_WITH,
+    SUBMIT_OUT,
+    SUBMIT_ACK,
+    SUBMIT_TRUST,
+    SUBMIT_DENIAL,
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID, "the options conflict, or the receipt file already exists"},
+    {TALLY_E_MALFORMED,
+     "EVENT.json or another input file is malformed; the message names the field"},
+    {TALLY_E_SIGNATURE, "the event was refused because a signature is invalid, or a signature "
+                        "in the receipt does not verify"},
+    {TALLY_E_TIMEOUT,
+     "the request timed out and its outcome is unknown; run the same command again"},
+    {TALLY_E_CONFLICT,
+     "a different event already has this event id, or FILE.pending contains a different event"},
+    {TALLY_E_QUORUM, "the event was recorded, but the cosignatures that the trust file "
+                     "requires did not arrive in time"},
+    SUBMIT_DENIED,
+    {TALLY_E_UNKNOWN_KEY, "the event was refused because the key is not enrolled"},
+    {TALLY_E_WRONG_LEDGER,
+     "the event was refused because it was created for a different ledger"},
+    {TALLY_E_TOO_LARGE, "the event was refused because it exceeds a limit"},
+    {TALLY_E_SIGNERS, "signatures are missing; pass FILE.pending to the next signer"},
+};
+const struct cli_command command_append = {
+    .name = "append",
+    .arguments = "EVENT.json",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "sign and record an event from a JSON file, and save its receipt",
+    .description =
+        "EVENT.json contains a subject and one payload. Field names are those of "
+        "proto/event.proto, and byte strings are written in lower-case hexadecimal. The "
+        "command fills in these fields if they are absent, and then signs the event: schema, "
+        "ledger_id, event_id, actor (principal/<name of the key>), required_signers (the keys "
+        "of --key and --with) and claimed_time_ms.\n\n"
+        "The command is safe to retry. Before it sends the signed event, it saves the event as "
+        "FILE.pending, where FILE is the receipt file (--out). It removes FILE.pending once "
+        "the receipt is on disk. After a timeout or a crash, the same command finds "
+        "FILE.pending and sends the identical event again, so the event is recorded only "
+        "once.\n\n"
+        "If several keys must sign an event, list them in required_signers or name them with "
+        "--with. Each signer then adds a signature to FILE.pending with 'tally sign'. When all "
+        "have signed, send the event with 'tally append FILE.pending'.",
+    .examples = "tally append --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
+                "--trust=acme.trust --out=model.tlog-proof model.json",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};

@@ -1,0 +1,234 @@
+#include <jansson.h>
+#include <string.h>
+#include <tally/service.h>
+
+#include "base/limits.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "cli/out.h"
+#include "client/service/outbox.h"
+#include "command/commands.h"
+#include "formats/event/event_types.h"
+#include "formats/record/batch.h"
+#include "log/cluster.h"
+
+/* Accumulates the events that were listed or sent. */
+struct shown {
+    struct cli *cli;
+    struct json_t *events; /* with --json, or NULL */
+    uint64_t count, refused, oldest_ms;
+    enum tally_err err; /* of an event that was sent */
+};
+
+static void show_event(struct shown *shown, const struct event *event, uint64_t time_ms)
+{
+    const struct event_type_info *info = event_type_info(event->type);
+    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
+
+    if (shown->count++ == 0) shown->oldest_ms = time_ms;
+    if (shown->events == NULL)
+        out_line(shown->cli, NULL, "%s %s %s %s", out_time_ms(time_ms, time),
+                 out_hex(event->hash.bytes, hex), info->name, event->subject);
+    else
+        (void)json_array_append_new(
+            shown->events,
+            json_pack("{s:o, s:o, s:s, s:s, s:o}", "taken_ms", out_json_number(time_ms),
+                      "taken", out_json_time(time_ms), "type", info->name, "subject",
+                      event->subject, "event_hash",
+                      out_json_hex(event->hash.bytes, TALLY_HASH_BYTES)));
+}
+
+static enum tally_err show_batch(void *context, const struct outbox_batch *batch)
+{
+    struct shown *shown = context;
+    const struct batch_signer *signers = NULL;
+    uint32_t events_count = 0, signers_count = 0;
+    const struct bytes *events = NULL;
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK)
+        err = batch_split(batch->bytes, arena, &events, &events_count, &signers, &signers_count,
+                          NULL);
+    for (uint32_t i = 0; i < events_count && err == TALLY_OK; i++) {
+        struct event event;
+
+        err = event_decode(events[i], arena, &event, NULL);
+        if (err == TALLY_OK) show_event(shown, &event, batch->time_ms);
+    }
+    arena_close(arena);
+    return err;
+}
+
+static enum tally_err show(struct cli *cli, const char *path)
+{
+    struct shown shown = {.cli = cli, .events = cli_flag(cli, "json") ? json_array() : NULL};
+    struct outbox_seen seen = {0};
+    struct tally_diag diag = {""};
+    const enum tally_err err = outbox_read(path, NULL, &seen, show_batch, &shown, &diag);
+    const uint64_t now_ms = clock_wall_ms();
+    const uint64_t age_ms =
+        shown.count > 0 && now_ms > shown.oldest_ms ? now_ms - shown.oldest_ms : 0;
+
+    if (err != TALLY_OK) {
+        json_decref(shown.events);
+        return cli_fail(cli, err, &diag);
+    }
+    if (shown.events != NULL)
+        return out_json(cli, json_pack("{s:o, s:o, s:o, s:o}", "events",
+                                       out_json_number(shown.count), "oldest_age_ms",
+                                       out_json_number(age_ms), "records_seen",
+                                       out_json_number(seen.size), "waiting", shown.events));
+    if (shown.count == 0)
+        out_line(cli, NULL, "no events are queued");
+    else
+        out_line(cli, NULL, "%llu events are queued; the oldest was queued %llu s ago",
+                 (unsigned long long)shown.count, (unsigned long long)(age_ms / 1000));
+    return TALLY_OK;
+}
+
+/* ---- --send -------------------------------------------------------------------------- */
+
+static void sent(void *context, const struct tally_recorded *recorded)
+{
+    struct shown *shown = context;
+    char hex[OUT_HEX_SIZE];
+
+    if (recorded->err == TALLY_E_TIMEOUT) return; /* it remains queued */
+    if (recorded->err == TALLY_OK || recorded->err == TALLY_E_DENIED) {
+        shown->count++;
+        out_line(shown->cli, NULL, "%s is record %llu%s", out_hex(recorded->event_hash, hex),
+                 (unsigned long long)recorded->index,
+                 recorded->err == TALLY_OK ? "" : ", denied");
+    } else {
+        shown->refused++;
+        cli_note(shown->cli,
+                 "the ledger refused event %s, which is kept in the outbox's .refused file: %s",
+                 out_hex(recorded->event_hash, hex), recorded->why);
+    }
+    if (recorded->err != TALLY_OK) shown->err = recorded->err;
+}
+
+static enum tally_err send_all(struct cli *cli, const char *path)
+{
+    const char *trust_path = cli_text(cli, "trust"), *urls = cli_text(cli, "cluster");
+    const uint64_t until_ms =
+        clock_monotonic_ms() + 1000 * cli_number(cli, "timeout", CLUSTER_TIMEOUT_S);
+    struct tally_service_status status = {0};
+    struct shown shown = {.cli = cli};
+    struct tally_service *service = NULL;
+    struct tally_diag diag = {""};
+    struct arena *arena = NULL;
+    struct bytes trust = {0};
+
+    if (urls == NULL || trust_path == NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--send requires --cluster=URL and --trust=FILE");
+    if (!disk_exists(path))
+        return cli_failf(cli, TALLY_E_NOT_FOUND, "outbox file %s does not exist", path);
+    enum tally_err err = cluster_check_ca(cli, urls, &diag);
+    if (err == TALLY_OK) err = arena_open(0, &arena);
+    if (err == TALLY_OK)
+        err = disk_read_trust(trust_path, LIMIT_TRUST_FILE_SIZE, arena, &trust, &diag);
+    const struct tally_service_options options = {.urls = urls,
+                                                  .ca_file = cli_text(cli, "ca"),
+                                                  .trust = trust.data,
+                                                  .trust_size = trust.size,
+                                                  .outbox = path,
+                                                  .outbox_max = UINT64_MAX,
+                                                  .left_over = sent,
+                                                  .left_over_context = &shown};
+    if (err == TALLY_OK) err = tally_service_open(&options, &service, &diag);
+    arena_close(arena);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    while (tally_service_wait(service, 200) != TALLY_OK && clock_monotonic_ms() < until_ms) {
+    }
+    tally_service_status(service, &status);
+    tally_service_close(service);
+    if (status.waiting > 0)
+        return cli_failf(cli, TALLY_E_TIMEOUT, "%llu events are still queued%s%.200s",
+                         (unsigned long long)status.waiting,
+                         status.trouble[0] == '\0' ? "" : ": ", status.trouble);
+    out_line(cli, NULL, "%llu events were recorded and %llu were refused; no events are queued",
+             (unsigned long long)shown.count, (unsigned long long)shown.refused);
+    return shown.err;
+}
+
+/* Discards the outbox's last seen checkpoint, so that it accepts a restored ledger. */
+static enum tally_err accept_loss(struct cli *cli, const char *path)
+{
+    struct outbox *outbox = NULL;
+    struct tally_diag diag = {""};
+    struct tally_hash ledger_id;
+    enum tally_err err = outbox_read(path, &ledger_id, NULL, NULL, NULL, &diag);
+
+    if (err == TALLY_OK) err = outbox_open(path, &ledger_id, UINT64_MAX, &outbox, &diag);
+    if (err == TALLY_OK) err = outbox_forget(outbox, &diag);
+    outbox_close(outbox);
+    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    if (cli_flag(cli, "accept-loss")) {
+        const enum tally_err err = accept_loss(cli, cli->arguments[0]);
+
+        if (err != TALLY_OK) return err;
+    }
+    return cli_flag(cli, "send") ? send_all(cli, cli->arguments[0])
+                                 : show(cli, cli->arguments[0]);
+}
+
+static const struct cli_option options[] = {
+    {.name = "send",
+     .type = CLI_FLAG,
+     .text = "send the queued events to the ledger; the service that queued them must not be "
+             "running"},
+    {.name = "cluster",
+     .type = CLI_TEXT,
+     .argument = "URL[,URL]",
+     .text = "with --send: client addresses of the nodes",
+     .variable = "TALLY_CLUSTER"},
+    CLI_CA,
+    {.name = "trust",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "with --send: trust file to verify receipts against",
+     .variable = "TALLY_TRUST"},
+    {.name = "accept-loss",
+     .type = CLI_FLAG,
+     .text = "continue with a ledger that was restored from a backup and has fewer records "
+             "than this outbox last saw"},
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_MALFORMED, "FILE is not an outbox file"},
+    {TALLY_E_CORRUPT, "an event in the middle of FILE is damaged"},
+    {TALLY_E_NOT_FOUND, "FILE does not exist"},
+    {TALLY_E_BUSY, "with --send or --accept-loss: the service that uses FILE is still running"},
+    {TALLY_E_TIMEOUT, "with --send: some events are still queued; run the command again"},
+    {TALLY_E_DENIED, "with --send: the events were recorded, but some were denied"},
+};
+const struct cli_command command_outbox = {
+    .name = "outbox",
+    .arguments = "FILE",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "list or send the events that are queued in a service's outbox",
+    .description = "A service that uses tally/service.h or the Python package queues its "
+                   "events in an outbox file while the ledger is unreachable, and sends them "
+                   "when the ledger is reachable again. This command lists the queued events, "
+                   "and can do so while the service is running.\n\n"
+                   "Events that the ledger refuses, for example because a key is not enrolled, "
+                   "are moved to FILE.refused. After you have fixed the cause, send them with "
+                   "'tally outbox --send FILE.refused'.",
+    .examples = "tally outbox /var/lib/registry/outbox\n"
+                "tally outbox --send --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
+                "--trust=acme.trust outbox",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};

@@ -1,0 +1,301 @@
+/* The commands 'tally policy compile' and 'tally policy test', which work on policy files. */
+#include <jansson.h>
+#include <string.h>
+
+#include "base/os/file.h"
+#include "base/text/duration.h"
+#include "cli/out.h"
+#include "command/commands.h"
+#include "explain/policy_load.h"
+
+/* ---- compile ------------------------------------------------------------------------- */
+
+static enum tally_err print_compiled(struct cli *cli, const struct policy_file *file)
+{
+    const struct policy *policy = &file->policy;
+    char hex[OUT_HEX_SIZE];
+
+    if (cli_flag(cli, "json"))
+        return out_json(cli,
+                        json_pack("{s:s, s:i, s:i, s:i, s:o, s:s}", "name", policy->name,
+                                  "feature_level", (int)policy_level(policy), "rules",
+                                  (int)policy->rules_count, "size", (int)file->encoded.size,
+                                  "digest", out_json_hex(file->digest.bytes, TALLY_HASH_BYTES),
+                                  "file", cli_text(cli, "out")));
+    out_line(cli, "policy", "%s, %u rules, %zu bytes", policy->name, policy->rules_count,
+             file->encoded.size);
+    if (policy_level(policy) > 1)
+        out_line(cli, "level", "requires feature level %u", policy_level(policy));
+    out_line(cli, "digest", "%s", out_hex(file->digest.bytes, hex));
+    out_line(cli, "file", "%s", cli_text(cli, "out"));
+    return TALLY_OK;
+}
+
+static enum tally_err run_compile(struct cli *cli)
+{
+    struct policy_load load;
+    struct tally_diag diag = {""};
+
+    enum tally_err err = policy_load_open(cli, cli->arguments[0], &load);
+    if (err == TALLY_OK) {
+        err = file_create(cli_text(cli, "out"), load.file.encoded, 0644, &diag);
+        err = err == TALLY_OK ? print_compiled(cli, &load.file) : cli_fail(cli, err, &diag);
+    }
+    policy_load_close(&load);
+    return err;
+}
+
+static const struct cli_option compile_options[] = {
+    {.name = "out",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "file to write the encoded policy to"},
+    CLI_JSON,
+};
+static const struct cli_exit compile_exits[] = {
+    {TALLY_E_MALFORMED, "a YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_NOT_FOUND, "a YAML file does not exist"},
+    {TALLY_E_CONFLICT, "FILE already exists"},
+};
+const struct cli_command command_policy_compile = {
+    .name = "policy compile",
+    .arguments = "POLICY",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = compile_options,
+    .options_count = CLI_COUNT(compile_options),
+    .summary = "compile a YAML policy into the encoding that the ledger stores",
+    .description = "Writes the encoded policy and prints its digest, by which every decision "
+                   "and every approval refers to the policy. The encoding is canonical: equal "
+                   "policies have the same encoding, regardless of the order of their rules.",
+    .examples = "tally policy compile --out=default.policy share/tally/policies/default.yaml",
+    .exits = compile_exits,
+    .exits_count = CLI_COUNT(compile_exits),
+    .run = run_compile,
+};
+
+/* ---- test ---------------------------------------------------------------------------- */
+
+/* Rule coverage. A PERMIT rule is covered by a case that it permits. Any other rule is covered
+ * by a case in which it fails or sets the expected lifetime. */
+struct seen {
+    bool rules[POLICY_RULES_MAX];
+};
+
+static bool has(const uint16_t *ids, uint32_t count, uint16_t id)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (ids[i] == id) return true;
+    return false;
+}
+
+static bool sets_lifetime(const struct policy *policy, const struct policy_rule *rule,
+                          const struct policy_case *test)
+{
+    for (uint32_t i = 0; i < rule->clauses_count; i++)
+        if (rule->clauses[i].type == POLICY_CLAUSE_VALID_FOR &&
+            rule->clauses[i].valid_for_ms == test->valid_for_ms)
+            return policy_matches(policy, rule, &test->view);
+    return false;
+}
+
+static void note_seen(const struct policy *policy, const struct policy_case *test,
+                      const struct policy_decision *decision, struct seen *seen)
+{
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        if (rule->effect == POLICY_EFFECT_PERMIT)
+            seen->rules[i] |= decision->permitted_by == rule->id;
+        else
+            seen->rules[i] |= has(decision->failed, decision->failed_count, rule->id) ||
+                              sets_lifetime(policy, rule, test);
+    }
+}
+
+static bool lifetime_as_expected(const struct policy *policy, const struct policy_case *test)
+{
+    return !test->has_valid_for ||
+           test->valid_for_ms == policy_valid_for_ms(policy, &test->view);
+}
+
+static bool as_expected(const struct policy *policy, const struct policy_case *test,
+                        const struct policy_decision *decision)
+{
+    return test->expected && lifetime_as_expected(policy, test) &&
+           test->allowed == decision->allowed && test->failed_count == decision->failed_count &&
+           memcmp(test->failed, decision->failed, test->failed_count * sizeof(uint16_t)) == 0;
+}
+
+static json_t *json_names(const struct policy *policy, const uint16_t *ids, uint32_t count)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < count; i++)
+        (void)json_array_append_new(list, json_string(policy_load_rule_name(policy, ids[i])));
+    return list;
+}
+
+static json_t *json_case(const struct policy *policy, const struct policy_case *test,
+                         const struct policy_decision *decision)
+{
+    return json_pack("{s:s, s:i, s:b, s:b, s:o, s:b, s:o}", "case", test->name, "line",
+                     (int)test->place.line, "passed", as_expected(policy, test, decision),
+                     "expected_allowed", test->allowed, "expected_failed",
+                     json_names(policy, test->failed, test->failed_count), "allowed",
+                     decision->allowed, "failed",
+                     json_names(policy, decision->failed, decision->failed_count));
+}
+
+static void print_names(struct cli *cli, const struct policy *policy, const char *sign,
+                        const uint16_t *ids, uint32_t count, const uint16_t *but,
+                        uint32_t but_count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (!has(but, but_count, ids[i]))
+            (void)fprintf(cli->out, "      %s %s\n", sign,
+                          policy_load_rule_name(policy, ids[i]));
+}
+
+static const char *lifetime_text(uint64_t valid_for_ms, char to[DURATION_TEXT_SIZE])
+{
+    return valid_for_ms == 0 ? "unlimited" : duration_format(valid_for_ms, to);
+}
+
+/* The difference: '-' was expected to fail and did not, '+' failed and was not expected to. */
+static void print_difference(struct cli *cli, const struct policy *policy,
+                             const struct policy_case *test,
+                             const struct policy_decision *decision)
+{
+    char expected[DURATION_TEXT_SIZE], actual[DURATION_TEXT_SIZE];
+
+    (void)fprintf(cli->out, "FAIL  %s:%u:%u: %s\n", cli->arguments[1], test->place.line,
+                  test->place.column, test->name);
+    if (!test->expected) {
+        (void)fprintf(cli->out, "      the case has no 'expect' key; the decision is: %s\n",
+                      decision->allowed ? "allowed" : "denied");
+        return;
+    }
+    if (test->allowed != decision->allowed)
+        (void)fprintf(cli->out, "      expected %s, got %s\n",
+                      test->allowed ? "allowed" : "denied",
+                      decision->allowed ? "allowed" : "denied");
+    if (decision->allowed && !test->allowed)
+        (void)fprintf(cli->out, "      permitted by %s\n",
+                      policy_load_rule_name(policy, decision->permitted_by));
+    if (!lifetime_as_expected(policy, test))
+        (void)fprintf(cli->out, "      expected valid_for %s, got %s\n",
+                      lifetime_text(test->valid_for_ms, expected),
+                      lifetime_text(policy_valid_for_ms(policy, &test->view), actual));
+    print_names(cli, policy, "-", test->failed, test->failed_count, decision->failed,
+                decision->failed_count);
+    print_names(cli, policy, "+", decision->failed, decision->failed_count, test->failed,
+                test->failed_count);
+}
+
+/* Reports the rules that no case covers, and returns their number. */
+static uint32_t print_unseen(struct cli *cli, const struct policy_load *load,
+                             const struct seen *seen, json_t *list)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < load->file.policy.rules_count; i++) {
+        const struct policy_rule *rule = &load->file.policy.rules[i];
+
+        if (seen->rules[i]) continue;
+        count++;
+        (void)json_array_append_new(list, json_string(rule->name));
+        if (!cli_flag(cli, "json"))
+            (void)fprintf(
+                cli->out,
+                "%s:%u:%u: rule '%s' is not covered: there is no case in which it %s\n",
+                cli->arguments[0], load->file.places[i].rule.line,
+                load->file.places[i].rule.column, rule->name,
+                rule->effect == POLICY_EFFECT_PERMIT ? "permits the event" : "fails");
+    }
+    return count;
+}
+
+static enum tally_err test_cases(struct cli *cli, const struct policy_load *load)
+{
+    const struct policy *policy = &load->file.policy;
+    json_t *results = json_array(), *unseen = json_array();
+    struct policy_decision decision;
+    struct seen seen = {{false}};
+    uint32_t failures = 0;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < load->cases.count; i++) {
+        const struct policy_case *test = &load->cases.cases[i];
+
+        policy_decide(policy, &test->view, &decision, NULL);
+        note_seen(policy, test, &decision, &seen);
+        (void)json_array_append_new(results, json_case(policy, test, &decision));
+        if (as_expected(policy, test, &decision)) continue;
+        failures++;
+        if (!cli_flag(cli, "json")) print_difference(cli, policy, test, &decision);
+    }
+    const uint32_t unseen_count = print_unseen(cli, load, &seen, unseen);
+    if (cli_flag(cli, "json"))
+        err = out_json(cli, json_pack("{s:i, s:i, s:O, s:O}", "cases", (int)load->cases.count,
+                                      "failures", (int)failures, "unseen_rules", unseen,
+                                      "results", results));
+    else
+        out_line(cli, NULL, "%u cases, %u failed; %u of %u rules not covered",
+                 load->cases.count, failures, unseen_count, policy->rules_count);
+    json_decref(results);
+    json_decref(unseen);
+    if (err != TALLY_OK) return err;
+    if (failures > 0)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "%u of %u cases did not give the expected result", failures,
+                         load->cases.count);
+    if (unseen_count > 0 && cli_flag(cli, "every-rule"))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "%u rules are not covered by any case; add a case for each",
+                         unseen_count);
+    return TALLY_OK;
+}
+
+static enum tally_err run_test(struct cli *cli)
+{
+    struct policy_load load;
+
+    enum tally_err err = policy_load_open(cli, cli->arguments[0], &load);
+    if (err == TALLY_OK) err = policy_load_cases(cli, cli->arguments[1], false, &load);
+    if (err == TALLY_OK) err = test_cases(cli, &load);
+    policy_load_close(&load);
+    return err;
+}
+
+static const struct cli_option test_options[] = {
+    {.name = "every-rule",
+     .type = CLI_FLAG,
+     .text = "also fail if a rule is not covered by any case"},
+    CLI_JSON,
+};
+static const struct cli_exit test_exits[] = {
+    {TALLY_E_INVALID,
+     "a case did not give the expected result; or, with --every-rule, a rule is not covered"},
+    {TALLY_E_MALFORMED, "a YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_NOT_FOUND, "a YAML file does not exist"},
+};
+const struct cli_command command_policy_test = {
+    .name = "policy test",
+    .arguments = "POLICY CASES",
+    .arguments_min = 2,
+    .arguments_max = 2,
+    .options = test_options,
+    .options_count = CLI_COUNT(test_options),
+    .summary = "run test cases against a policy",
+    .description = "CASES is a YAML file that defines people and test cases. Each case gives "
+                   "an event, the facts that the policy evaluates, whether the event should be "
+                   "allowed, and which rules should fail. For each case with an unexpected "
+                   "result, the command prints the difference: '-' marks a rule that should "
+                   "have failed but did not, and '+' marks a rule that failed unexpectedly.",
+    .examples = "tally policy test default.yaml default.cases.yaml",
+    .exits = test_exits,
+    .exits_count = CLI_COUNT(test_exits),
+    .run = run_test,
+};

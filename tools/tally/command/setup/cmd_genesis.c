@@ -1,0 +1,368 @@
+#include <jansson.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "cli/out.h"
+#include "command/commands.h"
+#include "config/config.h"
+#include "crypto/hash.h"
+#include "crypto/keyfile.h"
+#include "formats/note/trust.h"
+#include "formats/record/genesis.h"
+#include "submit/genesis_build.h"
+
+enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
+
+/* ---- shared by the three commands ---------------------------------------------------- */
+
+/* Key ids of the root keys that have not signed. */
+static json_t *json_missing(const struct genesis *genesis)
+{
+    uint32_t missing[LIMIT_GENESIS_SIGNERS];
+    const uint32_t count = genesis_missing(genesis, missing);
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct tally_hash key_id;
+
+        sign_key_id(genesis->event.genesis.root_keys[missing[i]], &key_id);
+        (void)json_array_append_new(list, out_json_hex(key_id.bytes, TALLY_HASH_BYTES));
+    }
+    return list;
+}
+
+static void print_missing(struct cli *cli, const struct genesis *genesis)
+{
+    uint32_t missing[LIMIT_GENESIS_SIGNERS];
+    const uint32_t count = genesis_missing(genesis, missing);
+
+    if (count == 0) out_line(cli, "missing", "no signatures; next, run 'tally genesis seal'");
+    for (uint32_t i = 0; i < count; i++) {
+        struct tally_hash key_id;
+        char hex[OUT_HEX_SIZE];
+
+        sign_key_id(genesis->event.genesis.root_keys[missing[i]], &key_id);
+        out_line(cli, "missing", "signature of the root key with id %s",
+                 out_hex(key_id.bytes, hex));
+    }
+}
+
+static void print_genesis(struct cli *cli, const struct genesis *genesis)
+{
+    const struct event_genesis *facts = &genesis->event.genesis;
+    char time[OUT_TIME_SIZE];
+
+    out_line(cli, "ledger", "%s, %s", facts->name, out_time_ms(genesis->time_ms, time));
+    for (uint32_t i = 0; i < genesis->config.members_count; i++)
+        out_line(cli, "member", "%u %s at %s", genesis->config.members[i].id,
+                 genesis->config.members[i].name, genesis->config.members[i].site);
+    for (uint32_t i = 0; i < facts->principals_count; i++)
+        out_line(cli, "principal", "%s, %u keys, %u roles", facts->principals[i].id,
+                 facts->principals[i].keys_count, facts->principals[i].roles_count);
+    out_line(cli, "roots",
+             "%u keys, threshold %u; verification tolerates %u compromised node keys",
+             facts->root_keys_count, facts->root_threshold, facts->stolen_keys);
+}
+
+/* `policy` names the policy that defines the principals' roles, or is NULL. */
+static enum tally_err print_unsealed(struct cli *cli, const struct genesis *genesis,
+                                     const char *path, const char *policy)
+{
+    if (cli_flag(cli, "json"))
+        return out_json(cli,
+                        json_pack("{s:s, s:s, s:s*, s:o, s:o}", "file", path, "name",
+                                  genesis->event.genesis.name, "policy", policy, "event_hash",
+                                  out_json_hex(genesis->event.hash.bytes, TALLY_HASH_BYTES),
+                                  "missing", json_missing(genesis)));
+    print_genesis(cli, genesis);
+    if (policy != NULL)
+        out_line(cli, "policy",
+                 "%s; publish it with 'tally policy publish' once the ledger is running",
+                 policy);
+    print_missing(cli, genesis);
+    return TALLY_OK;
+}
+
+/* Reads and checks the genesis file in the first argument. Reports errors through cli_fail. */
+static enum tally_err load_genesis(struct cli *cli, struct arena *arena, struct bytes *ret_file,
+                                   struct genesis *ret_genesis)
+{
+    struct tally_diag diag = {""};
+    enum tally_err err =
+        disk_read(cli->arguments[0], LIMIT_GENESIS_SIZE, arena, ret_file, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = genesis_decode(*ret_file, arena, ret_genesis, &diag);
+    return err == TALLY_OK ? TALLY_OK
+                           : cli_failf(cli, err, "%s: %s", cli->arguments[0], diag.text);
+}
+
+/* Run a command's work with an arena. */
+static enum tally_err with_arena(struct cli *cli,
+                                 enum tally_err (*work)(struct cli *cli, struct arena *arena))
+{
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
+
+    if (err == TALLY_OK) err = sign_init();
+    if (err != TALLY_OK)
+        (void)cli_fail(cli, err, NULL);
+    else
+        err = work(cli, arena);
+    arena_close(arena);
+    return err;
+}
+
+/* ---- genesis new --------------------------------------------------------------------- */
+
+static enum tally_err work_new(struct cli *cli, struct arena *arena)
+{
+    const char *path = cli_text(cli, "config");
+    struct tally_diag diag = {""};
+    struct config *config = NULL;
+    struct genesis genesis = {0};
+    struct bytes file = {0};
+    const char *policy = NULL;
+
+    enum tally_err err = config_open(path, &config, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = genesis_build(config, (uint32_t)cli_number(cli, "stolen-keys", 0), clock_wall_ms(),
+                        arena, &file, &policy, &diag);
+    if (err == TALLY_E_MALFORMED) (void)fputs(config_faults(config), cli->err);
+    config_close(config);
+    if (err == TALLY_E_MALFORMED) return err;
+    if (err == TALLY_OK) err = genesis_decode(file, arena, &genesis, &diag);
+    if (err == TALLY_OK) err = file_create(cli_text(cli, "out"), file, 0644, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    return print_unsealed(cli, &genesis, cli_text(cli, "out"), policy);
+}
+
+static enum tally_err run_new(struct cli *cli)
+{
+    return with_arena(cli, work_new);
+}
+
+static const struct cli_option new_options[] = {
+    {.name = "config",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "YAML",
+     .text = "YAML file with the ledger's name, members, root keys and initial principals"},
+    {.name = "stolen-keys",
+     .type = CLI_NUMBER,
+     .required = true,
+     .min = 0,
+     .max = LIMIT_VOTERS - 1,
+     .argument = "F",
+     .text = "number of compromised node keys that verification tolerates"},
+    {.name = "out",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "file to write the unsigned genesis to"},
+    CLI_JSON,
+};
+static const struct cli_exit new_exits[] = {
+    {TALLY_E_INVALID, "--stolen-keys is too large for the number of members"},
+    {TALLY_E_MALFORMED, "the YAML file is invalid; every error is listed as file:line:column"},
+    {TALLY_E_NOT_FOUND, "the YAML file does not exist"},
+    {TALLY_E_CONFLICT, "the output file already exists"},
+};
+const struct cli_command command_genesis_new = {
+    .name = "genesis new",
+    .arguments = "",
+    .options = new_options,
+    .options_count = CLI_COUNT(new_options),
+    .summary = "create an unsigned genesis with the members, root keys and initial principals",
+    .description = "The genesis is the first record of a ledger. This command builds it from a "
+                   "YAML file such as:\n\n"
+                   "  name: acme\n"
+                   "  members:\n"
+                   "    - {name: n1, site: berlin, key: n1.key.pub}\n"
+                   "  root: {threshold: 1, keys: [root.pub]}\n"
+                   "  principals:\n"
+                   "    - {id: alice, kind: human, keys: [alice.pub], roles: [author]}\n\n"
+                   "Instead of 'members', the file may have 'nodes', a list of the lines that "
+                   "'tallyd setup' printed. Create member keys with 'tallyd keygen' and all "
+                   "other keys with 'tally keygen'. Paths are relative to the YAML file.\n\n"
+                   "A principal's kind is human, service or robot. The built-in roles are "
+                   "admin, author, evaluator, approver, deployer and auditor; 'tally events' "
+                   "lists which role may append which event. If the file has 'policy:' with a "
+                   "policy file or the name of an installed policy, the roles are those of "
+                   "that policy. At feature level 3 and above, the policy applies from the "
+                   "start. At lower levels, it applies once you run 'tally policy publish'.\n\n"
+                   "With --stolen-keys=0, a verifier requires cosignatures from a majority of "
+                   "the members. Tolerating compromised node keys requires more cosignatures: "
+                   "with 3 members and --stolen-keys=1, all three must sign. A node that is "
+                   "down then delays receipts, but not the recording of events.",
+    .examples = "tally genesis new --config=genesis.yaml --stolen-keys=1 --out=genesis",
+    .exits = new_exits,
+    .exits_count = CLI_COUNT(new_exits),
+    .run = run_new,
+};
+
+/* ---- genesis sign -------------------------------------------------------------------- */
+
+/* Add the signature of --key. */
+static enum tally_err add_signature(struct cli *cli, struct arena *arena,
+                                    struct bytes *ret_file, struct genesis *genesis)
+{
+    struct tally_diag diag = {""};
+    struct user_key key;
+
+    enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = genesis_sign(genesis, &key.key, arena, ret_file, &diag);
+    keyfile_user_wipe(&key);
+    if (err == TALLY_OK) err = genesis_decode(*ret_file, arena, genesis, &diag);
+    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+}
+
+static enum tally_err work_sign(struct cli *cli, struct arena *arena)
+{
+    struct tally_diag diag = {""};
+    struct genesis genesis = {0};
+    struct bytes file = {0};
+
+    enum tally_err err = load_genesis(cli, arena, &file, &genesis);
+    if (err == TALLY_OK) err = add_signature(cli, arena, &file, &genesis);
+    if (err != TALLY_OK) return err;
+    err = file_write(cli->arguments[0], file, 0644, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    return print_unsealed(cli, &genesis, cli->arguments[0], NULL);
+}
+
+static enum tally_err run_sign(struct cli *cli)
+{
+    return with_arena(cli, work_sign);
+}
+
+static const struct cli_option sign_options[] = {
+    CLI_KEY("secret key file of one of the root keys"),
+    CLI_JSON,
+};
+static const struct cli_exit sign_exits[] = {
+    {TALLY_E_MALFORMED, "FILE is not a genesis file"},
+    {TALLY_E_SIGNATURE, "a signature in FILE is invalid"},
+    {TALLY_E_NOT_FOUND, "a file does not exist"},
+    {TALLY_E_CONFLICT, "this key has already signed"},
+    {TALLY_E_SIGNERS, "the key is not one of the root keys"},
+};
+const struct cli_command command_genesis_sign = {
+    .name = "genesis sign",
+    .arguments = "FILE",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = sign_options,
+    .options_count = CLI_COUNT(sign_options),
+    .summary = "sign a genesis with one root key, on the key owner's machine",
+    .description = "Adds the signature of --key to FILE, and prints a summary of the genesis "
+                   "and the root keys that have not signed yet. Every root key must sign "
+                   "before the genesis can be sealed.",
+    .examples = "tally genesis sign --key=root genesis",
+    .exits = sign_exits,
+    .exits_count = CLI_COUNT(sign_exits),
+    .run = run_sign,
+};
+
+/* ---- genesis seal -------------------------------------------------------------------- */
+
+static enum tally_err print_sealed(struct cli *cli, const struct genesis *genesis,
+                                   const struct tally_hash *ledger_id,
+                                   const struct trust *trust)
+{
+    const char *out = cli_text(cli, "out");
+    const char *trust_path = cli_text(cli, "trust");
+    char hex[OUT_HEX_SIZE];
+
+    if (cli_flag(cli, "json"))
+        return out_json(cli, json_pack("{s:s, s:o, s:s, s:s, s:s, s:i}", "name",
+                                       genesis->event.genesis.name, "ledger_id",
+                                       out_json_hex(ledger_id->bytes, TALLY_HASH_BYTES),
+                                       "origin", trust_origin(trust), "genesis", out, "trust",
+                                       trust_path, "tolerates", (int)trust_tolerates(trust)));
+    print_genesis(cli, genesis);
+    out_line(cli, "ledger id", "%s", out_hex(ledger_id->bytes, hex));
+    out_line(cli, "genesis", "%s (pass it to 'tallyd init' on every node)", out);
+    out_line(cli, "trust",
+             "%s (give it to every verifier; it tolerates %u compromised node keys)",
+             trust_path, trust_tolerates(trust));
+    return TALLY_OK;
+}
+
+static enum tally_err work_seal(struct cli *cli, struct arena *arena)
+{
+    struct bytes file = {0};
+    struct genesis_trust trust;
+    struct tally_diag diag = {""};
+    struct genesis genesis = {0};
+    uint32_t missing[LIMIT_GENESIS_SIGNERS];
+
+    enum tally_err err = load_genesis(cli, arena, &file, &genesis);
+    if (err == TALLY_OK && cli_text(cli, "key") != NULL)
+        err = add_signature(cli, arena, &file, &genesis);
+    if (err != TALLY_OK) return err;
+    if (genesis_missing(&genesis, missing) > 0) {
+        if (!cli_flag(cli, "json")) print_missing(cli, &genesis);
+        return cli_failf(cli, TALLY_E_SIGNERS,
+                         "%u of %u root keys have not signed '%s'; add their signatures with "
+                         "'tally genesis sign'",
+                         genesis_missing(&genesis, missing),
+                         genesis.event.genesis.root_keys_count, cli->arguments[0]);
+    }
+    err = genesis_trust_make(&genesis, arena, &trust, &diag);
+    if (err == TALLY_OK) err = file_create(cli_text(cli, "out"), file, 0644, &diag);
+    if (err == TALLY_OK) err = file_create(cli_text(cli, "trust"), trust.text, 0644, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    return print_sealed(cli, &genesis, &trust.ledger_id, trust.trust);
+}
+
+static enum tally_err run_seal(struct cli *cli)
+{
+    return with_arena(cli, work_seal);
+}
+
+static const struct cli_option seal_options[] = {
+    {.name = "key",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "secret key of the last root key that has not signed; it signs before sealing"},
+    {.name = "out",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "file to write the sealed genesis to, for 'tallyd init'"},
+    {.name = "trust",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "trust file to write, for verifiers"},
+    CLI_JSON,
+};
+static const struct cli_exit seal_exits[] = {
+    {TALLY_E_MALFORMED, "FILE is not a genesis file"},
+    {TALLY_E_SIGNATURE, "a signature in FILE is invalid"},
+    {TALLY_E_NOT_FOUND, "a file does not exist"},
+    {TALLY_E_CONFLICT, "an output file already exists, or --key has already signed"},
+    {TALLY_E_SIGNERS,
+     "a root key has not signed (the output lists it), or --key is not a root key"},
+};
+const struct cli_command command_genesis_seal = {
+    .name = "genesis seal",
+    .arguments = "FILE",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = seal_options,
+    .options_count = CLI_COUNT(seal_options),
+    .summary = "finalise a fully signed genesis and write the trust file",
+    .description =
+        "Writes the sealed genesis file and the trust file. The genesis becomes record 0 of "
+        "the ledger and determines the ledger id. Verifiers check receipts against the trust "
+        "file and rely on it completely, so give it to them over a channel that they trust.",
+    .examples = "tally genesis seal --key=root --out=acme.genesis --trust=acme.trust genesis",
+    .exits = seal_exits,
+    .exits_count = CLI_COUNT(seal_exits),
+    .run = run_seal,
+};

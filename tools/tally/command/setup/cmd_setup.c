@@ -1,0 +1,367 @@
+/* `tally setup`: combines `genesis new` and `genesis seal`. It builds the genesis from the
+ * lines that `tallyd setup` printed, and generates keys for the initial people. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "base/text/text.h"
+#include "cli/out.h"
+#include "command/commands.h"
+#include "crypto/keyfile.h"
+#include "formats/event/level.h"
+#include "formats/event/member_line.h"
+#include "submit/genesis_build.h"
+
+enum {
+    ARENA_SIZE_MAX = 16 * 1024 * 1024,
+    YAML_SIZE = 64 * 1024,
+    PEOPLE_MAX = 64,
+    WORD_SIZE = 512,
+};
+
+static const char genesis_path[] = "ledger.genesis", trust_path[] = "ledger.trust";
+
+/* The keys that this command generated. They are deleted if the command fails. */
+struct made {
+    char names[PEOPLE_MAX + 1][LIMIT_NAME_SIZE + 1];
+    size_t count;
+};
+
+struct setup {
+    struct cli *cli;
+    struct arena *arena;
+    struct text yaml;
+    struct made made;
+    struct genesis genesis;
+    struct bytes file;
+    struct genesis_trust trust;
+};
+
+static void forget_keys(const struct made *made)
+{
+    char path[LIMIT_NAME_SIZE + 8];
+
+    for (size_t i = 0; i < made->count; i++) {
+        (void)snprintf(path, sizeof path, "%s.pub", made->names[i]);
+        (void)remove(path);
+        (void)remove(made->names[i]);
+    }
+}
+
+static enum tally_err make_key(struct setup *setup, const char *name)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err = keyfile_user_create(name, name, &diag);
+
+    if (err == TALLY_E_CONFLICT && strcmp(name, "root") != 0)
+        return cli_failf(
+            setup->cli, err,
+            "the key file '%s' already exists; to use that key, pass --people=%s.pub:ROLE",
+            name, name);
+    if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
+    (void)snprintf(setup->made.names[setup->made.count++], LIMIT_NAME_SIZE + 1, "%s", name);
+    return TALLY_OK;
+}
+
+/* ---- the YAML input of `genesis new` --------------------------------------------------- */
+
+/* Writes a single-quoted YAML string. */
+static void put_quoted(struct text *yaml, const char *text, size_t size)
+{
+    text_put(yaml, "'");
+    for (size_t i = 0; i < size; i++)
+        text_put(yaml, "%s%c", text[i] == '\'' ? "'" : "", text[i]);
+    text_put(yaml, "'");
+}
+
+/* Adds one entry of --people: "alice:admin+author" generates a key, "alice.pub:admin" uses an
+ * existing key, and "alice:" assigns no role. */
+static enum tally_err put_person(struct setup *setup, const char *word)
+{
+    const size_t size = strcspn(word, ":");
+    struct tally_diag diag = {""};
+    char path[WORD_SIZE + 8];
+    struct vkey vkey;
+    enum tally_err err;
+
+    if (size == 0 || word[size] == '\0')
+        return cli_failf(setup->cli, TALLY_E_INVALID,
+                         "--people: '%s' is not of the form NAME:ROLE; write, for example, "
+                         "alice:admin or alice:admin+author",
+                         word);
+    if (setup->made.count == PEOPLE_MAX)
+        return cli_failf(setup->cli, TALLY_E_INVALID,
+                         "--people lists too many people; at most %d keys can be generated",
+                         PEOPLE_MAX);
+    (void)snprintf(path, sizeof path, "%.*s", (int)size, word);
+    if (size < 4 || strcmp(path + size - 4, ".pub") != 0) {
+        err = make_key(setup, path);
+        if (err != TALLY_OK) return err;
+        (void)snprintf(path + size, sizeof path - size, ".pub");
+    }
+    err = keyfile_user_public_load(path, &vkey, &diag);
+    if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
+    text_put(&setup->yaml, "  - {id: '%s', kind: human, keys: [", vkey.name);
+    put_quoted(&setup->yaml, path, strlen(path));
+    text_put(&setup->yaml, "], roles: [");
+    for (const char *role = word + size + 1; word[size + 1] != '\0';) {
+        const size_t length = strcspn(role, "+");
+
+        put_quoted(&setup->yaml, role, length);
+        if (role[length] == '\0') break;
+        text_put(&setup->yaml, ", ");
+        role += length + 1;
+    }
+    text_put(&setup->yaml, "]}\n");
+    return TALLY_OK;
+}
+
+static enum tally_err put_all(struct setup *setup)
+{
+    const char *people = cli_text(setup->cli, "people"),
+               *policy = cli_text(setup->cli, "policy");
+    enum tally_err err = make_key(setup, "root");
+    char word[WORD_SIZE];
+
+    if (err != TALLY_OK) return err;
+    text_put(&setup->yaml, "name: ");
+    put_quoted(&setup->yaml, cli_text(setup->cli, "name"),
+               strlen(cli_text(setup->cli, "name")));
+    text_put(&setup->yaml, "\nfeature_level: %u\nroot: {threshold: 1, keys: [root.pub]}",
+             (unsigned)cli_number(setup->cli, "feature-level", LEVEL_NEWEST));
+    if (policy == NULL) policy = "default";
+    if (strcmp(policy, "none") != 0) {
+        text_put(&setup->yaml, "\npolicy: ");
+        put_quoted(&setup->yaml, policy, strlen(policy));
+    }
+    text_put(&setup->yaml, "\nnodes:\n");
+    for (uint32_t i = 0; i < setup->cli->arguments_count; i++) {
+        text_put(&setup->yaml, "  - ");
+        put_quoted(&setup->yaml, setup->cli->arguments[i], strlen(setup->cli->arguments[i]));
+        text_put(&setup->yaml, "\n");
+    }
+    text_put(&setup->yaml, "principals:\n");
+    while (err == TALLY_OK && text_part(&people, word, sizeof word))
+        err = put_person(setup, word);
+    return err;
+}
+
+/* Prints the errors without file positions, because the YAML was generated. */
+static void say_faults(struct cli *cli, const char *faults)
+{
+    while (*faults != '\0') {
+        const size_t size = strcspn(faults, "\n");
+        const char *text = faults;
+
+        for (int colons = 0; colons < 3; text++) colons += *text == ':';
+        (void)cli_failf(cli, TALLY_E_INVALID, "%.*s", (int)(size - (size_t)(text - faults) - 1),
+                        text + 1);
+        faults += size + (faults[size] == '\n');
+    }
+}
+
+static enum tally_err begin(struct setup *setup)
+{
+    struct config *config = NULL;
+    struct tally_diag diag = {""};
+    const char *policy = NULL;
+
+    enum tally_err err =
+        config_open_text("setup", bytes_of(setup->yaml.to, setup->yaml.at), &config, &diag);
+    if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
+    err = genesis_build(config, (uint32_t)cli_number(setup->cli, "stolen-keys", 0),
+                        clock_wall_ms(), setup->arena, &setup->file, &policy, &diag);
+    if (err == TALLY_E_MALFORMED) say_faults(setup->cli, config_faults(config));
+    config_close(config);
+    if (err == TALLY_E_MALFORMED) return TALLY_E_INVALID;
+    return err == TALLY_OK ? err : cli_fail(setup->cli, err, &diag);
+}
+
+/* ---- signing, sealing and writing ------------------------------------------------------ */
+
+static enum tally_err seal(struct setup *setup)
+{
+    struct tally_diag diag = {""};
+    struct user_key root;
+
+    enum tally_err err = keyfile_user_load("root", &root, &diag);
+    if (err == TALLY_OK)
+        err = genesis_decode(setup->file, setup->arena, &setup->genesis, &diag);
+    if (err == TALLY_OK)
+        err = genesis_sign(&setup->genesis, &root.key, setup->arena, &setup->file, &diag);
+    keyfile_user_wipe(&root);
+    if (err == TALLY_OK)
+        err = genesis_decode(setup->file, setup->arena, &setup->genesis, &diag);
+    if (err == TALLY_OK)
+        err = genesis_trust_make(&setup->genesis, setup->arena, &setup->trust, &diag);
+    if (err == TALLY_OK) err = file_create(trust_path, setup->trust.text, 0644, &diag);
+    if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
+    err = file_create(genesis_path, setup->file, 0644, &diag);
+    if (err == TALLY_OK) return err;
+    (void)remove(trust_path);
+    return cli_fail(setup->cli, err, &diag);
+}
+
+/* ---- printing the next steps ----------------------------------------------------------- */
+
+/* Extracts "10.0.0.1" from "tls+tcp://10.0.0.1:7400". */
+static void put_host(struct text *to, const char *url)
+{
+    const char *host = strstr(url, "://") + 3;
+
+    text_put(to, "%.*s", (int)(strrchr(host, ':') - host), host);
+}
+
+static enum tally_err print_json(struct setup *setup, const char *urls)
+{
+    json_t *keys = json_array(), *members = json_array();
+
+    for (size_t i = 0; i < setup->made.count; i++)
+        (void)json_array_append_new(keys, json_string(setup->made.names[i]));
+    for (uint32_t i = 0; i < setup->genesis.config.members_count; i++)
+        (void)json_array_append_new(members,
+                                    json_string(setup->genesis.config.members[i].name));
+    return out_json(setup->cli,
+                    json_pack("{s:s, s:o, s:s, s:s, s:o, s:o, s:s}", "name",
+                              setup->genesis.event.genesis.name, "ledger_id",
+                              out_json_hex(setup->trust.ledger_id.bytes, TALLY_HASH_BYTES),
+                              "genesis", genesis_path, "trust", trust_path, "members", members,
+                              "keys", keys, "cluster", urls));
+}
+
+/* A node that was set up in this directory needs no copy of the genesis. */
+static void print_starts(struct cli *cli, const struct ledger_config *config)
+{
+    char path[LIMIT_NAME_SIZE + 8], host[LIMIT_URL_SIZE + 1];
+
+    (void)fputs(
+        "\n"
+        "Copy the genesis next to each node's configuration file, and start the node:\n",
+        cli->out);
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        struct text text = text_begin(host, sizeof host);
+
+        (void)snprintf(path, sizeof path, "%s.yaml", config->members[i].name);
+        put_host(&text, config->members[i].peer_url);
+        if (!disk_exists(path)) out_line(cli, NULL, "    scp %s %s:", genesis_path, host);
+        out_line(cli, NULL, "    tallyd run --config=%s", path);
+    }
+}
+
+static enum tally_err print(struct setup *setup)
+{
+    const struct ledger_config *config = &setup->genesis.config;
+    struct cli *cli = setup->cli;
+    char urls[LIMIT_VOTERS * (LIMIT_URL_SIZE + 1)], keys[PEOPLE_MAX * (LIMIT_NAME_SIZE + 2)];
+    struct text url = text_begin(urls, sizeof urls), key = text_begin(keys, sizeof keys);
+
+    for (uint32_t i = 0; i < config->members_count; i++)
+        text_put(&url, "%s%s", i == 0 ? "" : ",", config->members[i].client_url);
+    if (cli_flag(cli, "json")) return print_json(setup, urls);
+    for (size_t i = 1; i < setup->made.count; i++)
+        text_put(&key, "%s%s", i == 1 ? "" : ", ", setup->made.names[i]);
+    out_line(cli, "genesis", "%s (the first record of the ledger %s)", genesis_path,
+             setup->genesis.event.genesis.name);
+    out_line(cli, "trust", "%s (give it to every client and verifier)", trust_path);
+    if (setup->made.count > 1)
+        out_line(cli, "keys", "%s (give each person their own key)", keys);
+    out_line(cli, "root key", "root (store it securely, not on a node)");
+    print_starts(cli, config);
+    (void)fputs("Then check the state of the cluster:\n", cli->out);
+    out_line(cli, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/%s", urls, trust_path);
+    out_line(cli, NULL, "    tally cluster status");
+    return TALLY_OK;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    struct setup *setup = calloc(1, sizeof *setup);
+    enum tally_err err = setup == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &setup->arena);
+    if (err == TALLY_OK) err = sign_init();
+    char *yaml = err == TALLY_OK ? arena_alloc(setup->arena, YAML_SIZE) : NULL;
+    if (yaml == NULL) {
+        err = cli_fail(cli, err == TALLY_OK ? TALLY_E_NO_MEMORY : err, NULL);
+        goto out;
+    }
+    setup->cli = cli;
+    setup->yaml = text_begin(yaml, YAML_SIZE);
+    if (disk_exists(genesis_path) || disk_exists(trust_path)) {
+        err = cli_failf(cli, TALLY_E_CONFLICT,
+                        "%s or %s already exists in this directory; set up each ledger in its "
+                        "own directory",
+                        genesis_path, trust_path);
+        goto out;
+    }
+    err = put_all(setup);
+    if (err == TALLY_OK) err = begin(setup);
+    if (err == TALLY_OK) err = seal(setup);
+    if (err != TALLY_OK) forget_keys(&setup->made);
+    if (err == TALLY_OK) err = print(setup);
+out:
+    if (setup != NULL) arena_close(setup->arena);
+    free(setup);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    {.name = "name",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "NAME",
+     .text = "name of the ledger (a-z 0-9 . _ -)"},
+    {.name = "people",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "WHO:ROLE,...",
+     .text = "initial people and their roles; a new key is written to the file WHO. Write "
+             "WHO.pub to use an existing key, or 'WHO:' to assign no role"},
+    {.name = "policy",
+     .type = CLI_TEXT,
+     .argument = "NAME|FILE",
+     .text = "policy to start with: 'default' (the default), 'small', 'none' or a policy file"},
+    {.name = "stolen-keys",
+     .type = CLI_NUMBER,
+     .min = 0,
+     .max = LIMIT_VOTERS - 1,
+     .argument = "F",
+     .text = "number of compromised node keys that verification tolerates (default 0)"},
+    {.name = "feature-level",
+     .type = CLI_NUMBER,
+     .min = 1,
+     .max = LEVEL_NEWEST,
+     .argument = "N",
+     .text = "start at an older feature level, for compatibility with older programs (default: "
+             "the newest level)"},
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID, "a name, role or LINE is invalid; no files were created"},
+    {TALLY_E_NOT_FOUND, "a public key file does not exist"},
+    {TALLY_E_CONFLICT, "an output file already exists"},
+};
+const struct cli_command command_setup = {
+    .name = "setup",
+    .arguments = "LINE...",
+    .arguments_min = 1,
+    .arguments_max = LIMIT_VOTERS,
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "create a ledger from the lines that 'tallyd setup' printed on its nodes",
+    .description =
+        "Writes these files to the current directory: ledger.genesis for the nodes, "
+        "ledger.trust for verifiers, a key for each person, and the root key 'root', which "
+        "signs the genesis. Then prints the commands that start the nodes.\n\n"
+        "The policies 'default' and 'small' both require two administrators. With "
+        "--policy=none, one administrator is enough, and 'tally events' lists which role may "
+        "append which event. To use several root keys or to register services as principals, "
+        "write a genesis configuration instead (see 'tally help genesis new').",
+    .examples = "tally setup --name=acme --people=alice:admin,bob:admin $(cat lines)",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};

@@ -1,0 +1,464 @@
+/* `tally trust` and `tally trust update`: write a trust file with the current members. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "cli/out.h"
+#include "command/commands.h"
+#include "crypto/sign.h"
+#include "formats/receipt/trust_file.h"
+#include "log/audit.h"
+
+/* The members and root keys as of the most recently replayed record. */
+struct renewal {
+    struct arena *arena;
+    char name[LIMIT_NAME_SIZE + 1];
+    struct ledger_config config;
+    uint32_t stolen_keys; /* compromised keys to tolerate, from genesis */
+    uint32_t roots_threshold, roots_count;
+    struct tally_hash roots[LIMIT_GENESIS_SIGNERS];
+    const struct trust *old;          /* NULL: past members are not tracked */
+    uint32_t logs_met, witnesses_met; /* bit sets: the old file's keys seen in a Config */
+    struct tally_hash root;           /* root hash of the whole log */
+    uint64_t size;                    /* number of records in the log */
+};
+
+static void take_roots(struct renewal *renewal, uint32_t threshold, uint32_t count,
+                       const uint8_t (*keys)[EVENT_KEY_BYTES])
+{
+    renewal->roots_threshold = threshold;
+    renewal->roots_count = count;
+    for (uint32_t i = 0; i < count; i++) sign_key_id(keys[i], &renewal->roots[i]);
+}
+
+/* Marks the keys of the old trust file that appear in the current Config. */
+static void meet(struct renewal *renewal)
+{
+    for (uint32_t j = 0; renewal->old != NULL && j < renewal->old->logs_count; j++)
+        if (memcmp(renewal->old->logs[j].key.public_key, renewal->config.log_key, 32) == 0)
+            renewal->logs_met |= UINT32_C(1) << j;
+    for (uint32_t i = 0; i < renewal->config.members_count && renewal->old != NULL; i++) {
+        const struct ledger_member *member = &renewal->config.members[i];
+
+        for (uint32_t j = 0; j < renewal->old->logs_count; j++) {
+            if (memcmp(renewal->old->logs[j].key.public_key, member->log_key, 32) == 0)
+                renewal->logs_met |= UINT32_C(1) << j;
+        }
+        for (uint32_t j = 0; j < renewal->old->witnesses_count; j++) {
+            if (memcmp(renewal->old->witnesses[j].key.public_key, member->cosign_key, 32) == 0)
+                renewal->witnesses_met |= UINT32_C(1) << j;
+        }
+    }
+}
+
+static enum tally_err take_config(struct renewal *renewal, struct bytes config)
+{
+    const enum tally_err err =
+        ledger_config_decode(config, renewal->arena, &renewal->config, NULL);
+
+    if (err == TALLY_OK) meet(renewal);
+    return err;
+}
+
+static enum tally_err take_record(void *context, const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+    struct renewal *renewal = context;
+
+    if (item->record.kind == RECORD_CONFIG) return take_config(renewal, item->record.config);
+    if (item->record.kind != RECORD_EVENT || !item->record.event.decision.allowed)
+        return TALLY_OK;
+    if (event->type == EVENT_ROOT_ROTATED)
+        take_roots(renewal, event->root_rotated.threshold, event->root_rotated.keys_count,
+                   event->root_rotated.keys);
+    if (event->type != EVENT_LEDGER_GENESIS) return TALLY_OK;
+    (void)snprintf(renewal->name, sizeof renewal->name, "%s", event->genesis.name);
+    renewal->stolen_keys = event->genesis.stolen_keys;
+    take_roots(renewal, event->genesis.root_threshold, event->genesis.root_keys_count,
+               event->genesis.root_keys);
+    return take_config(renewal, event->genesis.config);
+}
+
+/* Loads the old trust file, which identifies the ledger and may hold a saved checkpoint. */
+static enum tally_err load_old(struct cli *cli, struct source *source)
+{
+    const char *path = cli_text(cli, "old");
+    struct tally_diag diag = {""};
+    struct bytes text = {0};
+    enum tally_err err =
+        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &text, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    source->trust = malloc(sizeof *source->trust);
+    if (source->trust == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    err = trust_parse(text.data, text.size, source->trust, &diag);
+    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
+    if (!source->trust->has_ledger)
+        return cli_failf(cli, TALLY_E_MALFORMED,
+                         "trust file '%s' has no '# tally ledger <id>' line; ask the ledger's "
+                         "operator for a new copy",
+                         path);
+    return TALLY_OK;
+}
+
+static enum tally_err replay(struct cli *cli, struct source *source, struct renewal *renewal)
+{
+    const struct audit_sink sink = {.context = renewal, .record = take_record};
+    const struct audit_options options = {
+        .cli = cli, .source = source, .threads = audit_threads(cli), .sink = &sink};
+    struct audit_result result;
+    const enum tally_err err = audit_run(&options, &result);
+
+    renewal->root = result.root;
+    renewal->size = result.size;
+    if (err == TALLY_OK) return TALLY_OK;
+    if (result.err == TALLY_OK) return cli_fail(cli, err, NULL);
+    if (!result.has_index) return cli_fail(cli, err, &result.diag);
+    return cli_failf(cli, err, "record %llu: %s", (unsigned long long)result.index,
+                     result.diag.text);
+}
+
+static void put_roots(const struct renewal *renewal, struct trust *trust)
+{
+    trust->roots_threshold = renewal->roots_threshold;
+    trust->roots_count = renewal->roots_count;
+    memcpy(trust->roots, renewal->roots, sizeof trust->roots);
+}
+
+/* Builds the trust file. The current members must have signed the log that lists them. */
+static enum tally_err make(struct cli *cli, const struct source *source,
+                           const struct renewal *renewal, struct trust *ret_trust)
+{
+    const struct bytes note = source->checkpoint.note;
+    struct trust_checkpoint found;
+    struct tally_diag diag = {""};
+    char policy[LEDGER_PUBLICATION_SIZE];
+    enum tally_err err = trust_file_policy(
+        &renewal->config, (uint32_t)cli_number(cli, "stolen-keys", renewal->stolen_keys),
+        policy, &diag);
+
+    if (err == TALLY_OK)
+        err = trust_file_make(renewal->name, &source->trust->ledger_id, &renewal->config,
+                              policy, ret_trust, &diag);
+    if (err == TALLY_OK)
+        err = trust_check_checkpoint(ret_trust, note.data, note.size, &found, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    put_roots(renewal, ret_trust);
+    return TALLY_OK;
+}
+
+static enum tally_err say(struct cli *cli, const struct renewal *renewal,
+                          const struct trust *trust, const char *out)
+{
+
+    if (cli_flag(cli, "json"))
+        return out_json(cli, json_pack("{s:s, s:s, s:o, s:i, s:i}", "trust", out, "origin",
+                                       trust_origin(trust), "config",
+                                       out_json_number(renewal->config.version), "voters",
+                                       (int)trust->witnesses_count, "tolerates",
+                                       (int)trust_tolerates(trust)));
+    for (uint32_t i = 0; i < renewal->config.members_count; i++)
+        if (renewal->config.members[i].voter)
+            out_line(cli, "voter", "%s at %s", renewal->config.members[i].name,
+                     renewal->config.members[i].site);
+    out_line(cli, "trust",
+             "%s (give it to every verifier; it tolerates %u compromised node keys)", out,
+             trust_tolerates(trust));
+    return TALLY_OK;
+}
+
+static enum tally_err renew(struct cli *cli, struct source *source)
+{
+    struct renewal *renewal = arena_zalloc(source->arena, 1, sizeof *renewal);
+    struct trust *trust = arena_zalloc(source->arena, 1, sizeof *trust);
+    char *text = arena_alloc(source->arena, TRUST_TEXT_MAX);
+    struct bytes_writer writer = bytes_writer(text, TRUST_TEXT_MAX);
+    struct tally_diag diag = {""};
+
+    if (renewal == NULL || trust == NULL || text == NULL)
+        return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    renewal->arena = source->arena;
+    enum tally_err err = load_old(cli, source);
+    if (err == TALLY_OK) err = replay(cli, source, renewal);
+    if (err == TALLY_OK) err = make(cli, source, renewal, trust);
+    if (err != TALLY_OK) return err;
+    trust_put(&writer, trust);
+    if (writer.bad) return cli_fail(cli, TALLY_E_TOO_LARGE, NULL);
+    err = file_create(cli_text(cli, "out"), bytes_of(text, writer.at), 0644, &diag);
+    return err == TALLY_OK ? say(cli, renewal, trust, cli_text(cli, "out"))
+                           : cli_fail(cli, err, &diag);
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    struct source source = {.asked = SOURCE_ANY};
+    enum tally_err err = source_open(cli, cli_text(cli, "from-log"), &source);
+
+    if (err == TALLY_OK) err = renew(cli, &source);
+    source_close(&source);
+    return err;
+}
+
+/* ---- update -------------------------------------------------------------------------- */
+
+/* Returns the new file's expiry: the value of --expires, or else that of the old file. */
+static enum tally_err read_expiry(struct cli *cli, const struct trust *old, uint64_t *ret_s)
+{
+    uint64_t expires_ms = old->expires_s * 1000;
+    const enum tally_err err =
+        cli_text(cli, "expires") == NULL ? TALLY_OK : cli_time(cli, "expires", &expires_ms);
+
+    if (err == TALLY_OK) *ret_s = expires_ms / 1000;
+    return err;
+}
+
+/* A log with the same genesis that never had the old file's members is a fork. */
+static enum tally_err check_known(struct cli *cli, const struct renewal *renewal)
+{
+    const struct trust *old = renewal->old;
+
+    for (uint32_t i = 0; i < old->logs_count; i++) {
+        if ((renewal->logs_met >> i & 1) == 0)
+            return cli_failf(
+                cli, TALLY_E_SPLIT_VIEW,
+                "line %u of the trust file has a log key that this log has never used, so the "
+                "log may be a fork; keep the log and the trust file as evidence",
+                (unsigned)old->logs[i].line);
+    }
+    for (uint32_t i = 0; i < old->witnesses_count; i++) {
+        if (trust_is_member(old, &old->witnesses[i].key) &&
+            (renewal->witnesses_met >> i & 1) == 0)
+            return cli_failf(
+                cli, TALLY_E_SPLIT_VIEW,
+                "the trust file lists the member %s, which was never a member in this log, so "
+                "the log may be a fork; keep the log and the trust file as evidence",
+                old->witnesses[i].name);
+    }
+    return TALLY_OK;
+}
+
+/* Builds a trust structure from the current state of the ledger. */
+static enum tally_err describe(struct cli *cli, const struct renewal *renewal,
+                               struct trust *ret_now)
+{
+    char policy[LEDGER_PUBLICATION_SIZE];
+    struct tally_diag diag = {""};
+    enum tally_err err = trust_file_policy(&renewal->config, 0, policy, &diag);
+
+    if (err == TALLY_OK)
+        err = trust_file_make(renewal->name, &renewal->old->ledger_id, &renewal->config, policy,
+                              ret_now, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    put_roots(renewal, ret_now);
+    ret_now->has_checkpoint = true;
+    ret_now->checkpoint_size = renewal->size;
+    ret_now->checkpoint_root = renewal->root;
+    return read_expiry(cli, renewal->old, &ret_now->expires_s);
+}
+
+/* Keeps the old file next to the new one, because older receipts are verified against it. */
+static enum tally_err keep_old(struct cli *cli, const struct renewal *renewal,
+                               struct bytes text, const char *path)
+{
+    char kept[DISK_PATH_MAX];
+    struct tally_diag diag = {""};
+
+    if (renewal->old->config_version == renewal->config.version) return TALLY_OK;
+    (void)snprintf(kept, sizeof kept, "%s.%llu", path,
+                   (unsigned long long)renewal->old->config_version);
+    const enum tally_err err = file_create(kept, text, 0644, &diag);
+    if (err != TALLY_OK && err != TALLY_E_CONFLICT) return cli_fail(cli, err, &diag);
+    if (!cli_flag(cli, "json"))
+        out_line(cli, "before",
+                 "%s (the previous trust file; use it for receipts issued before the "
+                 "membership changed)",
+                 kept);
+    return TALLY_OK;
+}
+
+/* Produces the new file's text, and checks that the log's checkpoint satisfies it. */
+static enum tally_err rewrite(struct cli *cli, const struct source *source,
+                              const struct renewal *renewal, struct bytes text,
+                              struct trust *trust, struct bytes *ret_text)
+{
+    const struct bytes note = source->checkpoint.note;
+    uint8_t *room = arena_alloc(source->arena, LIMIT_TRUST_FILE_SIZE);
+    struct bytes_writer writer = bytes_writer(room, LIMIT_TRUST_FILE_SIZE);
+    const struct trust_update update = {
+        .text = text,
+        .old = renewal->old,
+        .now = trust,
+        .stolen_keys = (uint32_t)cli_number(cli, "stolen-keys", renewal->stolen_keys),
+        .stolen_keys_asked = cli_text(cli, "stolen-keys") != NULL};
+    struct trust_checkpoint found;
+    struct tally_diag diag = {""};
+
+    if (room == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = trust_update(&update, &writer, &diag);
+    if (err == TALLY_OK) err = trust_parse(room, writer.at, trust, &diag);
+    if (err == TALLY_OK)
+        err = trust_check_checkpoint(trust, note.data, note.size, &found, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    *ret_text = bytes_of(room, writer.at);
+    return TALLY_OK;
+}
+
+static enum tally_err update(struct cli *cli, struct source *source)
+{
+    const char *path = cli_text(cli, "trust");
+    const char *out = cli_text(cli, "out");
+    struct renewal *renewal = arena_zalloc(source->arena, 1, sizeof *renewal);
+    struct trust *trust = arena_zalloc(source->arena, 1, sizeof *trust);
+    struct bytes old = {0}, new = {0};
+    struct tally_diag diag = {""};
+
+    if (renewal == NULL || trust == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    renewal->arena = source->arena;
+    renewal->old = source->trust;
+    enum tally_err err =
+        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &old, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = replay(cli, source, renewal);
+    if (err == TALLY_OK) err = check_known(cli, renewal);
+    if (err == TALLY_OK) err = describe(cli, renewal, trust);
+    if (err == TALLY_OK) err = rewrite(cli, source, renewal, old, trust, &new);
+    if (err == TALLY_OK && out == NULL) err = keep_old(cli, renewal, old, path);
+    if (err != TALLY_OK) return err;
+    err = out == NULL ? file_write(path, new, 0644, &diag) : file_create(out, new, 0644, &diag);
+    return err == TALLY_OK ? say(cli, renewal, trust, out == NULL ? path : out)
+                           : cli_fail(cli, err, &diag);
+}
+
+static enum tally_err run_update(struct cli *cli)
+{
+    const bool admins = cli_flag(cli, "trust-admins") || cli_flag(cli, "believe-admins");
+    struct source source = {.asked = admins ? SOURCE_ANY : SOURCE_LATER};
+    enum tally_err err = source_open(cli, cli_text(cli, "from-log"), &source);
+
+    if (err == TALLY_E_QUORUM)
+        cli_note(cli, "too few of the members in the trust file signed this log: either they "
+                      "have been replaced, or this is not their log. Ask the ledger's "
+                      "operator; if they were replaced, pass --trust-admins to rely on the "
+                      "administrators' signatures in the log instead");
+    if (err == TALLY_OK) err = update(cli, &source);
+    source_close(&source);
+    return err;
+}
+
+/* ---- the commands -------------------------------------------------------------------- */
+
+#define STOLEN_KEYS                                                                            \
+    {                                                                                          \
+        .name = "stolen-keys", .type = CLI_NUMBER, .max = LIMIT_VOTERS - 1, .argument = "F",   \
+        .text = "number of compromised node keys that verification tolerates (default: the "   \
+                "number in the genesis)"                                                       \
+    }
+
+static const struct cli_option update_options[] = {
+    {.name = "trust",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "trust file to update",
+     .variable = "TALLY_TRUST"},
+    SOURCE_FROM_LOG,
+    {.name = "out",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "write the result to this new file and leave the original unchanged"},
+    {.name = "expires",
+     .type = CLI_TEXT,
+     .argument = "TIME",
+     .text = "expiry of the trust file: a date such as 2027-12-31, or a duration such as 400d "
+             "(default: unchanged)"},
+    {.name = "trust-admins",
+     .type = CLI_FLAG,
+     .text = "if too few of the members in the trust file remain, trust the administrators' "
+             "signatures on the membership changes instead"},
+    {.name = "believe-admins", .type = CLI_FLAG, .text = "the former name of --trust-admins"},
+    STOLEN_KEYS,
+    AUDIT_JOBS,
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit update_exits[] = {
+    {TALLY_E_INVALID, "the file must be edited by hand: a group or the quorum depends on a "
+                      "member that has left"},
+    {TALLY_E_SPLIT_VIEW,
+     "the log is a fork: its tree or its members conflict with the trust file"},
+    {TALLY_E_QUORUM,
+     "too few of the trust file's members, or of the current members, signed the log"},
+    {TALLY_E_STALE,
+     "the trust file has expired, or its saved checkpoint is larger than the log"},
+    {TALLY_E_WRONG_LEDGER, "the log belongs to another ledger"},
+};
+const struct cli_command command_trust_update = {
+    .name = "trust update",
+    .arguments = "",
+    .options = update_options,
+    .options_count = CLI_COUNT(update_options),
+    .summary = "update a trust file to the current members, node keys and root keys",
+    .description =
+        "Audits the whole log as 'tally audit' does, follows each membership change, and "
+        "writes the current members to the trust file. The log must be signed by as many of "
+        "the file's existing members as the file requires. Comments, URLs, external witnesses "
+        "and custom groups are preserved.\n\n"
+        "The updated file stores the size and root hash of the audited tree, and any later log "
+        "must extend that tree. If the membership changed, the previous file is kept as "
+        "FILE.N, where N is its membership version, for verifying older receipts.",
+    .examples = "tally trust update --trust=acme.trust --from-log=acme-log\n"
+                "tally trust update --expires=400d",
+    .exits = update_exits,
+    .exits_count = CLI_COUNT(update_exits),
+    .run = run_update,
+};
+
+static const struct cli_option options[] = {
+    {.name = "old",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "an existing trust file, which identifies the ledger",
+     .variable = "TALLY_TRUST"},
+    SOURCE_FROM_LOG,
+    {.name = "out",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "file to write the new trust file to"},
+    STOLEN_KEYS,
+    AUDIT_JOBS,
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID, "--stolen-keys is too large for the number of members"},
+    {TALLY_E_SPLIT_VIEW, "the log conflicts with the checkpoint saved in the old trust file"},
+    {TALLY_E_CONFLICT, "the output file already exists"},
+    {TALLY_E_QUORUM, "too few members have signed the newest checkpoint; try again"},
+    {TALLY_E_WRONG_LEDGER, "the log and the old trust file belong to different ledgers"},
+};
+const struct cli_command command_trust = {
+    .name = "trust",
+    .arguments = "",
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "create a new trust file from a log (for the ledger's operator)",
+    .description =
+        "Audits the whole log as 'tally audit' does, and writes a trust file with the members "
+        "and root keys that are current at the end of the log. Those members must have signed "
+        "the log.\n\n"
+        "This command is for the ledger's operator, with a log from one of the operator's own "
+        "nodes. It trusts the administrators' keys, so an attacker who has compromised those "
+        "keys could forge a history with different members. Other users should run 'tally "
+        "trust update', which requires signatures from the members already in the trust file "
+        "and preserves the file's other lines.",
+    .examples = "tally trust --old=acme.trust --from-log=acme-log --out=acme-2.trust",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};

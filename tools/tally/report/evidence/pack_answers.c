@@ -1,0 +1,101 @@
+/* The records of a pack on which the answers of `tally check` depend, under whatever
+ * subject. */
+#include <jansson.h>
+#include <string.h>
+
+#include "governance/state/subject.h"
+#include "report/evidence/pack_work.h"
+#include "report/serving.h"
+
+static enum tally_err choose_grounds(struct pack_work *work,
+                                     const struct eligibility *eligibility)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < eligibility->records_count && err == TALLY_OK; i++)
+        err = pack_choose(work, eligibility->records[i]);
+    return err;
+}
+
+static enum tally_err choose_for_version(struct pack_work *work, struct ledger_replay *replay,
+                                         const char *version, const char *environment)
+{
+    struct eligibility_question question = {.environment = text_bytes(environment),
+                                            .version = version,
+                                            .time_ms = report_now(work->report)};
+    struct eligibility eligibility;
+    struct topic topic;
+    bool found = false;
+    enum tally_err err = topic_find(replay_entries(replay, &work->diag), version,
+                                    strlen(version), &found, &topic);
+
+    if (err != TALLY_OK || !topic.registered) return err;
+    question.root = topic.manifest_root;
+    err = replay_eligibility(replay, &question, &eligibility, &work->diag);
+    return err == TALLY_OK ? choose_grounds(work, &eligibility) : err;
+}
+
+static const char *asked_environment(const struct report *report)
+{
+    return strchr(report->scopes[REPORT_ENVIRONMENT].subject, '/') + 1;
+}
+
+/* What began to serve after the interval is not part of the question. */
+static enum tally_err choose_for_place(struct report *report, struct ledger_replay *replay,
+                                       const struct report_place *place)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (strcmp(place->environment, asked_environment(report)) != 0) return TALLY_OK;
+    for (uint32_t i = 0; i < place->served.count && err == TALLY_OK; i++) {
+        const struct served *item = &place->served.items[i];
+        struct eligibility eligibility;
+
+        if (report->has_to && item->time_ms >= report->to_ms) continue;
+        err = pack_choose(report->work, item->index);
+        if (err == TALLY_OK)
+            err = report_serving_answer(report, replay, place, item, &eligibility);
+        if (err == TALLY_OK) err = choose_grounds(report->work, &eligibility);
+    }
+    return err;
+}
+
+/* For the versions that the chosen records approve, and for everything that is serving. */
+static enum tally_err choose_for_environment(struct pack_work *work,
+                                             struct ledger_replay *replay)
+{
+    const uint32_t asked = work->count;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < asked && err == TALLY_OK; i++) {
+        arena_reset(work->item, 0);
+        struct replay_item *item = arena_alloc(work->item, sizeof *item);
+        if (item == NULL) return TALLY_E_NO_MEMORY;
+        err = prover_record(work->prover, work->records[i], work->item, item, &work->diag);
+        if (err == TALLY_OK && item->event.type == EVENT_STAGE_TRANSITIONED)
+            err = choose_for_version(work, replay, item->event.subject,
+                                     asked_environment(work->report));
+    }
+    return err == TALLY_OK ? report_serving_visit(work->report, replay, choose_for_place) : err;
+}
+
+enum tally_err pack_choose_answers(struct pack_work *work, struct ledger_replay *replay)
+{
+    const char *version = work->report->subject;
+    /* Every finding counts in an environment without an approval, such as "". */
+    enum tally_err err = version == NULL ? choose_for_environment(work, replay)
+                                         : choose_for_version(work, replay, version, "");
+    json_t *value;
+    size_t i;
+
+    json_array_foreach(work->environments, i, value)
+    {
+        if (err == TALLY_OK && version != NULL)
+            err = choose_for_version(work, replay, version, json_string_value(value));
+    }
+    json_array_foreach(work->upgrades, i, value)
+    {
+        if (err == TALLY_OK) err = pack_choose(work, report_number(value));
+    }
+    return err;
+}

@@ -1,0 +1,447 @@
+/* The report `pack`: writes an evidence pack for a version or an environment.
+ *
+ * It first selects the requested records: those of `report bundle` for a version, or those that
+ * --environment matches. It adds the records on which the answers of `tally check` depend,
+ * under whatever subject. Finally it adds, transitively, the events, subjects, keys and
+ * policies that these records refer to. */
+#include <errno.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "cli/out.h"
+#include "crypto/hash.h"
+#include "report/evidence/pack_work.h"
+#include "report/serving.h"
+
+enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
+
+static enum tally_err work_open(struct report *report)
+{
+    struct pack_work *work = calloc(1, sizeof *work);
+    enum tally_err err;
+
+    report->work = work;
+    if (work == NULL) return TALLY_E_NO_MEMORY;
+    work->report = report;
+    work->chosen = json_object();
+    work->subjects = json_object();
+    work->environments = json_array();
+    work->upgrades = json_pack("[i]", 0);
+    err = prover_open(report->source, &work->prover);
+    if (err == TALLY_OK) err = arena_open(0, &work->item);
+    if (err == TALLY_OK) err = arena_open(0, &work->other);
+    return work->chosen == NULL || work->subjects == NULL || work->environments == NULL ||
+                   work->upgrades == NULL
+               ? TALLY_E_NO_MEMORY
+               : err;
+}
+
+static void pack_close(struct report *report)
+{
+    struct pack_work *work = report->work;
+
+    if (work == NULL) return;
+    prover_close(work->prover);
+    json_decref(work->chosen);
+    json_decref(work->subjects);
+    json_decref(work->environments);
+    json_decref(work->upgrades);
+    arena_close(work->item);
+    arena_close(work->other);
+    free(work);
+    report->work = NULL;
+}
+
+/* ---- what was asked for ------------------------------------------------------------------ */
+
+static bool is_chosen(const struct pack_work *work, uint64_t index)
+{
+    char number[24];
+
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
+    return json_object_get(work->chosen, number) != NULL;
+}
+
+enum tally_err pack_choose(struct pack_work *work, uint64_t index)
+{
+    char number[24];
+
+    if (is_chosen(work, index)) return TALLY_OK;
+    if (work->count == PACK_RECORDS_MAX) {
+        tally_diag_set(&work->report->refusal,
+                       "the pack would have more than %d records; choose a shorter interval "
+                       "with --from and --to, or one version with --subject",
+                       PACK_RECORDS_MAX);
+        return TALLY_E_TOO_LARGE;
+    }
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
+    work->records[work->count++] = index;
+    return json_object_set_new(work->chosen, number, json_true()) == 0 ? TALLY_OK
+                                                                       : TALLY_E_NO_MEMORY;
+}
+
+static enum tally_err learn(struct pack_work *work, const struct replay_item *item)
+{
+    int status = 0;
+
+    if (!report_allowed(item)) return TALLY_OK;
+    if (item->event.type == EVENT_ENVIRONMENT_REGISTERED)
+        status = json_array_append_new(work->environments,
+                                       json_string(strchr(item->event.subject, '/') + 1));
+    if (item->event.type == EVENT_LEDGER_UPGRADED)
+        status = json_array_append_new(work->upgrades, out_json_number(item->record.index));
+    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
+static enum tally_err pack_record(struct report *report, const struct replay_item *item)
+{
+    const struct report_scope *scope = &report->scopes[REPORT_ENVIRONMENT];
+    enum tally_err err = report->work == NULL ? work_open(report) : TALLY_OK;
+    char hex[OUT_HEX_SIZE];
+
+    if (err == TALLY_OK) err = prover_take(report->work->prover, item);
+    if (err == TALLY_OK) err = learn(report->work, item);
+    if (err == TALLY_OK && report->subject == NULL) err = report_serving_learn(report, item);
+    if (err != TALLY_OK) return err;
+    if (report->subject != NULL) return report_bundle.record(report, item);
+    if (item->record.kind != RECORD_EVENT || !report_inside(report, item->record.time_ms) ||
+        json_object_get(scope->known, out_hex(item->event.hash.bytes, hex)) == NULL)
+        return TALLY_OK;
+    return pack_choose(report->work, item->record.index);
+}
+
+static enum tally_err choose_bundle(struct report *report)
+{
+    enum tally_err err = report_bundle.end(report);
+    json_t *row;
+    size_t i;
+
+    if (err == TALLY_OK) err = report_scope_cut(report); /* the interval */
+    json_array_foreach(report->rows, i, row)
+    {
+        if (err == TALLY_OK)
+            err = pack_choose(report->work, report_number(json_object_get(row, "index")));
+    }
+    (void)json_array_clear(report->rows);
+    return err;
+}
+
+/* ---- what it rests on -------------------------------------------------------------------- */
+
+/* The records that are of this event, or (`subject` given) that say what the subject is. */
+static enum tally_err choose_named(struct pack_work *work, const struct tally_hash *hash,
+                                   const char *subject)
+{
+    struct replay_item *item = NULL;
+    enum tally_err err = TALLY_OK;
+    uint64_t index;
+    size_t at = 0;
+
+    while (err == TALLY_OK && prover_next(work->prover, hash, &at, &index)) {
+        if (is_chosen(work, index)) continue;
+        arena_reset(work->other, 0);
+        item = arena_alloc(work->other, sizeof *item);
+        if (item == NULL) return TALLY_E_NO_MEMORY;
+        err = prover_record(work->prover, index, work->other, item, &work->diag);
+        if (err == TALLY_OK && (subject == NULL ? hash_equal(&item->event.hash, hash)
+                                                : strcmp(item->event.subject, subject) == 0))
+            err = pack_choose(work, index);
+    }
+    return err;
+}
+
+/* What went to an environment comes with its whole story: a test that failed need not be named.
+ */
+static enum tally_err choose_subject(struct pack_work *work, const char *subject)
+{
+    const bool all =
+        work->report->subject == NULL && event_subject_kind(subject, NULL) == SUBJECT_VERSION;
+    struct tally_hash about;
+
+    prover_about(subject, all, &about);
+    return choose_named(work, &about, subject);
+}
+
+/* Every event and subject that a payload names somewhere. */
+static enum tally_err choose_all(struct pack_work *work, const json_t *value)
+{
+    const char *text = json_string_value(value), *key;
+    enum tally_err err = TALLY_OK;
+    struct tally_hash hash;
+    json_t *member;
+    size_t i;
+
+    if (text != NULL && bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes))
+        return choose_named(work, &hash, NULL);
+    if (text != NULL && event_subject_kind(text, NULL) != SUBJECT_NONE)
+        return choose_subject(work, text);
+    json_array_foreach((json_t *)value, i, member)
+    {
+        if (err == TALLY_OK) err = choose_all(work, member);
+    }
+    json_object_foreach((json_t *)value, key, member)
+    {
+        if (err == TALLY_OK) err = choose_all(work, member);
+    }
+    return err;
+}
+
+/* Select the records about the signing keys, their owners and any compromise, and the
+ * policy. */
+static enum tally_err choose_authority(struct pack_work *work, const struct replay_item *item)
+{
+    const uint64_t policy = item->record.event.decision.policy_version;
+    char hex[OUT_HEX_SIZE];
+    enum tally_err err = TALLY_OK;
+    uint64_t index;
+
+    for (uint32_t i = 0; i < item->record.event.signers_count && err == TALLY_OK; i++) {
+        const struct tally_hash *key_id = &item->record.event.signers[i].key_id;
+        const json_t *whose = json_object_get(work->report->keys, out_hex(key_id->bytes, hex));
+
+        err = prover_key(work->prover, key_id, &index);
+        if (err == TALLY_OK) err = pack_choose(work, index);
+        if (err == TALLY_OK && whose != NULL)
+            err = choose_subject(work, json_string_value(whose));
+    }
+    return err == TALLY_OK && report_policy_record(work->report, policy, &index)
+               ? pack_choose(work, index)
+               : err;
+}
+
+static enum tally_err choose_run(struct pack_work *work, const struct event *event)
+{
+    const char *end = strstr(event->subject, "/version/");
+    char run[LIMIT_SUBJECT_SIZE + LIMIT_NAME_SIZE + 8];
+
+    if (event->type != EVENT_VERSION_REGISTERED || event->version_registered.run[0] == '\0')
+        return TALLY_OK;
+    (void)snprintf(run, sizeof run, "%.*s/run/%s", (int)(end - event->subject), event->subject,
+                   event->version_registered.run);
+    return choose_subject(work, run);
+}
+
+static enum tally_err follow(struct pack_work *work, uint64_t index)
+{
+    struct replay_item *item;
+    json_t *payload;
+    enum tally_err err;
+
+    arena_reset(work->item, 0);
+    item = arena_alloc(work->item, sizeof *item);
+    if (item == NULL) return TALLY_E_NO_MEMORY;
+    err = prover_record(work->prover, index, work->item, item, &work->diag);
+    if (err != TALLY_OK) return err;
+    const json_t *count = json_object_get(work->subjects, item->event.subject);
+    if (json_object_set_new(work->subjects, item->event.subject,
+                            json_integer(json_integer_value(count) + 1)) != 0)
+        return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++)
+        err = choose_named(work, &item->event.refs[i].event_hash, NULL);
+    payload = report_payload(item);
+    if (payload == NULL) return TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) err = choose_all(work, payload);
+    json_decref(payload);
+    if (err == TALLY_OK) err = choose_run(work, &item->event);
+    if (err == TALLY_OK) err = choose_subject(work, item->event.subject);
+    return err == TALLY_OK ? choose_authority(work, item) : err;
+}
+
+/* ---- what is complete -------------------------------------------------------------------- */
+
+/* The subjects of which all records are chosen: that can be proven of a few. */
+static enum tally_err prove_complete(struct pack_work *work, struct ledger_replay *replay)
+{
+    const char *complete[PACK_SUBJECTS_MAX], *subject;
+    enum tally_err err = TALLY_OK;
+    uint32_t count = 0;
+    json_t *chosen;
+
+    json_object_foreach(work->subjects, subject, chosen)
+    {
+        uint64_t records = 0;
+
+        if (err != TALLY_OK || count == PACK_SUBJECTS_MAX || !pack_provable(subject)) continue;
+        err = replay_story(replay, subject, &records, &work->diag);
+        if (records == (uint64_t)json_integer_value(chosen)) complete[count++] = subject;
+    }
+    if (err != TALLY_OK || count == 0) return err;
+    err = replay_prove_stories(replay, complete, count, work->report->arena, &work->extra,
+                               &work->diag);
+    return err == TALLY_E_LEVEL ? TALLY_OK : err;
+}
+
+static const char *subject_of(const struct report *report)
+{
+    return report->subject != NULL ? report->subject
+                                   : report->scopes[REPORT_ENVIRONMENT].subject;
+}
+
+static enum tally_err pack_state(struct report *report, struct ledger_replay *replay)
+{
+    struct pack_work *work = report->work;
+    enum tally_err err = report->subject != NULL ? choose_bundle(report) : TALLY_OK;
+
+    if (err == TALLY_OK && work->count == 0) {
+        const bool known = report->found || report->scopes[REPORT_ENVIRONMENT].found;
+
+        if (!known) return TALLY_OK; /* the command says it */
+        tally_diag_set(&report->refusal,
+                       "the subject has no records in this interval; check --from and --to");
+        return TALLY_E_NOT_FOUND;
+    }
+    if (err == TALLY_OK) err = pack_choose_answers(work, replay);
+    /* It comes first among those that can be proven to be complete. */
+    (void)json_object_set_new(work->subjects, subject_of(report), json_integer(0));
+    for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++)
+        err = follow(work, work->records[i]);
+    if (err == TALLY_OK) err = prove_complete(work, replay);
+    if (err != TALLY_OK && report->refusal.text[0] == '\0') report->refusal = work->diag;
+    return err;
+}
+
+/* ---- the folder -------------------------------------------------------------------------- */
+
+static enum tally_err pack_begin(struct report *report)
+{
+    struct cli *cli = report->cli;
+    const char *out = cli_text(cli, "out");
+
+    if ((report->subject == NULL) == (cli_text(cli, "environment") == NULL))
+        return cli_failf(cli, TALLY_E_INVALID, "give either --subject or --environment");
+    if (cli_text(cli, "trust") == NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "a pack needs a trust file to verify the checkpoint's signatures; "
+                         "give --trust=FILE or set $TALLY_TRUST");
+    if (!disk_exists(out)) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_INVALID, "--out=%s already exists; name a new folder", out);
+}
+
+static enum tally_err make_folder(const char *path, struct tally_diag *diag)
+{
+    if (mkdir(path, 0755) == 0) return TALLY_OK;
+    tally_diag_set(diag, "%s: %s", path, strerror(errno));
+    return TALLY_E_IO;
+}
+
+/* Thousands of small files: pack_read() looks at each again, so none needs to be synced alone.
+ */
+static enum tally_err write_file(const char *path, struct bytes data, struct tally_diag *diag)
+{
+    FILE *file = fopen(path, "wbx");
+    bool written = file != NULL && fwrite(data.data, 1, data.size, file) == data.size;
+
+    if (file != NULL) written &= fclose(file) == 0;
+    if (written) return TALLY_OK;
+    tally_diag_set(diag, "%s: %s", path, strerror(errno));
+    return TALLY_E_IO;
+}
+
+static enum tally_err write_receipt(struct pack_work *work, const char *out, uint64_t index,
+                                    const struct proof_extra *extra)
+{
+    char path[PATH_SIZE], name[PACK_PATH_SIZE];
+    struct bytes file;
+    enum tally_err err;
+
+    arena_reset(work->item, 0);
+    err = prover_receipt(work->prover, index, extra, work->item, &file, &work->diag);
+    (void)snprintf(path, sizeof path, "%s/%s", out, pack_path(index, name));
+    return err == TALLY_OK ? write_file(path, file, &work->diag) : err;
+}
+
+static enum tally_err write_receipts(struct pack_work *work, const char *out)
+{
+    struct cli *cli = work->report->cli;
+    const uint64_t size = work->report->source->checkpoint.checkpoint.size;
+    struct progress progress = progress_begin(cli->err, !cli_flag(cli, "json"),
+                                              PROGRESS_RECORDS, 0, clock_monotonic_ms());
+    char path[PATH_SIZE];
+    enum tally_err err = make_folder(out, &work->diag);
+
+    (void)snprintf(path, sizeof path, "%s/" PACK_RECEIPTS, out);
+    if (err == TALLY_OK) err = make_folder(path, &work->diag);
+    qsort(work->records, work->count, sizeof *work->records, pack_compare_numbers);
+    for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++) {
+        err = write_receipt(work, out, work->records[i], NULL);
+        progress_show(&progress, i + 1, work->count);
+    }
+    if (err == TALLY_OK) err = write_receipt(work, out, size - 1, &work->extra);
+    progress_end(&progress);
+    return err;
+}
+
+static void ask(const struct report *report, struct pack_question *question)
+{
+    *question = (struct pack_question){.has_from = report->has_from,
+                                       .has_to = report->has_to,
+                                       .from_ms = report->from_ms,
+                                       .to_ms = report->to_ms};
+    (void)snprintf(question->subject, sizeof question->subject, "%s", subject_of(report));
+}
+
+static enum tally_err add_rows(struct report *report, const struct pack *pack)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++)
+        err = report_add(
+            report, json_pack("{s:s, s:o, s:s}", "subject", pack->subjects[i].name, "records",
+                              json_integer((json_int_t)pack->subjects[i].story.records),
+                              "proven", pack->subjects[i].complete ? "complete" : ""));
+    return err;
+}
+
+/* The page comes from the files, as it will when somebody checks them. */
+static enum tally_err write_page(struct report *report, const char *out)
+{
+    struct pack pack = {.edition = PACK_EDITION};
+    struct bytes trust = {0}, page = {0};
+    json_t *faults = json_array();
+    char path[PATH_SIZE];
+    enum tally_err err = disk_read_trust(cli_text(report->cli, "trust"), LIMIT_TRUST_FILE_SIZE,
+                                         report->arena, &trust, &report->refusal);
+
+    ask(report, &pack.question);
+    if (err == TALLY_OK) err = pack_read(report->cli, out, trust, report->arena, &pack, faults);
+    if (json_array_size(faults) > 0)
+        tally_diag_set(
+            &report->refusal, "%s",
+            json_string_value(json_object_get(json_array_get(faults, 0), "message")));
+    json_decref(faults);
+    if (err == TALLY_OK) err = pack_page(report->cli, &pack, &page);
+    (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
+    if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
+    free((void *)page.data);
+    return err == TALLY_OK ? add_rows(report, &pack) : err;
+}
+
+static enum tally_err pack_end(struct report *report)
+{
+    const char *out = cli_text(report->cli, "out");
+    enum tally_err err = write_receipts(report->work, out);
+
+    if (err != TALLY_OK) report->refusal = report->work->diag;
+    pack_close(report);
+    if (err == TALLY_OK) err = write_page(report, out);
+    if (err == TALLY_OK)
+        cli_note(report->cli,
+                 "open %s/" PACK_PAGE "; 'tally verify %s' verifies the whole pack", out, out);
+    return err;
+}
+
+static const char *const columns[] = {"subject", "records", "proven", NULL};
+const struct report_kind report_pack = {.command = "report pack",
+                                        .columns = columns,
+                                        .head = 3,
+                                        .uncut = true,
+                                        .begin = pack_begin,
+                                        .record = pack_record,
+                                        .state = pack_state,
+                                        .end = pack_end,
+                                        .close = pack_close};
