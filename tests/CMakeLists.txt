@@ -22,8 +22,8 @@ set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_SHARED=${shared}" "TALLY_BIN_DIR=$
   "UBSAN_OPTIONS=print_stacktrace=1" ASAN_OPTIONS=handle_abort=1)
 
 # Programs that start threads; they run under the thread sanitizer too.
-set(threaded test_audit_files test_client test_dialer test_listener test_manifest test_map test_map_keeper test_peer_net test_queue
-  test_scattered test_service test_store_threads)
+set(threaded test_audit_files test_client test_dialer test_listener test_manifest test_state_tree test_state_tree_keeper test_peer_net test_queue
+  test_index_buffer test_service test_store_threads)
 
 # tests/support is linked to all test programs, without support/program.
 file(GLOB support CONFIGURE_DEPENDS support/*.c support/ledger/*.c support/command/*.c support/net/*.c)
@@ -273,10 +273,10 @@ foreach(script ${scripts})
   set_tests_properties(released/${name} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 
-# weather: the network of tests/process/chaos.
-add_executable(weather support/program/weather.c support/program/weather_line.c)
-target_include_directories(weather PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(weather PRIVATE tally_flags)
+# network_faults: the network of tests/process/chaos.
+add_executable(network_faults support/program/network_faults.c support/program/network_faults_line.c)
+target_include_directories(network_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(network_faults PRIVATE tally_flags)
 
 # impostor: a member's name and, or not, its key, for process/hostile.
 tally_program(impostor ${CMAKE_CURRENT_SOURCE_DIR}/support/program/impostor.c)
@@ -296,7 +296,7 @@ if(TALLY_OTHER_BUILDS)
   file(MAKE_DIRECTORY ${release}/commands)
   file(CREATE_LINK ../bin/tally ${release}/commands/tally SYMBOLIC)
   tally_test(build/release other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${release} -DCMAKE_BUILD_TYPE=RelWithDebInfo
-    -DTALLY_TESTS=ON -- tally tallyd tallyd_faults sim weather steady impostor record_event)
+    -DTALLY_TESTS=ON -- tally tallyd tallyd_faults sim network_faults steady impostor record_event)
   tally_test(build/threads other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${threads} -DCMAKE_C_COMPILER=clang
     -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_BUILD_TYPE=Debug -DTALLY_SANITIZE=thread
     -- tallyd tallyd_faults sim ${threaded})

@@ -8,8 +8,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "wire/byte_buffer.h"
 #include "wire/link.h"
-#include "wire/pile.h"
 #include "wire/tls/session.h"
 #include "wire/wire.h"
 

@@ -37,8 +37,8 @@
 #include "ledger/ledger.h"
 #include "net/peer_codec.h"
 #include "raft/raft.h"
+#include "store/safety_file.h"
 #include "store/store.h"
-#include "store/witness.h"
 
 enum {
     NODE_WAITS_MAX = 4096,              /* pending requests other than appends */

@@ -30,8 +30,8 @@
 #include "store/store.h"
 
 struct ledger;
-struct shelf;                 /* ledger/apply/shelf.h */
-struct map;                   /* formats/state_tree/map.h */
+struct shelf;                 /* ledger/apply/batch_cache.h */
+struct map;                   /* formats/state_tree/state_tree.h */
 struct proof_extra;           /* formats/record/proof_extra.h */
 struct batch;                 /* formats/record/batch.h */
 struct tally_approvals_query; /* these four: tally/client.h */

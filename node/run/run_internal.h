@@ -41,9 +41,9 @@
 #include "net/peer_net.h"
 #include "run/jobs/jobs.h"
 #include "run/monitor/log_limit.h"
-#include "run/monitor/watch.h"
+#include "run/monitor/monitor.h"
 #include "run/run.h"
-#include "store/witness.h"
+#include "store/safety_file.h"
 
 enum {
     RUN_WORKERS_MAX = 16,

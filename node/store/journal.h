@@ -2,7 +2,7 @@
  *
  * The file size never changes, so a sync writes only the entry. Each slot ("place") holds two
  * copies with checksums: a torn write never yields a partial entry, and one damaged copy leaves
- * the other. witness.c defines the entries, and docs/internals/storage.md describes the format.
+ * the other. safety_file.c defines the entries, and docs/internals/storage.md describes the format.
  * Not thread-safe. */
 #ifndef STORE_JOURNAL_H
 #define STORE_JOURNAL_H

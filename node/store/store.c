@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "store/scattered.h"
+#include "store/index_buffer.h"
 #include "store/store_internal.h"
 
 enum { CHECK_SIZE = 8, KEY_SIZE_MAX = 512 };

@@ -62,7 +62,7 @@ enum store_family {
 };
 
 /* STORE_STATE keys that consist of this prefix byte and a hash, with values of this size, are
- * written once and never erased. Scans may miss the newest of them (scattered.h). */
+ * written once and never erased. Scans may miss the newest of them (index_buffer.h). */
 enum {
     STORE_SCATTERED_LETTER = 'e',
     STORE_SCATTERED_KEY_SIZE = 33,
@@ -144,7 +144,7 @@ TALLY_NODISCARD enum tally_err store_hold(struct store *store, uint64_t index,
                                           struct buffer **ret_block, struct tally_diag *diag);
 /* Add a block that was just appended to that cache. Writer only. */
 void store_keep(struct store *store, uint64_t index, struct buffer *block);
-/* Enable the faster block checksum and the index write buffer (scattered.h). Programs that
+/* Enable the faster block checksum and the index write buffer (index_buffer.h). Programs that
  * support only feature levels below 3 can read neither. Thread-safe. */
 void store_new_forms(struct store *store);
 /* Return the store's directory, or NULL if it is in memory or read-only. */

@@ -13,7 +13,7 @@
 
 #include "base/assert.h"
 #include "base/os/file.h"
-#include "store/scattered.h"
+#include "store/index_buffer.h"
 #include "store/store_rocksdb_internal.h"
 
 enum {

@@ -11,7 +11,7 @@
 #include "cli/pending.h"
 #include "crypto/hash.h"
 #include "crypto/keyfile.h"
-#include "store/witness.h"
+#include "store/safety_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

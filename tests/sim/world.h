@@ -1,7 +1,7 @@
 /* world - The internal state and interfaces of one simulated ledger.
  *
  *   world.c      virtual time, the event queue and the phases
- *   weather.c    fault injection, chosen at the start and every 250 ms; healing
+ *   faults.c    fault injection, chosen at the start and every 250 ms; healing
  *   network.c    messages in flight
  *   node.c       a simulated machine: steps, their actions, crash and restart
  *   disk.c       a machine's disk jobs, and the state of its disk after a crash
@@ -21,8 +21,8 @@
 #include "formats/event/ledger_config.h"
 #include "run/jobs/jobs.h"
 #include "sim/sim.h"
+#include "store/safety_file.h"
 #include "store/store_mem.h"
-#include "store/witness.h"
 #include "support/ledger/ledger_fixture.h"
 
 enum {
@@ -213,7 +213,7 @@ struct happening *world_writing(struct world *world, const struct machine *machi
 /* Messages between these two are lost. */
 void world_drop(struct world *world, uint32_t a, uint32_t b);
 
-/* weather.c */
+/* faults.c */
 void weather_draw(struct world *world);
 void weather_turn(struct world *world);
 void weather_heal(struct world *world);

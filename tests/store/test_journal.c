@@ -8,7 +8,7 @@
 
 #include "base/os/file.h"
 #include "store/journal.h"
-#include "store/witness.h"
+#include "store/safety_file.h"
 #include "support/check_main.h"
 #include "support/folder.h"
 

@@ -15,8 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "store/safety_file.h"
 #include "store/store.h"
-#include "store/witness.h"
 #include "support/check_main.h"
 #include "support/folder.h"
 #include "support/store_texts.h"

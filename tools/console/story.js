@@ -16,7 +16,7 @@ const bit = (place, depth) => (place[depth >> 3] >> (7 - (depth & 7))) & 1;
 const isZero = (hash) => hash.every((byte) => byte === 0);
 const numberAt = (bytes, at) => Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(at));
 
-// The hash of the node to which these places lead (lib/formats/state_tree/map_proof.h). `take` gives the next bytes of the proof.
+// The hash of the node to which these places lead (lib/formats/state_tree/state_tree_proof.h). `take` gives the next bytes of the proof.
 async function nodeHash(take, leaves, depth) {
   const [step] = take(1);
   const there = leaves.filter(({ value }) => !isZero(value));

@@ -8,7 +8,7 @@
 #include <tally/eligibility.h>
 #include <tally/err.h>
 
-#include "client/workflow/talk.h"
+#include "client/workflow/command_context.h"
 
 /* Tests substitute a ledger in memory for these functions. */
 struct cluster_calls {

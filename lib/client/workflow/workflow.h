@@ -22,7 +22,7 @@
 
 #include "base/arena.h"
 #include "client/workflow/cluster.h"
-#include "client/workflow/talk.h"
+#include "client/workflow/command_context.h"
 #include "formats/event/event.h"
 #include "formats/event/event_fields.h"
 #include "formats/event/event_types.h"

@@ -35,7 +35,7 @@ struct proof_extra {
     /* For a StateRoot record: state entries as of that record, and their state tree proof. */
     const struct shown_entry *shown;
     uint32_t shown_count;
-    struct bytes map_proof; /* formats/state_tree/map_proof.h */
+    struct bytes map_proof; /* formats/state_tree/state_tree_proof.h */
 };
 
 /* Encode into the arena; counts are within LIMIT_GENESIS_SIGNERS, PROOF_EXTRA_PATH_MAX and

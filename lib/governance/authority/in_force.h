@@ -5,7 +5,7 @@
 #ifndef STANDING_IN_FORCE_H
 #define STANDING_IN_FORCE_H
 
-#include "governance/authority/doubt.h"
+#include "governance/authority/compromise.h"
 #include "governance/policy/policy.h"
 #include "governance/state/governance.h"
 

@@ -3,7 +3,7 @@
 #ifndef GOVERNANCE_ELIGIBILITY_INQUIRY_H
 #define GOVERNANCE_ELIGIBILITY_INQUIRY_H
 
-#include "governance/authority/doubt.h"
+#include "governance/authority/compromise.h"
 #include "governance/state/finding.h"
 
 struct inquiry {

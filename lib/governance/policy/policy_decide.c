@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "governance/policy/policy_clauses.h"
-#include "governance/policy/policy_places.h"
+#include "governance/policy/policy_seats.h"
 
 /* A decision in the making. */
 struct work {

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "governance/policy/policy_places.h"
+#include "governance/policy/policy_seats.h"
 
 /* One combination, and who is excluded in it. */
 struct gate {

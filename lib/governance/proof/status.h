@@ -10,7 +10,7 @@
 #define STATUS_STATUS_H
 
 #include "formats/record/proof_extra.h"
-#include "formats/state_tree/map_proof.h"
+#include "formats/state_tree/state_tree_proof.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/state/entry.h"
 

@@ -2,7 +2,7 @@
 
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
-#include "governance/rules/grounds.h"
+#include "governance/rules/authorisation.h"
 #include "governance/rules/release/endpoints.h"
 #include "governance/rules/release/votes.h"
 

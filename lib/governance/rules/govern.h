@@ -18,7 +18,7 @@
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/legacy/inputs.h"
 #include "governance/rules/decide.h"
-#include "governance/state/basis.h"
+#include "governance/state/auth_chain.h"
 #include "governance/state/duty.h"
 #include "governance/state/registration.h"
 #include "governance/state/serving.h"

@@ -22,7 +22,7 @@
  *   h o u          duty.h             emergencies, holds, retention, commitments
  *   k p z Z        people.h           keys, principals, role rosters
  *   v              results.h          results about artifacts
- *   y Y            basis.h            authorisation chains and key compromises
+ *   y Y            auth_chain.h            authorisation chains and key compromises
  *   a b l n        legacy/mark.h      findings and lineage at feature levels 1 to 3
  *   f              legacy/weights.h   weights at feature level 3
  *

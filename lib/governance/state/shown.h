@@ -1,5 +1,5 @@
 /* shown - Defines the state entries that a status proof can contain. Each is a leaf of the
- * state tree (formats/state_tree/map.h).
+ * state tree (formats/state_tree/state_tree.h).
  *
  * From feature level 3 on, the root of that tree is in the ledger's records. A key or a value
  * with another encoding therefore needs a new level; docs/internals/status-proofs.md describes
@@ -22,7 +22,7 @@
 #ifndef ENTRY_SHOWN_H
 #define ENTRY_SHOWN_H
 
-#include "formats/state_tree/map_proof.h"
+#include "formats/state_tree/state_tree_proof.h"
 #include "governance/state/entry.h"
 
 /* The letters with which the keys of these entries begin. */

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
-#include "wire/pile.h"
+#include "wire/byte_buffer.h"
 #include "wire/tls/config.h"
 
 struct tls_session;

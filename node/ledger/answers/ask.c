@@ -1,6 +1,6 @@
 /* Evaluates a client's event against the rules as a dry run. */
 #include "crypto/hash.h"
-#include "governance/rules/slip.h"
+#include "governance/rules/precondition.h"
 #include "ledger/ledger_internal.h"
 
 enum { TRIES = 8 };

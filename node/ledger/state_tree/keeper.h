@@ -13,7 +13,7 @@
 #ifndef STATE_TREE_KEEPER_H
 #define STATE_TREE_KEEPER_H
 
-#include "formats/state_tree/map.h"
+#include "formats/state_tree/state_tree.h"
 #include "ledger/storage/state.h"
 
 /* The snapshot is updated after KEEPER_DUE changed leaves. Each keeper_note() counts as

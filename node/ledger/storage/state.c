@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "ledger/storage/recent_ids.h"
-#include "ledger/storage/topics.h"
+#include "ledger/storage/subject_cache.h"
 
 enum {
     CACHE_SLOTS = 4096,  /* 2 MiB */

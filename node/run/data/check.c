@@ -22,7 +22,7 @@
 #include "ledger/read/scrub.h"
 #include "run/jobs/jobs.h"
 #include "run/run_internal.h"
-#include "store/witness.h"
+#include "store/safety_file.h"
 
 enum {
     READ_BLOCKS = 64,

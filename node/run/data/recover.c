@@ -6,7 +6,7 @@
 
 #include "formats/record/block.h"
 #include "run/run_internal.h"
-#include "store/witness.h"
+#include "store/safety_file.h"
 
 /* Add the database's state to the remains of the safety file. */
 static enum tally_err from_log(struct store *store, struct witness_data *witness,

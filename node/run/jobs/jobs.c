@@ -12,7 +12,7 @@
 #include "formats/record/batch.h"
 #include "formats/record/block.h"
 #include "formats/record/body.h"
-#include "ledger/apply/shelf.h"
+#include "ledger/apply/batch_cache.h"
 
 static const char checkpoint_key[] = "checkpoint"; /* in STORE_META */
 

@@ -38,7 +38,7 @@ class Weather:
     """The process that switches all packets; places are numbered from 1."""
 
     def __init__(self, places, seed):
-        self.process = subprocess.Popen([os.path.join(support.BIN, "weather"), str(places), str(seed)],
+        self.process = subprocess.Popen([os.path.join(support.BIN, "network_faults"), str(places), str(seed)],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
         line = self.process.stdout.readline().strip()
         if not line.startswith("ready "):

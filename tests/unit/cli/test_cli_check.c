@@ -75,7 +75,7 @@ static void approve(void)
 /* ---- an answer ---- */
 
 /* `set aside` finds what there is to answer, once. What follows from it begins with level 3:
- * test_standing_power. */
+ * test_legacy_power. */
 START_TEST(sets_aside)
 {
     static const char line[] = "set aside --subject=model/m/version/2 --file=report --out=";

@@ -3,7 +3,7 @@
 #include "ledger/read/scrub.h"
 #include "ledger/storage/locators.h"
 #include "support/check_main.h"
-#include "support/ledger/standing_run.h"
+#include "support/ledger/legacy_run.h"
 
 static struct stage_run stage;
 static struct ledger_run *const run = &stage.run;

@@ -1,7 +1,7 @@
 /* Goal: a status proof says what the ledger had to say, and nothing else can be made of it.
  * Method: a ledger with an approved version; its proof with each byte changed, with entries
  * left out or from another proof, and for other questions. That the answer is the ledger's own
- * after all that can happen to bytes, the stories of test_standing show. */
+ * after all that can happen to bytes, the stories of test_legacy show. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,8 +11,8 @@
 #include "formats/note/tlogproof.h"
 #include "formats/record/proof_extra.h"
 #include "support/check_main.h"
+#include "support/ledger/legacy_run.h"
 #include "support/ledger/paper_ledger.h"
-#include "support/ledger/standing_run.h"
 #include "support/ledger/status_run.h"
 #include "support/ledger/trust_run.h"
 

@@ -13,9 +13,9 @@
 #include "support/check_main.h"
 #include "support/command/audit_rows.h"
 #include "support/command/cli_run.h"
+#include "support/ledger/legacy_run.h"
 #include "support/ledger/log_dir.h"
 #include "support/ledger/paper_ledger.h"
-#include "support/ledger/standing_run.h"
 
 #define PACK    "report pack --from-log=log --trust=trust --jobs=1 --out=pack "
 #define VERSION "--subject=model/m/version/1"

@@ -7,9 +7,9 @@
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
+#include "support/ledger/legacy_run.h"
 #include "support/ledger/log_dir.h"
 #include "support/ledger/paper_ledger.h"
-#include "support/ledger/standing_run.h"
 
 static struct stage_run run;
 

@@ -7,7 +7,7 @@
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
 #include "governance/rules/rules.h"
-#include "governance/state/basis.h"
+#include "governance/state/auth_chain.h"
 #include "ledger/ledger.h"
 #include "ledger/replay/replay.h"
 #include "support/check_main.h"

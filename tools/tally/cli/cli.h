@@ -19,7 +19,7 @@
 #include <tally/workflow.h>
 
 #include "cli/progress.h"
-#include "client/workflow/talk.h"
+#include "client/workflow/command_context.h"
 
 enum {
     CLI_USAGE = 64, /* exit status of an invalid command line */

@@ -5,7 +5,7 @@
 #include <tally/manifest.h>
 
 #include "artifact/adapter.h"
-#include "client/workflow/talk.h"
+#include "client/workflow/command_context.h"
 
 struct json_t;
 

@@ -13,7 +13,7 @@
 #include <tally/manifest.h>
 
 #include "artifact/claim.h"
-#include "client/workflow/talk.h"
+#include "client/workflow/command_context.h"
 
 /* Read the directory's manifest without its leftovers. `claims` holds third-party claims about
  * its files, or is NULL. Errors, reported: as tally_manifest_read_model. */

@@ -12,7 +12,7 @@
 #define REGISTER_REGISTER_NAMES_H
 
 #include "base/limits.h"
-#include "client/workflow/talk.h"
+#include "client/workflow/command_context.h"
 
 /* The bare names. `run` is NULL without --run. */
 struct register_names {

@@ -1,11 +1,11 @@
-/* bridge - Converts the eligibility answers of feature levels 1 to 3 (standing.h) to the types
+/* bridge - Converts the eligibility answers of feature levels 1 to 3 (legacy.h) to the types
  * of eligibility.h. Texts live in entries->arena; errors are those of the entries. */
 #ifndef GOVERNANCE_ELIGIBILITY_LEGACY_BRIDGE_H
 #define GOVERNANCE_ELIGIBILITY_LEGACY_BRIDGE_H
 
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/eligibility.h"
-#include "governance/eligibility/legacy/standing.h"
+#include "governance/eligibility/legacy/legacy.h"
 
 struct bridge_answer {
     struct tally_check_result check;

@@ -7,9 +7,9 @@
 #ifndef STANDING_INPUTS_H
 #define STANDING_INPUTS_H
 
-#include "governance/eligibility/legacy/words.h"
+#include "governance/eligibility/legacy/applicable.h"
 #include "governance/policy/policy_decide.h"
-#include "governance/state/legacy/mark.h"
+#include "governance/state/legacy/assertion.h"
 
 struct inputs {
     struct lineage lineage;

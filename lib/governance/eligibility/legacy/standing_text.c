@@ -1,7 +1,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "governance/eligibility/legacy/standing.h"
+#include "governance/eligibility/legacy/legacy.h"
 #include "governance/policy/policy.h"
 
 enum tally_err standing_code(enum standing_answer answer)

@@ -4,7 +4,7 @@
 #ifndef STANDING_VERSION_H
 #define STANDING_VERSION_H
 
-#include "governance/eligibility/legacy/standing.h"
+#include "governance/eligibility/legacy/legacy.h"
 #include "governance/state/stage.h"
 
 struct version {

@@ -8,7 +8,7 @@
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
-#include "governance/rules/legacy/marks.h"
+#include "governance/rules/legacy/assertions.h"
 #include "governance/rules/legacy/objections.h"
 #include "governance/rules/legacy/weights.h"
 

@@ -3,7 +3,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/rules/govern.h"
-#include "governance/rules/legacy/marks.h"
+#include "governance/rules/legacy/assertions.h"
 
 static enum tally_err has_failed(const struct entries *entries, const struct tally_hash *root,
                                  const struct tally_hash *event, bool *ret_failed)

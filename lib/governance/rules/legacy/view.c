@@ -1,6 +1,6 @@
 #include "governance/rules/legacy/view.h"
 
-#include "governance/rules/legacy/marks.h"
+#include "governance/rules/legacy/assertions.h"
 
 /* An approval is for weights that may have been registered before: for a stricter tier, and by
  * others who made them. */

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
-#include "governance/authority/officers.h"
+#include "governance/authority/policy_admins.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 

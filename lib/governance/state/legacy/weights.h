@@ -11,7 +11,7 @@
 #ifndef ENTRY_WEIGHTS_H
 #define ENTRY_WEIGHTS_H
 
-#include "governance/state/legacy/mark.h"
+#include "governance/state/legacy/assertion.h"
 #include "governance/state/subject.h"
 
 struct weights {

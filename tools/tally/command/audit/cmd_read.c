@@ -7,7 +7,7 @@
 #include "base/os/disk.h"
 #include "cli/out.h"
 #include "cli/pool.h"
-#include "command/check/present.h"
+#include "command/check/answer.h"
 #include "command/commands.h"
 #include "explain/denial.h"
 #include "formats/event/event_types.h"

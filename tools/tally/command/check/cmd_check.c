@@ -7,7 +7,7 @@
 #include "base/os/file.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/same_weights.h"
-#include "command/check/present.h"
+#include "command/check/answer.h"
 #include "command/check/question.h"
 #include "command/commands.h"
 #include "log/cluster.h"

@@ -8,7 +8,7 @@
 #include "base/text/text.h"
 #include "cli/out.h"
 #include "client/workflow/workflow.h"
-#include "command/check/present.h"
+#include "command/check/answer.h"
 #include "command/check/question.h"
 #include "command/check/serving.h"
 #include "command/commands.h"

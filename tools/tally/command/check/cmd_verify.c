@@ -9,7 +9,7 @@
 #include "cli/folder_differences.h"
 #include "cli/out.h"
 #include "client/workflow/register/folder.h"
-#include "command/check/present.h"
+#include "command/check/answer.h"
 #include "command/check/question.h"
 #include "command/commands.h"
 #include "formats/event/event_types.h"

@@ -5,7 +5,7 @@
 
 #include "base/limits.h"
 #include "cli/out.h"
-#include "command/check/present.h"
+#include "command/check/answer.h"
 #include "log/cluster.h"
 
 enum tally_err serving_each(struct cli *cli, struct tally_client *client,

@@ -1,0 +1,42 @@
+/* command_context - The context of a command: its options, and callbacks for messages and progress.
+ *
+ * `tally` fills it from the command line and tally_workflow_make() from its arguments, so the
+ * same code serves both and prints nothing itself. In lib/client/workflow, "Errors, reported" means
+ * that a function has already passed its error message to this context. One thread. */
+#ifndef WORKFLOW_COMMAND_CONTEXT_H
+#define WORKFLOW_COMMAND_CONTEXT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <tally/err.h>
+#include <tally/manifest.h>
+#include <tally/workflow.h>
+
+struct talk {
+    const struct tally_option *options; /* a NULL value means that the option is absent */
+    size_t options_count;
+    const char *directory; /* the positional argument, or NULL */
+    /* Receives one line for the user: an error message, or a note if `err` is TALLY_OK. */
+    void (*say)(void *context, enum tally_err err, const char *text);
+    tally_manifest_progress *progress; /* of hashing, 0 of 0 at the end; or NULL */
+    void *context;                     /* passed to both callbacks */
+};
+
+/* Return the value of an option, or NULL if it is absent. */
+const char *talk_text(const struct talk *talk, const char *name);
+bool talk_flag(const struct talk *talk, const char *name);
+/* Return the value of an option that was already validated as a number, or `absent`. */
+uint64_t talk_number(const struct talk *talk, const char *name, uint64_t absent);
+
+/* Report an error and return `err`. `diag` may be NULL. */
+enum tally_err talk_fail(const struct talk *talk, enum tally_err err,
+                         const struct tally_diag *diag);
+/* Like talk_fail(), with a printf format. */
+enum tally_err talk_failf(const struct talk *talk, enum tally_err err, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Report a note or a warning. */
+void talk_note(const struct talk *talk, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+#endif

@@ -1,0 +1,80 @@
+/* state_tree_internal - Data structures shared by the files that implement the state tree.
+ *   state_tree.c        tree updates and versions
+ *   state_tree_prove.c  proof generation
+ *   state_tree_file.c   saving and loading */
+#ifndef STATE_TREE_STATE_TREE_INTERNAL_H
+#define STATE_TREE_STATE_TREE_INTERNAL_H
+
+#include <pthread.h>
+
+#include "formats/state_tree/state_tree.h"
+
+/* Up to this many leaves share a bucket. One node per leaf would double the memory use. */
+enum { BUCKET_MAX = 7 };
+
+/* A parent's reference to a child. It includes the child's hash, so reading the parent gives
+ * both hashes. */
+struct side {
+    struct tally_hash hash; /* zeros for an empty subtree */
+    struct node *node;      /* NULL until it is read from the file */
+    uint64_t filed;         /* position in the file; 0 if not saved */
+};
+
+struct node {
+    uint32_t leaves_count; /* 0 for a fork */
+};
+struct fork {
+    struct node node;
+    struct side sides[2];
+};
+struct bucket {
+    struct node node;
+    struct map_leaf leaves[];
+};
+
+/* A buffer large enough for any node. */
+struct map_room {
+    _Alignas(struct fork)
+        uint8_t bytes[sizeof(struct bucket) + BUCKET_MAX * sizeof(struct map_leaf)];
+};
+
+struct nodes {
+    struct node **items;
+    size_t count, room;
+};
+
+/* A retained version. */
+struct version {
+    uint64_t number;
+    struct side root;
+    struct nodes old; /* nodes that the next version has replaced */
+};
+
+struct map {
+    struct side root;       /* the current root; writer only */
+    struct map_leaf *merge; /* scratch space for updating a bucket */
+    size_t merge_room;
+    pthread_mutex_t lock; /* guards the rest, except the newest version's `old` */
+    struct version versions[MAP_KEPT];
+    uint32_t versions_count;
+    struct map_file {
+        int fd; /* -1 if there is no file */
+        uint64_t size;
+        uint64_t whole; /* size when it was last rewritten in full */
+        bool damaged;
+    } file;
+};
+
+/* Hash the leaves of one bucket. */
+void map_hash_leaves(const struct map_leaf *leaves, size_t count, uint32_t depth,
+                     struct tally_hash *ret_hash);
+
+/* Return the node of `side`, reading it from the file into `room` unless it is in memory.
+ * Returns NULL if it does not match its hash. The caller holds the lock. */
+const struct node *map_look(struct map *map, const struct side *side, uint32_t depth,
+                            struct map_room *room);
+/* Load all nodes on the paths to `leaves`, which must be sorted. Returns false if the file is
+ * damaged. */
+bool map_fetch(struct map *map, const struct map_leaf *leaves, size_t count);
+
+#endif

@@ -1,0 +1,62 @@
+/* compromise - Determines whether a record depends on a signature by a compromised key.
+ *
+ * Every key belongs to a key rotation chain, identified by a number (`line`) that the key's
+ * replacement inherits. Every record has an authorisation chain (state/basis.h). For each
+ * rotation chain, it holds the newest record that a key of the chain signed and that this
+ * record depends on: the record itself for its own signers, and otherwise the records that
+ * established the signers' registrations, keys and roles.
+ *
+ * A look-up therefore answers the question. A record depends on a compromised key if its
+ * authorisation chain has, for that key's rotation chain, a record at or after the start of the
+ * compromise. Revoking a key does not have to visit any record. */
+#ifndef AUTHORITY_COMPROMISE_H
+#define AUTHORITY_COMPROMISE_H
+
+#include "formats/event/level.h"
+#include "governance/state/governance.h"
+#include "governance/state/people.h"
+#include "governance/state/results.h"
+
+/* The parameters for deciding whether a record depends on a compromised key. */
+struct doubts {
+    uint64_t from;               /* the first record that can be affected; 0: none is */
+    uint32_t line;               /* a further rotation chain to treat as compromised; 0: none */
+    uint64_t since;              /* the record from which that chain counts as compromised */
+    bool answers;                /* retractions of results are checked too (level 3 and up) */
+    bool keeps_pass_retractions; /* retractions of passes always count (level 4 and up) */
+};
+
+static inline struct doubts doubts_of(const struct governance *governance)
+{
+    return (struct doubts){.from = governance->doubt_from,
+                           .answers = governance->level >= LEVEL_STANDING,
+                           .keeps_pass_retractions = governance->level >= LEVEL_ELIGIBILITY};
+}
+
+/* Does record `index` depend on a signature by a compromised key? */
+TALLY_NODISCARD enum tally_err doubt_record(const struct entries *entries,
+                                            const struct doubts *doubts, uint64_t index,
+                                            bool *ret_in_doubt);
+/* The same for a record that ends a finding, which can be a release of any feature level. */
+TALLY_NODISCARD enum tally_err doubt_ending(const struct entries *entries,
+                                            const struct doubts *doubts, uint64_t index,
+                                            bool *ret_in_doubt);
+/* Remove from *principal everything that depends on a compromised key: roles, unit and site,
+ * and a reinstatement. The caller must not store the changed principal. *ret_known is true if
+ * the registration itself does not depend on such a key. */
+TALLY_NODISCARD enum tally_err doubt_principal(const struct entries *entries,
+                                               const struct doubts *doubts,
+                                               struct principal *principal, bool *ret_known);
+/* Was this event retracted by a retraction that still counts? */
+TALLY_NODISCARD enum tally_err doubt_retracted(const struct entries *entries,
+                                               const struct doubts *doubts,
+                                               const struct tally_hash *event,
+                                               bool *ret_retracted);
+/* Read result `number` of this artifact. *ret_retracted is true if the result was retracted or
+ * does not count. */
+TALLY_NODISCARD enum tally_err doubt_result(const struct entries *entries,
+                                            const struct doubts *doubts,
+                                            const struct tally_hash *root, uint32_t number,
+                                            struct result *ret_result, bool *ret_retracted);
+
+#endif

@@ -1,0 +1,92 @@
+/* legacy - Decides whether an artifact may run in an environment, at feature levels 1 to 3.
+ *
+ * The answer is either yes, with the approved version, or the first reason against it. It is
+ * computed from the state entries alone; the manifest root is enough, and no version name is
+ * needed.
+ *
+ * Order    Findings about the artifact come first, then findings about its inputs, then the
+ *          approval. Otherwise a user who sees "not approved" would request an approval that
+ *          the artifact cannot get.
+ * Levels   At level 3, an assertion ends an existing approval only if it is by the owning
+ *          subject (applicable.h); any other assertion is a warning. Withdrawn data end an approval
+ *          after a grace period (30 days unless the policy sets another), during which two
+ *          people can override the withdrawal.
+ * Errors   Those of the entries. The rules call these functions to decide events, so no name in
+ *          an event causes an error.
+ * Threads  The entries are only read. Thread-safe if each thread has its own arena. */
+#ifndef LEGACY_LEGACY_H
+#define LEGACY_LEGACY_H
+
+#include <tally/client.h>
+
+#include "governance/eligibility/legacy/inputs.h"
+#include "governance/state/legacy/assertion.h"
+#include "governance/state/stage.h"
+
+enum standing_answer {
+    STANDING_APPROVED,
+    STANDING_UNKNOWN,     /* no version with this artifact was ever registered */
+    STANDING_REVOKED,     /* under any name */
+    STANDING_QUARANTINED, /* under any name */
+    STANDING_TAINTED,     /* an input is revoked */
+    STANDING_DATA,        /* its training data are withdrawn or in quarantine */
+    STANDING_FAILED,      /* the newest test of some suite failed */
+    STANDING_RETRACTED,   /* a result that its approvers relied on was retracted */
+    STANDING_ENDED,       /* the version is retired */
+    STANDING_NOT_HERE,    /* not approved for this environment, or not as this version */
+    STANDING_IN_DOUBT,    /* a vote for it was signed with a compromised key */
+    STANDING_ANSWERS,
+};
+
+struct standing_question {
+    struct tally_hash root;
+    struct bytes environment; /* its name */
+    const char *version;      /* only as model/<m>/version/<v>; NULL: as any version */
+    const char *model; /* only as a version of this model or version's model; NULL: any */
+    uint64_t time_ms;  /* the current ledger time */
+    bool back;         /* a rollback: at level 3, ignore tests, withdrawn data and retirement */
+};
+
+struct standing {
+    enum standing_answer answer;
+    const char *version;     /* the approved or requested version; NULL: none is known */
+    struct stage stage;      /* how it was approved; zeros: it is not */
+    struct tally_hash cause; /* TAINTED, DATA: the input's manifest root; else zeros */
+    struct result result;    /* FAILED: the test */
+    uint32_t approvers_count;
+    struct bytes approvers[REQUEST_APPROVALS_MAX]; /* principal/<id> */
+    uint64_t end_ms;   /* APPROVED: when withdrawn data end the approval; 0: never */
+    char warning[160]; /* APPROVED: a warning that does not end the approval, or "" */
+};
+
+/* The answer as a code: TALLY_OK is yes. */
+enum tally_err standing_code(enum standing_answer answer);
+/* Describe the answer, as in "approved as model/m/version/1" or "the newest safety test
+ * failed". The text is truncated to the size of `ret_text`. */
+enum { STANDING_TEXT_SIZE = 512 };
+void standing_text(const struct standing *standing, char ret_text[STANDING_TEXT_SIZE]);
+
+/* Convert the answer to the public struct. Its contents live in the entries' arena, and `size`
+ * stays 0. */
+TALLY_NODISCARD enum tally_err standing_tell(const struct entries *entries,
+                                             const struct standing_question *question,
+                                             const struct standing *standing,
+                                             struct tally_check_result *ret_result);
+
+/* Did a test of these weights fail, under any name, without a newer pass? From feature level 3
+ * on, such a failure blocks every new approval. */
+TALLY_NODISCARD enum tally_err standing_failed(const struct entries *entries,
+                                               const struct tally_hash *root, bool *ret_failed);
+
+/* Find the reason that blocks a new approval of this artifact, regardless of who recorded it;
+ * STANDING_APPROVED means that there is none. Requires feature level 3. */
+TALLY_NODISCARD enum tally_err standing_obstacle(const struct entries *entries,
+                                                 const struct tally_hash *root,
+                                                 struct standing *ret_standing);
+
+/* Answer the question. Pointers in *ret_standing refer to the entries' arena. */
+TALLY_NODISCARD enum tally_err standing_find(const struct entries *entries,
+                                             const struct standing_question *question,
+                                             struct standing *ret_standing);
+
+#endif

@@ -1,0 +1,156 @@
+#include "governance/rules/authorisation.h"
+
+#include "formats/event/level.h"
+#include "governance/authority/person.h"
+#include "governance/policy/policy_gate.h"
+#include "governance/rules/artifacts/evidence.h"
+#include "governance/rules/govern.h"
+
+/* False when there is no place left. */
+static bool add_item(struct basis *basis, const struct basis_item *item)
+{
+    uint32_t at = 0;
+
+    while (at < basis->count && basis->items[at].line < item->line) at++;
+    if (at < basis->count && basis->items[at].line == item->line) {
+        if (basis->items[at].index < item->index) basis->items[at].index = item->index;
+        return true;
+    }
+    if (basis->count == BASIS_MAX) return false;
+    memmove(&basis->items[at + 1], &basis->items[at],
+            (basis->count - at) * sizeof *basis->items);
+    basis->items[at] = *item;
+    basis->count++;
+    return true;
+}
+
+/* What a basis is gathered for. */
+struct rest {
+    const struct entries *entries;
+    const struct event *event;
+    const struct policy *policy; /* NULL: the table of roles decides */
+    uint64_t asked;              /* roles that rules of the policy ask for: bits */
+    struct facts *facts;
+    struct principal principal; /* of the signer that is looked at */
+    struct basis other;
+};
+
+static enum tally_err add_record(struct rest *rest, uint64_t index)
+{
+    const enum tally_err err = basis_get(rest->entries, index, &rest->other);
+
+    for (uint32_t i = 0; i < rest->other.count && err == TALLY_OK; i++) {
+        if (!add_item(rest->facts->basis, &rest->other.items[i]))
+            rest->facts->facts.trust.too_deep = true;
+    }
+    return err;
+}
+
+/* Could the role be why the event is allowed? */
+static bool is_asked(const struct rest *rest, const struct held_role *role)
+{
+    if (!role_covers(role->scope, rest->event->subject)) return false;
+    if (rest->policy == NULL) return role_may(role->role, rest->event->type);
+    return (role_bit(rest->policy, role) & rest->asked) != 0;
+}
+
+static enum tally_err add_signer(struct rest *rest, const struct tally_hash *key_id)
+{
+    const struct doubts *doubts = &rest->facts->doubts;
+    struct basis_item own = {.index = rest->facts->facts.index};
+    struct ledger_key key;
+    bool found, known = true;
+    enum tally_err err = key_get(rest->entries, key_id->bytes, &found, &key);
+
+    if (err != TALLY_OK || !found) return err;
+    own.line = key.line;
+    if (!add_item(rest->facts->basis, &own)) rest->facts->facts.trust.too_deep = true;
+    err = add_record(rest, key.enrolled_index);
+    if (err == TALLY_OK)
+        err = principal_get(rest->entries, key.principal, &found, &rest->principal);
+    if (err == TALLY_OK) err = doubt_principal(rest->entries, doubts, &rest->principal, &known);
+    if (!known) rest->facts->facts.trust.unconfirmed = true;
+    if (err == TALLY_OK) err = add_record(rest, rest->principal.registered_index);
+    for (uint32_t i = 0; i < rest->principal.roles_count && err == TALLY_OK; i++) {
+        if (is_asked(rest, &rest->principal.roles[i]))
+            err = add_record(rest, rest->principal.roles[i].granted_index);
+    }
+    return err;
+}
+
+/* Others look at these events again when they decide. */
+static bool is_looked_at(const struct event *event)
+{
+    switch (event->type) {
+    case EVENT_POLICY_PUBLISHED:
+    case EVENT_PRINCIPAL_REGISTERED:
+    case EVENT_PRINCIPAL_UPDATED:
+    case EVENT_PRINCIPAL_REINSTATED:
+    case EVENT_KEY_ENROLLED:
+    case EVENT_KEY_ROTATED:
+    case EVENT_ROLE_GRANTED:
+    case EVENT_APPROVAL_GRANTED:
+    case EVENT_STAGE_TRANSITIONED:
+    case EVENT_CORRECTION_RECORDED:
+    case EVENT_VERSION_RELEASED:
+    case EVENT_DATASET_RELEASED:
+        return true;
+    default:
+        return evidence_adds(event) || event_type_info(event->type)->effect == EFFECT_RETRACTS;
+    }
+}
+
+/* Of these it was not asked below feature level 3 what they rest on. */
+static bool was_looked_at(const struct event *event)
+{
+    return event->type != EVENT_STAGE_TRANSITIONED &&
+           event->type != EVENT_CORRECTION_RECORDED &&
+           event_type_info(event->type)->effect != EFFECT_RETRACTS;
+}
+
+/* Below feature level 4 the basis of a release decides nothing. It is stored for the
+ * upgrade. */
+static bool is_early_release(const struct event *event, const struct facts *facts)
+{
+    return facts->governance.level < LEVEL_ELIGIBILITY &&
+           (event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED);
+}
+
+enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
+                              const struct event *event, struct facts *facts)
+{
+    const struct decide_trust trust = facts->facts.trust;
+    struct rest *rest;
+    enum tally_err err = TALLY_OK;
+
+    facts->basis = NULL; /* nothing stands above the root keys */
+    if (facts->facts.root.speaks || !is_looked_at(event)) return TALLY_OK;
+    facts->basis = arena_alloc(govern->entries.arena, sizeof *facts->basis);
+    rest = arena_alloc(govern->entries.arena, sizeof *rest);
+    if (facts->basis == NULL || rest == NULL) return TALLY_E_NO_MEMORY;
+    facts->basis->count = 0;
+    rest->entries = &govern->entries;
+    rest->event = event;
+    rest->policy = govern->policy.version == 0 ? NULL : &govern->policy.policy;
+    rest->asked = rest->policy == NULL
+                      ? 0
+                      : policy_gate_roles(rest->policy, policy_event_of(event->type));
+    rest->facts = facts;
+    for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++)
+        err = add_signer(rest, &batch->signers[i].key_id);
+    for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++)
+        err = add_record(rest, facts->approvals[i].index); /* what a transition relies on */
+    if (is_early_release(event, facts) ||
+        (!was_looked_at(event) && facts->governance.level < LEVEL_STANDING))
+        facts->facts.trust = trust;
+    return err;
+}
+
+enum tally_err grounds_change(const struct govern *govern, const struct event *event,
+                              const struct facts *facts)
+{
+    if (facts->basis == NULL) return TALLY_OK;
+    return is_early_release(event, facts)
+               ? basis_of_early_release_put(&govern->entries, govern->index, facts->basis)
+               : basis_put(&govern->entries, govern->index, facts->basis);
+}

@@ -1,0 +1,23 @@
+/* authorisation - Computes the authorisation chain of a new record: its signatures, and the records
+ * that authorised its signers. The chain is stored (state/basis.h), and is read once a key has
+ * been reported as compromised (authority/doubt.h). */
+#ifndef RULES_AUTHORISATION_H
+#define RULES_AUTHORISATION_H
+
+#include <tally/err.h>
+
+struct batch;
+struct event;
+struct facts;
+struct govern;
+
+/* Set facts->basis, which is NULL if the chain will not be needed. Errors: those of the
+ * entries. */
+TALLY_NODISCARD enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
+                                              const struct event *event, struct facts *facts);
+/* Store the authorisation chain of an allowed event. */
+TALLY_NODISCARD enum tally_err grounds_change(const struct govern *govern,
+                                              const struct event *event,
+                                              const struct facts *facts);
+
+#endif

@@ -1,0 +1,113 @@
+/* assertion - Stores the status assertions about artifacts and their lineage, for feature levels 1
+ * to 3 (entry.h). eligibility/legacy/inputs.h evaluates them.
+ *
+ *   key                     value
+ *   'a' manifest root       struct mark
+ *   'a' root, list u64      struct said: asserted by events about the subject with this list
+ *   'a' weights, 0 u8       array of struct aside: the overrides
+ *   'b' event hash          struct ancestor: the artifact that this event registered
+ *   'l' manifest root       struct lineage: all inputs of the artifact, under any name;
+ *                           also stored for weights (weights.h)
+ *   'l' root, owner u64     struct lineage: the inputs that this owning subject declares
+ *   'n' path                struct lineage of a run; may also be followed by an owning
+ *   subject */
+#ifndef LEGACY_ASSERTION_H
+#define LEGACY_ASSERTION_H
+
+#include "governance/state/results.h"
+
+/* BaseStatus of event.proto; versions have none but the last. */
+enum mark_status { MARK_NONE, MARK_ADVISORY, MARK_DEPRECATED, MARK_REVOKED };
+
+/* The combined status of an artifact; zeros if nothing was asserted. */
+struct mark {
+    enum mark_status status; /* the worst that some subject has; MARK_REVOKED is final */
+    uint32_t withdrawals;    /* withdrawals of consent that were not overridden */
+    uint32_t quarantines;    /* subjects with this artifact that are in quarantine */
+    uint32_t subjects[MARK_REVOKED + 1]; /* subjects with each status, except MARK_NONE */
+    bool answered;                       /* at least one assertion has a struct aside */
+};
+TALLY_NODISCARD enum tally_err mark_get(const struct entries *entries,
+                                        const struct tally_hash *root, struct mark *ret_mark);
+TALLY_NODISCARD enum tally_err mark_put(const struct entries *entries,
+                                        const struct tally_hash *root, const struct mark *mark);
+/* Encode and decode a mark inside another value. An invalid encoding puts the reader into its
+ * error state. */
+enum { MARK_SIZE = 3 + 4 * (2 + MARK_REVOKED) };
+void mark_encode(struct bytes_writer *writer, const struct mark *mark);
+void mark_decode(struct bytes_reader *reader, struct mark *ret_mark);
+
+/* The status that one subject asserts for its artifact. Only events about that subject can undo
+ * it. */
+struct said {
+    struct tally_hash quarantine; /* the event that began it; zeros: it is in none */
+    struct tally_hash stated;     /* the event that gave the status; zeros: none did */
+    enum mark_status status;
+};
+TALLY_NODISCARD enum tally_err said_get(const struct entries *entries,
+                                        const struct tally_hash *root, uint64_t list,
+                                        struct said *ret_said);
+TALLY_NODISCARD enum tally_err said_put(const struct entries *entries,
+                                        const struct tally_hash *root, uint64_t list,
+                                        const struct said *said);
+
+/* An assertion about weights that two people overrode, so that struct mark does not count it.
+ * It counts again if the key of one of them turns out to be compromised. */
+struct aside {
+    struct tally_hash event; /* that made the assertion */
+    uint64_t index;          /* the record of the override */
+    uint64_t house;          /* the owning subject that asserted it; see house_of() */
+    uint64_t withdrawn_ms;   /* that owner's previous value; see weights.h */
+    bool withdrawn, quarantined;
+    enum mark_status status;
+};
+TALLY_NODISCARD enum tally_err asides_get(const struct entries *entries,
+                                          const struct tally_hash *weights, uint32_t *ret_count,
+                                          struct aside **ret_asides);
+TALLY_NODISCARD enum tally_err asides_put(const struct entries *entries,
+                                          const struct tally_hash *weights,
+                                          const struct aside *asides, uint32_t count);
+
+/* An input of an artifact: a base, a version or a data set. */
+struct ancestor {
+    struct tally_hash root;
+    bool data;
+    bool made;      /* it is a version, or was produced by the principal that registered it */
+    uint64_t house; /* owning subject of the name under which it was declared */
+};
+/* Read the artifact that this event registered, if it registered one. */
+TALLY_NODISCARD enum tally_err registered_get(const struct entries *entries,
+                                              const struct tally_hash *event, bool *ret_found,
+                                              struct ancestor *ret_ancestor);
+TALLY_NODISCARD enum tally_err registered_put(const struct entries *entries,
+                                              const struct tally_hash *event,
+                                              const struct ancestor *ancestor);
+
+/* The inputs of an artifact, without duplicates, each under the name first declared and in the
+ * order of declaration. The lineage stored for owning subject 0 combines every declaration, and
+ * it blocks new uses. Each owning subject's own declarations are stored separately, so that
+ * others who register the same artifact cannot add to them. */
+enum { LINEAGE_MAX = 256 };
+struct lineage {
+    uint32_t count;
+    struct ancestor items[LINEAGE_MAX];
+};
+/* Add an input; *ret_full is set if it does not fit. */
+void lineage_add(struct lineage *lineage, const struct ancestor *ancestor, bool *ret_full);
+/* Add all inputs of an artifact, or of a run. */
+TALLY_NODISCARD enum tally_err lineage_add_of(const struct entries *entries,
+                                              const struct tally_hash *root, uint64_t house,
+                                              struct lineage *lineage, bool *ret_full);
+TALLY_NODISCARD enum tally_err lineage_add_run(const struct entries *entries, const char *run,
+                                               uint64_t house, struct lineage *lineage,
+                                               bool *ret_full);
+/* Was this artifact ever registered as a version, or recorded as the output of a run? */
+TALLY_NODISCARD enum tally_err lineage_known(const struct entries *entries,
+                                             const struct tally_hash *root, bool *ret_known);
+TALLY_NODISCARD enum tally_err lineage_put(const struct entries *entries,
+                                           const struct tally_hash *root, uint64_t house,
+                                           const struct lineage *lineage);
+TALLY_NODISCARD enum tally_err lineage_put_run(const struct entries *entries, const char *run,
+                                               uint64_t house, const struct lineage *lineage);
+
+#endif

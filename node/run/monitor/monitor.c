@@ -1,0 +1,190 @@
+#include "run/monitor/monitor.h"
+
+void watch_look(struct watch *watch, const struct node_status *status, uint64_t now_ms,
+                uint64_t wall_ms)
+{
+    if (status->published > watch->status.published) watch->published_wall_ms = wall_ms;
+    watch->status = *status;
+    watch->looked_ms = now_ms;
+    if (status->leader == RAFT_NOBODY) return;
+    if (status->term != watch->led_term) {
+        watch->led_term = status->term;
+        watch->led_since_ms = now_ms;
+        watch->leader_changes++;
+    }
+    if (watch->caught_ms == 0 && status->role != RAFT_LEADER &&
+        now_ms < watch->led_since_ms + WATCH_SETTLE_MS)
+        return;
+    /* A leader that is busy is always a little ahead: what counts is that we get there. */
+    if (watch->goal == 0) watch->goal = status->leader_size;
+    if (status->size < watch->goal) return;
+    watch->caught_ms = now_ms;
+    watch->goal = status->leader_size;
+}
+
+bool watch_lives(const struct watch *watch, uint64_t now_ms, struct text *to)
+{
+    const bool lives = now_ms < watch->looked_ms + WATCH_DEAD_MS;
+
+    if (lives)
+        text_put(to, "the node is alive\n");
+    else
+        text_put(to, "the node's event loop has not responded for %llu s\n",
+                 (unsigned long long)(now_ms - watch->looked_ms) / 1000);
+    return lives;
+}
+
+bool watch_ready(const struct watch *watch, uint64_t now_ms, struct text *to)
+{
+    const struct node_status *status = &watch->status;
+
+    if (now_ms >= watch->looked_ms + WATCH_DEAD_MS) return watch_lives(watch, now_ms, to);
+    if (status->leader == RAFT_NOBODY) {
+        text_put(to, "the node has no leader\n");
+        return false;
+    }
+    if (status->trouble == TALLY_TROUBLE_READS) {
+        text_put(to, "the node is still loading the ledger's state\n");
+        return false;
+    }
+    if (watch->caught_ms == 0 && watch->goal == 0) {
+        text_put(to, "the node has just started and has not yet learned how many records the "
+                     "leader has\n");
+        return false;
+    }
+    if (watch->caught_ms == 0 || now_ms >= watch->caught_ms + WATCH_BEHIND_MS) {
+        text_put(to,
+                 "the node is behind: it has %llu records and the leader has at least %llu\n",
+                 (unsigned long long)status->size, (unsigned long long)watch->goal);
+        return false;
+    }
+    text_put(to, "the node is ready\n");
+    return true;
+}
+
+size_t watch_sync_place(uint64_t us)
+{
+    size_t place = 0;
+
+    while (place < WATCH_SYNC_BOUNDS && us > UINT64_C(1000) << place) place++;
+    return place;
+}
+
+/* ---- the text format: prometheus.io/docs/instrumenting/exposition_formats ---- */
+
+static void put_head(struct text *to, const char *name, const char *type, const char *help)
+{
+    text_put(to, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
+}
+
+static void put_one(struct text *to, const char *name, const char *type, uint64_t value,
+                    const char *help)
+{
+    put_head(to, name, type, help);
+    text_put(to, "%s %llu\n", name, (unsigned long long)value);
+}
+
+static void put_labelled(struct text *to, const char *name, const char *label,
+                         const char *label_value, uint64_t value)
+{
+    text_put(to, "%s{%s=\"", name, label);
+    for (const char *c = label_value; *c != '\0'; c++) {
+        if (*c == '\n')
+            text_put(to, "\\n");
+        else
+            text_put(to, *c == '"' || *c == '\\' ? "\\%c" : "%c", *c);
+    }
+    text_put(to, "\"} %llu\n", (unsigned long long)value);
+}
+
+static void put_syncs(struct text *to, const struct watch_figures *figures)
+{
+    static const char name[] = "tally_disk_wal_fsync_duration_seconds";
+    uint64_t count = 0;
+
+    put_head(to, name, "histogram",
+             "Time taken to write blocks to disk, including the sync, in seconds.");
+    for (size_t i = 0; i < WATCH_SYNC_BOUNDS; i++) {
+        count += figures->syncs[i];
+        text_put(to, "%s_bucket{le=\"%u.%03u\"} %llu\n", name, (1U << i) / 1000,
+                 (1U << i) % 1000, (unsigned long long)count);
+    }
+    count += figures->syncs[WATCH_SYNC_BOUNDS];
+    text_put(to, "%s_bucket{le=\"+Inf\"} %llu\n", name, (unsigned long long)count);
+    text_put(to, "%s_sum %llu.%06llu\n%s_count %llu\n", name,
+             (unsigned long long)figures->syncs_us / 1000000,
+             (unsigned long long)figures->syncs_us % 1000000, name, (unsigned long long)count);
+}
+
+static void put_ledger(struct text *to, const struct watch *watch,
+                       const struct watch_figures *figures)
+{
+    static const char *const verdicts[WATCH_VERDICTS] = {"allow", "deny", "void"};
+    static const char events[] = "tally_server_events_total";
+    const struct node_status *status = &watch->status;
+
+    put_one(to, "tally_server_has_leader", "gauge", status->leader != RAFT_NOBODY,
+            "1 if this node has a leader, otherwise 0.");
+    put_one(to, "tally_server_is_leader", "gauge", status->role == RAFT_LEADER,
+            "1 if this node is the leader, otherwise 0.");
+    put_one(to, "tally_server_leader_changes_seen_total", "counter", watch->leader_changes,
+            "Number of leader changes that this node has seen since it started.");
+    put_one(to, "tally_server_blocks_committed_total", "counter", status->commit,
+            "Number of log blocks that are committed, according to this node.");
+    put_one(to, "tally_server_blocks_applied_total", "counter", status->applied,
+            "Number of log blocks that this node has applied.");
+    put_one(to, "tally_server_records_applied_total", "counter", status->size,
+            "Number of records that this node has applied.");
+    put_one(to, "tally_server_records_published_total", "counter", status->published,
+            "Number of records covered by the newest checkpoint, for which receipts are "
+            "available.");
+    put_head(to, events, "counter",
+             "Number of events that this node has applied since it started, by verdict.");
+    for (size_t i = 0; i < WATCH_VERDICTS; i++)
+        put_labelled(to, events, "verdict", verdicts[i], figures->verdicts[i]);
+    put_one(to, "tally_server_checkpoint_age_seconds", "gauge", figures->checkpoint_age_s,
+            "Seconds since the newest checkpoint was published. It grows while the ledger is "
+            "idle.");
+    put_one(to, "tally_server_scrub_age_seconds", "gauge", figures->scrub_age_s,
+            "Seconds since the last successful scrub (a check of all stored data), or since "
+            "startup if none has finished.");
+}
+
+static void put_machine(struct text *to, const struct watch *watch,
+                        const struct watch_figures *figures)
+{
+    static const char *const queues[WATCH_QUEUES] = {"loop",   "writes", "applies",
+                                                     "checks", "asks",   "reads"};
+    static const char reachable[] = "tally_network_member_reachable";
+    static const char waiting[] = "tally_server_queue_length";
+
+    put_head(to, reachable, "gauge",
+             "1 if the member is this node or is reachable from it, otherwise 0.");
+    for (uint32_t i = 0; i < watch->status.members_count; i++)
+        put_labelled(to, reachable, "member", watch->status.members[i].name,
+                     figures->reachable[i]);
+    put_one(to, "tally_server_requests_in_work", "gauge", figures->requests,
+            "Number of client requests that have not been answered yet.");
+    put_head(to, waiting, "gauge", "Number of items waiting in each internal work queue.");
+    for (size_t i = 0; i < WATCH_QUEUES; i++)
+        put_labelled(to, waiting, "queue", queues[i], figures->queues[i]);
+    put_one(to, "tally_disk_free_bytes", "gauge", figures->free_size,
+            "Bytes available to unprivileged users on the file system of the data directory.");
+    if (figures->certificate_end_s > 0)
+        put_one(to, "tally_network_certificate_expiry_timestamp_seconds", "gauge",
+                figures->certificate_end_s,
+                "Earliest expiry time of the configured certificates, in seconds since the "
+                "Unix epoch.");
+    put_one(to, "process_start_time_seconds", "gauge", figures->started_s,
+            "Start time of the process, in seconds since the Unix epoch.");
+    put_one(to, "process_resident_memory_bytes", "gauge", figures->memory_size,
+            "Resident memory of the process, in bytes.");
+}
+
+void watch_metrics(const struct watch *watch, const struct watch_figures *figures,
+                   struct text *to)
+{
+    put_ledger(to, watch, figures);
+    put_syncs(to, figures);
+    put_machine(to, watch, figures);
+}

@@ -1,0 +1,267 @@
+/* Prints eligibility answers, from an unverified response or from a status proof. */
+#include "command/check/answer.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "base/text/duration.h"
+#include "cli/out.h"
+
+enum {
+    FUTURE_MS = 5 * 60 * 1000, /* the tolerated clock skew */
+    NEW_MS = 10 * 60 * 1000    /* covers skew and a node's minute between checkpoints */
+};
+
+/* ---- JSON ---- */
+
+static json_t *input_json(const struct tally_input *input)
+{
+    if (input->subject[0] == '\0') return json_null();
+    return json_pack("{s:s, s:o}", "subject", input->subject, "manifest_root",
+                     out_json_hex(input->manifest_root, sizeof input->manifest_root));
+}
+
+json_t *present_add_answer(json_t *object, const struct tally_answer *answer)
+{
+    const uint64_t end_ms = answer->valid_until_ms;
+    json_t *inputs = json_array(), *warnings = json_array();
+    int failed = 0;
+
+    for (size_t i = 0; i < answer->inputs_count; i++)
+        failed |= json_array_append_new(inputs, input_json(&answer->inputs[i]));
+    for (size_t i = 0; i < answer->warnings_count; i++) {
+        const struct tally_warning *warning = &answer->warnings[i];
+
+        failed |= json_array_append_new(
+            warnings, json_pack("{s:s, s:s, s:o}", "type", warning->type, "text", warning->text,
+                                "index", out_json_number(warning->index)));
+    }
+    failed |= json_object_update_new(
+        object,
+        json_pack("{s:i, s:s, s:s, s:s, s:o, s:s, s:o, s:o, s:o, s:o}", "status",
+                  (int)answer->check.answer, "reason", answer->reason, "why", answer->check.why,
+                  "warning", answer->check.warning, "warnings", warnings, "model",
+                  answer->model, "base", input_json(&answer->base), "inputs", inputs,
+                  "valid_until", end_ms == 0 ? json_null() : out_json_time(end_ms),
+                  "valid_until_ms", end_ms == 0 ? json_null() : out_json_number(end_ms)));
+    if (failed == 0) return object;
+    json_decref(object);
+    return NULL;
+}
+
+static enum tally_err print_json(struct cli *cli, const struct tally_answer *answer,
+                                 const struct tally_status *status,
+                                 const struct tally_same_weights *same)
+{
+    const struct tally_check_result *result = &answer->check;
+    json_t *approvers = json_array();
+    json_t *object;
+
+    for (size_t i = 0; i < result->approvers_count; i++)
+        (void)json_array_append_new(approvers, json_string(result->approvers[i]));
+    object = present_add_answer(
+        json_pack("{s:b, s:s, s:o, s:s, s:o, s:s}", "approved", result->answer == TALLY_OK,
+                  "environment", result->environment, "manifest_root",
+                  out_json_hex(result->manifest_root, 32), "version", result->version,
+                  "approvers", approvers, "same_weights", same->version),
+        answer);
+    if (object != NULL && same->differences[0] != '\0')
+        (void)json_object_set_new(object, "differences", json_string(same->differences));
+    if (object != NULL && result->index > 0) {
+        (void)json_object_set_new(object, "index", out_json_number(result->index));
+        (void)json_object_set_new(object, "time", out_json_time(result->time_ms));
+        (void)json_object_set_new(object, "policy_version",
+                                  out_json_number(result->policy_version));
+    }
+    if (object != NULL && status != NULL) {
+        (void)json_object_set_new(object, "as_of", out_json_time(status->time_ms));
+        (void)json_object_set_new(object, "as_of_ms", out_json_number(status->time_ms));
+        (void)json_object_set_new(object, "config_version",
+                                  out_json_number(status->config_version));
+        (void)json_object_set_new(object, "policy_in_force",
+                                  out_json_number(status->policy_version));
+        (void)json_object_set_new(object, "policy_digest",
+                                  out_json_hex(status->policy_digest, 32));
+    }
+    return out_json(cli, object);
+}
+
+/* ---- text ---- */
+
+static void print_proven(struct cli *cli, const struct tally_status *status)
+{
+    char time[OUT_TIME_SIZE], digest[OUT_HEX_SIZE];
+
+    out_line(cli, "as of", "%s, cosigned by %zu member%s", out_time_ms(status->time_ms, time),
+             status->receipt->cosigners_count,
+             status->receipt->cosigners_count == 1 ? "" : "s");
+    if (status->policy_version > 0)
+        out_line(cli, "policy", "version %llu is in force: %s",
+                 (unsigned long long)status->policy_version,
+                 out_hex(status->policy_digest, digest));
+}
+
+void present_warning(struct cli *cli, const char *label, const char *prefix, const char *type,
+                     const char *text)
+{
+    if (strcmp(type, "unspecified") == 0)
+        out_line(cli, label, "%s%s", prefix, text);
+    else
+        out_line(cli, label, "%s%s [%s]", prefix, text, type);
+}
+
+static void print_inputs(struct cli *cli, const struct tally_answer *answer)
+{
+    const char *label = "inputs";
+    char hex[OUT_HEX_SIZE];
+
+    if (answer->base.subject[0] != '\0')
+        out_line(cli, "base", "%s  %s", answer->base.subject,
+                 out_hex(answer->base.manifest_root, hex));
+    for (size_t i = 0; i < answer->inputs_count; i++) {
+        if (strcmp(answer->inputs[i].subject, answer->base.subject) == 0) continue;
+        out_line(cli, label, "%s", answer->inputs[i].subject);
+        label = "";
+    }
+}
+
+static void print_text(struct cli *cli, const struct tally_answer *answer,
+                       const struct tally_same_weights *same)
+{
+    const struct tally_check_result *result = &answer->check;
+    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
+
+    out_line(cli, result->answer == TALLY_OK ? "yes" : "no", "%s", result->why);
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        present_warning(cli, "but", "", answer->warnings[i].type, answer->warnings[i].text);
+    if (same->version[0] != '\0')
+        out_line(cli, "weights", "same as those of %s", same->version);
+    if (same->differences[0] != '\0') out_line(cli, "files", "%s", same->differences);
+    out_line(cli, "where", "environment/%s", result->environment);
+    out_line(cli, "artifact", "%s", out_hex(result->manifest_root, hex));
+    print_inputs(cli, answer);
+    if (answer->valid_until_ms != 0)
+        out_line(cli, "until", "%s", out_time_ms(answer->valid_until_ms, time));
+    if (result->index == 0) return;
+    if (result->policy_version == 0)
+        out_line(cli, "since", "%s, record %llu", out_time_ms(result->time_ms, time),
+                 (unsigned long long)result->index);
+    else
+        out_line(cli, "since", "%s, record %llu, under version %llu of the policy",
+                 out_time_ms(result->time_ms, time), (unsigned long long)result->index,
+                 (unsigned long long)result->policy_version);
+    for (size_t i = 0; i < result->approvers_count; i++)
+        out_line(cli, i == 0 ? "votes" : "", "%s", result->approvers[i]);
+}
+
+/* The remedy for each negative answer. The first matching row is used. A row without a reason
+ * matches every answer with its code, including answers from older nodes. */
+static const struct {
+    enum tally_err code;
+    const char *reason, *text;
+} advice[] = {
+    {TALLY_E_ABSENT, NULL,
+     "check that this is the right directory; to register it as a version, run 'tally "
+     "register'"},
+    {TALLY_E_NOT_APPROVED, "retired",
+     "use another version, or register the artifact as a new version with 'tally register'"},
+    {TALLY_E_NOT_APPROVED, "approval_expired",
+     "to renew the approval, run 'tally request', 'tally approve' and 'tally promote' again"},
+    {TALLY_E_NOT_APPROVED, "model_archived",
+     "an archived model cannot be newly deployed; use a version of another model"},
+    {TALLY_E_NOT_APPROVED, "other_base",
+     "load the base model that the answer names; a different base requires a new version and a "
+     "new approval"},
+    {TALLY_E_NOT_APPROVED, NULL,
+     "run 'tally request' to request an approval and to see the policy's requirements"},
+    {TALLY_E_FAILED, "evidence_retracted",
+     "record a newer passing result of the same suite with 'tally evaluate'"},
+    {TALLY_E_FAILED, NULL,
+     "to clear the failure, record a newer passing result of the same suite on the same tests "
+     "with 'tally evaluate'"},
+    {TALLY_E_REVOKED, NULL,
+     "stop serving the artifact; 'tally report live' lists where it is running"},
+    {TALLY_E_WITHDRAWN, "data_quarantined",
+     "stop serving the artifact until the data set is released from quarantine; 'tally report "
+     "live' lists where it is running"},
+    {TALLY_E_WITHDRAWN, NULL,
+     "stop serving the artifact; 'tally report live' lists where it is running"},
+    {TALLY_E_BLOCKED, NULL,
+     "stop serving the artifact, or roll back; 'tally report live' lists where it is running"},
+    {TALLY_E_IN_DOUBT, NULL,
+     "stop serving the artifact, or roll back; 'tally report live' lists where it is running"},
+    {TALLY_E_WARNING, NULL, "resolve the warnings; without --strict the answer is yes"},
+};
+
+static void advise(struct cli *cli, const struct tally_answer *answer,
+                   const struct tally_same_weights *same)
+{
+    if (same->version[0] != '\0') {
+        cli_note(cli,
+                 "an approval covers exactly the registered files; restore the files of %s, or "
+                 "register this directory as a new version with 'tally register'; every "
+                 "finding against these weights applies in both cases",
+                 same->version);
+        return;
+    }
+    for (size_t i = 0; i < CLI_COUNT(advice); i++) {
+        if (advice[i].code != answer->check.answer ||
+            (advice[i].reason != NULL && strcmp(advice[i].reason, answer->reason) != 0))
+            continue;
+        cli_note(cli, "%s", advice[i].text);
+        return;
+    }
+}
+
+enum tally_err present_tell(struct cli *cli, const struct tally_answer *answer,
+                            const struct tally_status *status,
+                            const struct tally_same_weights *same)
+{
+    static const struct tally_same_weights none;
+
+    if (same == NULL) same = &none;
+    if (cli_flag(cli, "quiet")) return TALLY_OK;
+    if (cli_flag(cli, "json")) {
+        const enum tally_err err = print_json(cli, answer, status, same);
+
+        if (err != TALLY_OK) return err;
+    } else {
+        print_text(cli, answer, same);
+        if (status != NULL) print_proven(cli, status);
+    }
+    advise(cli, answer, same);
+    return TALLY_OK;
+}
+
+/* ---- the age of a proof ---- */
+
+/* `remedy` ends the error message for a proof that is too old. */
+static enum tally_err check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms,
+                                const char *remedy)
+{
+    char time[OUT_TIME_SIZE], age[DURATION_TEXT_SIZE];
+    const uint64_t now_ms = clock_wall_ms();
+
+    if (time_ms > now_ms + FUTURE_MS)
+        return cli_failf(cli, TALLY_E_STALE,
+                         "the proof is dated %s, which is in the future; check whether this "
+                         "machine's clock is behind",
+                         out_time_ms(time_ms, time));
+    if (now_ms < time_ms || now_ms - time_ms <= max_age_ms) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_STALE,
+                     "the proof is dated %s and exceeds the maximum age of %s; %s",
+                     out_time_ms(time_ms, time), duration_format(max_age_ms, age), remedy);
+}
+
+enum tally_err present_check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms)
+{
+    return check_age(cli, time_ms, max_age_ms, "create a new one with 'tally check --out'");
+}
+
+enum tally_err present_check_new(struct cli *cli, uint64_t time_ms)
+{
+    return check_age(
+        cli, time_ms, NEW_MS,
+        "either the node is withholding newer records, or this machine's clock is ahead");
+}
