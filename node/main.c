@@ -329,10 +329,10 @@ static void print_checked(const struct run_checked *checked, enum tally_err err,
         printf("signed up to %llu records, published up to %llu\n",
                (unsigned long long)checked->signed_size,
                (unsigned long long)checked->published);
-        if (checked->witness_copies > 0) {
+        if (checked->safety_file_copies > 0) {
             printf("%u copies in the safety file (`witness`) are damaged; the next start "
                    "repairs them\n",
-                   checked->witness_copies);
+                   checked->safety_file_copies);
         }
         if (!checked->ballast) {
             puts("the reserved disk space (`ballast`) is missing; `tallyd run` recreates it "
@@ -355,7 +355,7 @@ static void print_checked(const struct run_checked *checked, enum tally_err err,
         (json_int_t)checked->records, "keys", (json_int_t)checked->keys, "signed",
         (json_int_t)checked->signed_size, "published", (json_int_t)checked->published,
         "lost_to", (json_int_t)checked->lost_to, "ballast", checked->ballast,
-        "witness_copies_damaged", (int)checked->witness_copies, "halted", checked->halted);
+        "witness_copies_damaged", (int)checked->safety_file_copies, "halted", checked->halted);
     text = object == NULL ? NULL : json_dumps(object, JSON_INDENT(2));
     if (text != NULL) puts(text);
     free(text);

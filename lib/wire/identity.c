@@ -263,7 +263,7 @@ void identity_renew(struct identity *identity)
         memcpy(identity->read, now, sizeof now);
 }
 
-void identity_believe(struct identity *identity, char *ca)
+void identity_trust(struct identity *identity, char *ca)
 {
     free((char *)(uintptr_t)identity->tls.ca);
     identity->tls.ca = ca;

@@ -29,6 +29,6 @@ struct tls_config *identity_config(struct identity *identity);
  * certificate's key is not there yet, the old configuration stays and the next call retries. */
 void identity_renew(struct identity *identity);
 /* Replace the trusted certificates and keys with the PEM text `ca`. Takes ownership of it. */
-void identity_believe(struct identity *identity, char *ca);
+void identity_trust(struct identity *identity, char *ca);
 
 #endif

@@ -417,9 +417,9 @@ uint16_t listener_port(const struct listener *listener)
     return listener->port;
 }
 
-void listener_believe(struct listener *listener, char *ca)
+void listener_trust(struct listener *listener, char *ca)
 {
     pthread_mutex_lock(&listener->lock);
-    identity_believe(listener->identity, ca);
+    identity_trust(listener->identity, ca);
     pthread_mutex_unlock(&listener->lock);
 }

@@ -52,7 +52,7 @@ void listener_close(struct listener *listener); /* stop, and free; NULL is accep
 uint16_t listener_port(const struct listener *listener);
 /* Replace the trusted certificates and keys (wire_tls.ca) with this PEM text. Takes ownership
  * of it. */
-void listener_believe(struct listener *listener, char *ca);
+void listener_trust(struct listener *listener, char *ca);
 
 /* Limit the total number of connections of all listeners in the process. The default is no
  * limit. */

@@ -137,12 +137,12 @@ enum tally_err apply_boundary(struct apply *apply)
     enum tally_err err;
 
     record.state.covers = ledger->applied.size;
-    err = ledger_map_follow(ledger, apply->diag);
+    err = ledger_state_tree_follow(ledger, apply->diag);
     if (err != TALLY_OK) return err;
-    map_root(ledger->map, &record.state.map_root);
+    map_root(ledger->state_tree, &record.state.map_root);
     err = ledger_add_record(ledger, &record);
     if (err != TALLY_OK) return err;
-    if (ledger->mapped) map_keep(ledger->map, ledger->applied.size);
+    if (ledger->mapped) state_tree_keep(ledger->state_tree, ledger->applied.size);
     ledger->applied.boundary = (struct ledger_boundary){.block = apply->header.index,
                                                         .size = ledger->applied.size,
                                                         .time_ms = ledger->applied.time_ms};
@@ -174,7 +174,7 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
         ledger->applied.time_ms = apply.header.time_ms;
     }
     err = apply_body(&apply);
-    shelf_sweep(ledger->shelf);
+    batch_cache_sweep(ledger->batch_cache);
     if (err == TALLY_OK && apply.header.boundary) err = apply_boundary(&apply);
     if (err != TALLY_OK) return err;
     ledger->applied.block = apply.header.index;
@@ -200,11 +200,11 @@ enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag)
                     bytes_of(value, sizeof value));
     if (err == TALLY_OK) err = locators_put(&ledger->locators, &ledger->govern.entries);
     if (err == TALLY_OK) err = renew_say_kept(ledger);
-    if (err == TALLY_OK) err = ledger_map_note(ledger, diag);
+    if (err == TALLY_OK) err = ledger_state_tree_note(ledger, diag);
     if (err == TALLY_OK) err = state_flush(ledger->state, diag);
     if (err != TALLY_OK) return err;
     ledger->flushed = ledger->applied.block;
-    keeper_flushed(ledger->keeper, ledger->map);
+    keeper_flushed(ledger->keeper, ledger->state_tree);
     return TALLY_OK;
 }
 
@@ -228,14 +228,14 @@ struct ledger_boundary ledger_boundary(const struct ledger *ledger)
     return ledger->applied.boundary;
 }
 
-struct map *ledger_map(const struct ledger *ledger)
+struct state_tree *ledger_state_tree(const struct ledger *ledger)
 {
-    return ledger->map;
+    return ledger->state_tree;
 }
 
-struct shelf *ledger_shelf(const struct ledger *ledger)
+struct batch_cache *ledger_batch_cache(const struct ledger *ledger)
 {
-    return ledger->shelf;
+    return ledger->batch_cache;
 }
 
 struct govern *ledger_govern(struct ledger *ledger, struct tally_diag *diag)
@@ -251,16 +251,16 @@ struct govern *ledger_govern(struct ledger *ledger, struct tally_diag *diag)
 void ledger_close(struct ledger *ledger)
 {
     if (ledger == NULL) return;
-    ledger_map_stop(ledger);
+    ledger_state_tree_stop(ledger);
     keeper_close(ledger->keeper);
     state_close(ledger->state);
     arena_close(ledger->results);
     arena_close(ledger->block);
     arena_close(ledger->scratch);
     govern_close(&ledger->govern);
-    shelf_close(ledger->shelf);
+    batch_cache_close(ledger->batch_cache);
     locators_free(&ledger->locators);
-    map_close(ledger->map);
+    state_tree_close(ledger->state_tree);
     free(ledger);
 }
 
@@ -271,10 +271,10 @@ static enum tally_err open_empty(struct store *store, struct ledger **ret_ledger
 
     if (ledger == NULL) return TALLY_E_NO_MEMORY;
     ledger->store = store;
-    ledger->map = map_open();
-    ledger->shelf = shelf_open();
+    ledger->state_tree = state_tree_open();
+    ledger->batch_cache = batch_cache_open();
     ledger->keeper = keeper_open(store);
-    err = ledger->shelf == NULL || ledger->keeper == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    err = ledger->batch_cache == NULL || ledger->keeper == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
     if (err == TALLY_OK) err = state_open(store, &ledger->state);
     if (err == TALLY_OK) err = arena_open(0, &ledger->results);
     if (err == TALLY_OK) err = arena_open(0, &ledger->block);
@@ -313,7 +313,7 @@ static enum tally_err restore(struct ledger *ledger, struct tally_diag *diag)
     if (err == TALLY_OK)
         err = locators_resume(&ledger->locators, &ledger_govern(ledger, diag)->entries,
                               ledger->applied.size);
-    return err == TALLY_OK ? ledger_map_restore(ledger, diag) : err;
+    return err == TALLY_OK ? ledger_state_tree_restore(ledger, diag) : err;
 }
 
 enum tally_err ledger_open(struct store *store, struct ledger **ret_ledger,

@@ -30,8 +30,8 @@
 #include "store/store.h"
 
 struct ledger;
-struct shelf;                 /* ledger/apply/batch_cache.h */
-struct map;                   /* formats/state_tree/state_tree.h */
+struct batch_cache;           /* ledger/apply/batch_cache.h */
+struct state_tree;            /* formats/state_tree/state_tree.h */
 struct proof_extra;           /* formats/record/proof_extra.h */
 struct batch;                 /* formats/record/batch.h */
 struct tally_approvals_query; /* these four: tally/client.h */
@@ -129,7 +129,7 @@ TALLY_NODISCARD enum tally_err ledger_apply(struct ledger *ledger, struct bytes 
                                             struct ledger_block_result *ret_result,
                                             struct tally_diag *diag);
 /* Return the decoded-batch cache that apply uses for verified blocks. Thread-safe. */
-struct shelf *ledger_shelf(const struct ledger *ledger);
+struct batch_cache *ledger_batch_cache(const struct ledger *ledger);
 /* Write what was applied since the last flush in one store_put. Errors: as store_put. */
 TALLY_NODISCARD enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag);
 
@@ -299,7 +299,8 @@ TALLY_NODISCARD enum tally_err ledger_check(struct store *store, struct arena *a
                                             uint64_t now_ms, struct tally_answer *ret_answer,
                                             struct tally_diag *diag);
 
-struct map *ledger_map(const struct ledger *ledger); /* thread-safe while the ledger is open */
+struct state_tree *
+ledger_state_tree(const struct ledger *ledger); /* thread-safe while the ledger is open */
 /* Like ledger_check(), but as of the published checkpoint of `size` records. *ret_extra
  * receives the state entries that the answer depends on and their state tree proof. All results
  * live in `arena`. Errors:
@@ -310,17 +311,15 @@ struct map *ledger_map(const struct ledger *ledger); /* thread-safe while the le
  *                      `strict`
  *   TALLY_E_TOO_LARGE  the entries do not fit in one proof file */
 TALLY_NODISCARD enum tally_err ledger_prove_check(
-    struct store *store, struct map *map, struct arena *arena,
+    struct store *store, struct state_tree *state_tree, struct arena *arena,
     const struct tally_question *question, uint64_t size, uint64_t now_ms,
     struct tally_answer *ret_answer, struct proof_extra *ret_extra, struct tally_diag *diag);
 
 /* Prove how many records were about exactly this subject in the tree of `size` records, and
  * which. Errors as above. */
-TALLY_NODISCARD enum tally_err ledger_prove_subject(struct store *store, struct map *map,
-                                                    struct arena *arena, const char *subject,
-                                                    uint64_t size,
-                                                    struct proof_extra *ret_extra,
-                                                    struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err ledger_prove_subject(
+    struct store *store, struct state_tree *state_tree, struct arena *arena,
+    const char *subject, uint64_t size, struct proof_extra *ret_extra, struct tally_diag *diag);
 
 /* A page of what is serving, each item with the answer of ledger_check(). The result lives in
  * `arena`. Errors: as ledger_check(), and TALLY_E_INVALID (query->after). */

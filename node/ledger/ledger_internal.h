@@ -24,7 +24,7 @@
 struct ledger {
     struct store *store;
     struct ledger_state *state;
-    struct shelf *shelf;
+    struct batch_cache *batch_cache;
     struct arena *results;           /* what callers see, until the next flush */
     struct arena *block;             /* the decoded block that is being applied */
     struct arena *scratch;           /* one event or record */
@@ -36,13 +36,13 @@ struct ledger {
     struct tally_hash leaf; /* hash of the newest leaf that was added */
     struct bytes expected;  /* the predicted next leaf; empty if there is none */
     const struct tally_hash *expected_hash; /* its hash */
-    struct govern govern;           /* its ledger id is zeros until genesis is applied */
-    struct map *map;                /* the state tree; readers use it for proofs */
-    struct map_keeper *keeper;      /* persists the state tree */
-    bool mapped;                    /* the tree is populated (feature level 3 and up) */
-    uint32_t map_level;             /* feature level whose entries the tree contains */
-    struct ledger_mapping *mapping; /* background load; it owns the four fields above */
-    atomic_bool reading;            /* the background load is running */
+    struct govern govern;             /* its ledger id is zeros until genesis is applied */
+    struct state_tree *state_tree;    /* the state tree; readers use it for proofs */
+    struct state_tree_keeper *keeper; /* persists the state tree */
+    bool mapped;                      /* the tree is populated (feature level 3 and up) */
+    uint32_t state_tree_level;        /* feature level whose entries the tree contains */
+    struct ledger_mapping *mapping;   /* background load; it owns the four fields above */
+    atomic_bool reading;              /* the background load is running */
 };
 
 /* Return the governance context for the next record. */
@@ -133,11 +133,12 @@ TALLY_NODISCARD enum tally_err effects_put(struct ledger *ledger, const struct e
                                            struct facts *facts, bool allowed,
                                            struct tally_diag *diag);
 /* Enter record `index` in the list of a topic; the topic gets its list number if it is new. */
-TALLY_NODISCARD enum tally_err effects_list(struct ledger *ledger, struct topic *topic,
-                                            bool found, uint64_t index, uint32_t type);
-TALLY_NODISCARD enum tally_err effects_topic_put(struct ledger *ledger,
-                                                 const struct entry_key *key,
-                                                 const struct topic *topic);
+TALLY_NODISCARD enum tally_err effects_list(struct ledger *ledger,
+                                            struct subject_state *subject_state, bool found,
+                                            uint64_t index, uint32_t type);
+TALLY_NODISCARD enum tally_err
+effects_subject_state_put(struct ledger *ledger, const struct entry_key *key,
+                          const struct subject_state *subject_state);
 
 /* ledger_level.c: mark the store as requiring this feature level. Returns TALLY_E_LEVEL if this
  * program does not support it. */
@@ -154,7 +155,7 @@ TALLY_NODISCARD enum tally_err ledger_apply_first(struct store *store, struct by
 /* answers/proven.c: prove that the state tree at `size` records contained the entries in
  * `notes`. They may have changed since. Errors: as ledger_prove_check(). */
 struct status_notes;
-TALLY_NODISCARD enum tally_err ledger_prove_notes(struct map *map, uint64_t size,
+TALLY_NODISCARD enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
                                                   const struct status_notes *notes,
                                                   struct arena *arena,
                                                   struct proof_extra *extra,
@@ -162,16 +163,17 @@ TALLY_NODISCARD enum tally_err ledger_prove_notes(struct map *map, uint64_t size
 
 /* state_tree/update.c: bring the state tree up to date with all writes so far, if the feature level
  * has one. Errors: those of scans; TALLY_E_CORRUPT; TALLY_E_BUSY as for ledger_apply. */
-TALLY_NODISCARD enum tally_err ledger_map_follow(struct ledger *ledger,
-                                                 struct tally_diag *diag);
-/* Like ledger_map_follow(), and store the root with the next flush. */
-TALLY_NODISCARD enum tally_err ledger_map_note(struct ledger *ledger, struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err ledger_state_tree_follow(struct ledger *ledger,
+                                                        struct tally_diag *diag);
+/* Like ledger_state_tree_follow(), and store the root with the next flush. */
+TALLY_NODISCARD enum tally_err ledger_state_tree_note(struct ledger *ledger,
+                                                      struct tally_diag *diag);
 /* Load the state tree at startup. A large one may be rebuilt in the background; see
  * ledger_wait(). */
-TALLY_NODISCARD enum tally_err ledger_map_restore(struct ledger *ledger,
-                                                  struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err ledger_state_tree_restore(struct ledger *ledger,
+                                                         struct tally_diag *diag);
 /* Cancel the background load before the ledger is closed. */
-void ledger_map_stop(struct ledger *ledger);
+void ledger_state_tree_stop(struct ledger *ledger);
 
 /* ledger_renew.c: record with each flush that this version of the program derived the data up
  * to the applied index. */

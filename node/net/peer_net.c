@@ -81,7 +81,7 @@ static enum tally_err listen_for_peers(struct peer_net *net, struct tally_diag *
                                      .apart = true,
                                      .events = &peer_net_events,
                                      .context = net};
-    char *keys = peer_net_by_keys(net) ? peer_net_believed(net, NULL) : NULL;
+    char *keys = peer_net_by_keys(net) ? peer_net_trusted(net, NULL) : NULL;
 
     if (peer_net_by_keys(net)) {
         if (keys == NULL) return TALLY_E_NO_MEMORY;

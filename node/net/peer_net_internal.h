@@ -57,7 +57,7 @@ bool peer_net_by_keys(const struct peer_net *net);
 /* Return the trust anchors for that mode as PEM, which the caller frees: our certificate, and
  * the key of `only` or, if that is NULL, of every current peer. Returns NULL if out of
  * memory. */
-char *peer_net_believed(const struct peer_net *net, const struct peer *only);
+char *peer_net_trusted(const struct peer_net *net, const struct peer *only);
 /* The event callbacks of peer links. */
 extern const struct link_events peer_net_events;
 

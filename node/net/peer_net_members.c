@@ -17,7 +17,7 @@ bool peer_net_by_keys(const struct peer_net *net)
     return net->config.tls.cert != NULL && net->config.tls.ca == NULL;
 }
 
-char *peer_net_believed(const struct peer_net *net, const struct peer *only)
+char *peer_net_trusted(const struct peer_net *net, const struct peer *only)
 {
     const char *own = net->config.tls.cert;
     const size_t size = strlen(own) + (size_t)PEER_NET_PEERS_MAX * CERTIFICATE_KEY_SIZE;
@@ -40,12 +40,12 @@ char *peer_net_believed(const struct peer_net *net, const struct peer *only)
 }
 
 /* Somebody came or went. */
-static void believe(struct peer_net *net)
+static void trust_peer(struct peer_net *net)
 {
     char *text =
-        net->listener != NULL && peer_net_by_keys(net) ? peer_net_believed(net, NULL) : NULL;
+        net->listener != NULL && peer_net_by_keys(net) ? peer_net_trusted(net, NULL) : NULL;
 
-    if (text != NULL) listener_believe(net->listener, text);
+    if (text != NULL) listener_trust(net->listener, text);
 }
 
 /* ---- one member ---- */
@@ -90,7 +90,7 @@ static enum tally_err peer_open(struct peer_net *net, struct peer *peer,
     peer_session_init(&peer->session, &session);
     secret_wipe(&session, sizeof session);
 
-    char *keys = peer_net_by_keys(net) ? peer_net_believed(net, peer) : NULL;
+    char *keys = peer_net_by_keys(net) ? peer_net_trusted(net, peer) : NULL;
     if (peer_net_by_keys(net)) {
         if (keys == NULL) return TALLY_E_NO_MEMORY;
         dialer.tls.ca = keys;
@@ -127,7 +127,7 @@ enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *co
             (!peer_net_by_keys(net) ||
              memcmp(peer->tls_key, config->tls_key, sizeof peer->tls_key) == 0) &&
             peer->incarnation == config->incarnation && strcmp(peer->url, config->url) == 0) {
-            if (atomic_exchange(&peer->removed, false)) believe(net);
+            if (atomic_exchange(&peer->removed, false)) trust_peer(net);
             return TALLY_OK;
         }
         atomic_store(&peer->removed, true); /* a Config that was taken back had another one */
@@ -146,7 +146,7 @@ enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *co
     }
     net->peers[net->peers_count] = peer; /* before the count: other threads look */
     atomic_fetch_add(&net->peers_count, 1);
-    believe(net);
+    trust_peer(net);
     return TALLY_OK;
 }
 
@@ -165,5 +165,5 @@ void peer_net_remove(struct peer_net *net, uint32_t id)
 
     if (peer == NULL) return;
     atomic_store(&peer->removed, true);
-    believe(net);
+    trust_peer(net);
 }

@@ -202,10 +202,10 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
     };
     struct store_value checkpoint = {0};
     struct store_block *blocks = NULL;
-    const struct witness_data witness = witness_data(run->witness);
+    const struct safety_file_data safety_file = safety_file_data(run->safety_file);
     struct node_start start;
-    enum tally_err err =
-        job_start(run->store, run->ledger, &witness, arena, &start, &blocks, &checkpoint, diag);
+    enum tally_err err = job_start(run->store, run->ledger, &safety_file, arena, &start,
+                                   &blocks, &checkpoint, diag);
 
     if (err != TALLY_OK) return err;
     if (start.lost.index > 0) {
@@ -298,17 +298,19 @@ static enum tally_err start_threads(struct run *run)
     while (run->workers_count < workers &&
            start(run, &run->workers[run->workers_count], run_worker_main, "worker"))
         run->workers_count++;
-    while (run->askers_count < workers &&
-           start(run, &run->askers[run->askers_count], run_asker_main, "asker"))
-        run->askers_count++;
+    while (run->request_workers_count < workers &&
+           start(run, &run->request_workers[run->request_workers_count],
+                 run_request_worker_main, "asker"))
+        run->request_workers_count++;
     run->reader_started = start(run, &run->reader, run_reader_main, "reader");
     run->loop_started = start(run, &run->loop, run_loop_main, "loop");
     run->spacer_started = start(run, &run->spacer, run_space_main, "space");
     /* A scrub cannot repair anything without disk space. */
     run->scrub_started = !run->read_only && start(run, &run->scrub, run_scrub_main, "scrub");
     return run->writer_started && run->applier_started && run->workers_count == workers &&
-                   run->askers_count == workers && run->reader_started && run->loop_started &&
-                   run->spacer_started && (run->scrub_started || run->read_only)
+                   run->request_workers_count == workers && run->reader_started &&
+                   run->loop_started && run->spacer_started &&
+                   (run->scrub_started || run->read_only)
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }

@@ -67,12 +67,12 @@ struct run_check_config {
 };
 struct run_checked {
     uint64_t blocks, records, keys, bytes; /* checked; `bytes` counts blocks only */
-    uint64_t signed_size;    /* records of the largest tree that this node signed */
-    uint64_t published;      /* records that its checkpoint covers */
-    uint64_t lost_to;        /* the block that a short log should reach, or 0 */
-    unsigned witness_copies; /* damaged safety file copies; the next start repairs them */
-    bool halted;             /* it halted and must not start */
-    bool ballast;            /* the reserved disk space exists */
+    uint64_t signed_size;        /* records of the largest tree that this node signed */
+    uint64_t published;          /* records that its checkpoint covers */
+    uint64_t lost_to;            /* the block that a short log should reach, or 0 */
+    unsigned safety_file_copies; /* damaged safety file copies; the next start repairs them */
+    bool halted;                 /* it halted and must not start */
+    bool ballast;                /* the reserved disk space exists */
 };
 /* Check the whole data directory of a stopped node without changing it. `ret_checked` reports
  * the progress even after an error.

@@ -137,9 +137,9 @@ struct run {
     struct node_keys keys;
     struct certificate certificate; /* made from keys.tls, if a port uses it */
     struct store *store;
-    struct ledger *ledger;      /* apply thread */
-    struct witness *witness;    /* writer thread */
-    bool signed_before_checked; /* writer thread: see job_signed_before */
+    struct ledger *ledger;           /* apply thread */
+    struct safety_file *safety_file; /* writer thread */
+    bool signed_before_checked;      /* writer thread: see job_signed_before */
     struct peer_net *peers;
     struct client_net *clients;
     struct node *node;          /* the loop's */
@@ -184,17 +184,17 @@ struct run {
         atomic_uint_least64_t plenty_until_ms; /* skip space checks until then */
     } space;
     struct {
-        atomic_uint_least64_t syncs[WATCH_SYNC_BOUNDS + 1], syncs_us; /* of the log */
-        atomic_uint_least64_t verdicts[WATCH_VERDICTS];
-    } counted;               /* since the start */
-    struct run_watch *watch; /* owned by the loop; NULL if there is no endpoint */
-    bool read_only;          /* too little space to open the database for writing */
-    uint64_t random;         /* never 0 */
+        atomic_uint_least64_t syncs[MONITOR_SYNC_BOUNDS + 1], syncs_us; /* of the log */
+        atomic_uint_least64_t verdicts[MONITOR_VERDICTS];
+    } counted;                 /* since the start */
+    struct run_monitor *watch; /* owned by the loop; NULL if there is no endpoint */
+    bool read_only;            /* too little space to open the database for writing */
+    uint64_t random;           /* never 0 */
     uint64_t next_poll_ms;
 
     pthread_t loop, writer, applier, scrub, spacer, reader;
-    pthread_t workers[RUN_WORKERS_MAX], askers[RUN_WORKERS_MAX];
-    size_t workers_count, askers_count;
+    pthread_t workers[RUN_WORKERS_MAX], request_workers[RUN_WORKERS_MAX];
+    size_t workers_count, request_workers_count;
     int stopped_by;            /* the signal; 0: none */
     uint64_t tls_told_ms;      /* when run_on_tls_reason() last logged */
     uint64_t certificates_day; /* epoch day of the last expiry check; scrub thread */
@@ -355,9 +355,9 @@ void run_keys_wipe(struct run *run); /* wipe all keys in memory */
 /* monitor/endpoint.c: on the event loop, open the monitoring endpoint if it is configured, and update
  * its status snapshot ten times a second. A failure to listen is logged and does not stop the
  * node. */
-void run_watch_open(struct run *run);
-void run_watch_look(struct run *run, uint64_t now_ms);
-void run_watch_close(struct run *run);
+void run_monitor_open(struct run *run);
+void run_monitor_look(struct run *run, uint64_t now_ms);
+void run_monitor_close(struct run *run);
 /* Update the metrics for a log write and for applied events. Thread-safe. */
 void run_count_sync(struct run *run, uint64_t us);
 void run_count_events(struct run *run, const struct ledger_block_result *result);
@@ -367,7 +367,7 @@ void *run_loop_main(void *context);
 void *run_writer_main(void *context);
 void *run_apply_main(void *context);
 void *run_worker_main(void *context);
-void *run_asker_main(void *context);
+void *run_request_worker_main(void *context);
 void *run_reader_main(void *context);
 /* run_threads.c: called by node/net. */
 void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,
@@ -392,7 +392,7 @@ void serve_configs(struct run *run, struct served_request *request);
 /* serve/ask.c */
 void serve_ask(struct run *run, struct served_request *request);
 /* serve/present.c */
-void serve_present(struct run *run, struct served_request *request);
+void serve_eligibility(struct run *run, struct served_request *request);
 /* serve/status.c */
 void serve_transfer(struct run *run, struct served_request *request);
 /* Return a description of `trouble`, or "" if there is none. Thread-safe. */
@@ -422,9 +422,9 @@ TALLY_NODISCARD enum tally_err serve_find_subject(struct run *run,
                                                   struct served_request *request,
                                                   struct rpc_response *response,
                                                   struct tally_diag *diag);
-void serve_prove_present(struct run *run, struct served_request *request);
-void serve_prove_present_answer(struct run *run, struct served_request *request,
-                                struct bytes checkpoint);
+void serve_prove_status_proof(struct run *run, struct served_request *request);
+void serve_prove_status_proof_answer(struct run *run, struct served_request *request,
+                                     struct bytes checkpoint);
 void serve_append_answer(struct run *run, const struct node_action *action);
 void serve_wait_answer(struct run *run, const struct node_action *action);
 /* Answer E_BUSY without looking into the request. */

@@ -106,7 +106,7 @@ static void tick(struct run *run, uint64_t now_ms)
     run_introduce(run, now_ms);
     run_log_key(run, now_ms);
     run_step(run, &event);
-    run_watch_look(run, now_ms);
+    run_monitor_look(run, now_ms);
 }
 
 /* ---- whose turn it is ---- */
@@ -161,7 +161,7 @@ void *run_loop_main(void *context)
     struct run *run = context;
     uint64_t tick_ms = 0;
 
-    run_watch_open(run);
+    run_monitor_open(run);
     pthread_mutex_lock(&run->turn);
     while (!atomic_load(&run->stopping)) {
         uint64_t now_ms = clock_monotonic_ms();
@@ -180,6 +180,6 @@ void *run_loop_main(void *context)
         pthread_mutex_lock(&run->turn);
     }
     pthread_mutex_unlock(&run->turn);
-    run_watch_close(run);
+    run_monitor_close(run);
     return NULL;
 }

@@ -32,7 +32,8 @@ static void stop_threads(struct run *run)
     if (run->writer_started) pthread_join(run->writer, NULL);
     if (run->applier_started) pthread_join(run->applier, NULL);
     for (size_t i = 0; i < run->workers_count; i++) pthread_join(run->workers[i], NULL);
-    for (size_t i = 0; i < run->askers_count; i++) pthread_join(run->askers[i], NULL);
+    for (size_t i = 0; i < run->request_workers_count; i++)
+        pthread_join(run->request_workers[i], NULL);
     if (run->reader_started) pthread_join(run->reader, NULL);
 }
 
@@ -122,7 +123,7 @@ void run_close(struct run *run)
 {
     if (run == NULL) return;
     stop_in_time(run);
-    witness_close(run->witness);
+    safety_file_close(run->safety_file);
     ledger_close(run->ledger);
     store_close(run->store);
     if (run->stopped_by != 0) run_log(run, RUN_LOG_INFO, "stopped", "status=0");

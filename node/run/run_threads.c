@@ -7,19 +7,21 @@
 #include "base/os/clock.h"
 #include "run/run_internal.h"
 
-enum { ASKER_NICE = 5 }; /* of threads that serve clients or scrub, against the others */
+enum {
+    REQUEST_WORKER_NICE = 5
+}; /* of threads that serve clients or scrub, against the others */
 
 /* ---- writer thread ---- */
 
 /* Durably update the safety file, unless it already has this state. */
-static void witness_says(struct run *run, struct witness_log next)
+static void update_safety_file(struct run *run, struct safety_file_log next)
 {
-    const struct witness_data data = witness_data(run->witness);
+    const struct safety_file_data data = safety_file_data(run->safety_file);
     struct tally_diag diag = {{0}};
     enum tally_err err;
 
-    if (job_witness_same(&data.log, &next)) return;
-    err = witness_log(run->witness, &next, &diag);
+    if (job_safety_file_same(&data.log, &next)) return;
+    err = safety_file_log(run->safety_file, &next, &diag);
     if (err != TALLY_OK) run_fatal(run, "witness_failed", err, &diag);
 }
 
@@ -28,29 +30,29 @@ static void write_blocks(struct run *run, const struct node_action *action)
 {
     struct buffer *const *blocks = action->write.blocks;
     const size_t count = action->write.blocks_count;
-    const struct witness_log old = witness_data(run->witness).log;
-    const struct witness_log before = job_witness_before(&old, action);
-    const struct witness_log after = job_witness_after(&before, action);
-    const bool carried =
-        job_witness_may_carry(&old, action) && witness_can_carry(run->witness, blocks, count);
+    const struct safety_file_log old = safety_file_data(run->safety_file).log;
+    const struct safety_file_log before = job_safety_file_before(&old, action);
+    const struct safety_file_log after = job_safety_file_after(&before, action);
+    const bool carried = job_safety_file_may_carry(&old, action) &&
+                         safety_file_can_carry(run->safety_file, blocks, count);
     struct tally_diag diag = {{0}};
 
     run_space_before_write(run);
-    witness_says(run, before);
+    update_safety_file(run, before);
     const uint64_t began_us = clock_monotonic_us();
     enum tally_err err = job_write(run->store, action, carried, &diag);
     if (err == TALLY_OK && carried)
-        err = witness_carry(run->witness, &after, blocks, count, &diag);
+        err = safety_file_carry(run->safety_file, &after, blocks, count, &diag);
     if (err != TALLY_OK) run_fatal(run, "write_failed", err, &diag);
     run_count_sync(run, clock_monotonic_us() - began_us);
-    witness_says(run, after);
+    update_safety_file(run, after);
     run_bring(run, run_inbox_new(NODE_WRITTEN));
 }
 
 static void sign_tree(struct run *run, const struct node_action *action)
 {
     struct inbox *inbox = run_inbox_new(NODE_SIGNED);
-    const struct witness_data data = witness_data(run->witness);
+    const struct safety_file_data data = safety_file_data(run->safety_file);
     struct tally_diag diag = {{0}};
     enum tally_err err;
 
@@ -59,7 +61,7 @@ static void sign_tree(struct run *run, const struct node_action *action)
         if (err != TALLY_OK) run_fatal(run, "halted", err, &diag);
         run->signed_before_checked = true;
     }
-    err = witness_sign(run->witness, action->sign.size, &action->sign.root, &diag);
+    err = safety_file_sign(run->safety_file, action->sign.size, &action->sign.root, &diag);
     if (err != TALLY_OK) run_fatal(run, "witness_failed", err, &diag);
     publish_cosign(&run->publish, action->sign.size, &action->sign.root, action->sign.time_ms,
                    &inbox->event.cosigned);
@@ -142,7 +144,7 @@ static void verify_block(struct run *run, const struct node_action *action)
     inbox->event.verified.index = action->verify.index;
     inbox->event.verified.term = action->verify.term;
     inbox->event.verified.ok =
-        job_verify(&run->publish.ledger_id, action, ledger_shelf(run->ledger), &diag);
+        job_verify(&run->publish.ledger_id, action, ledger_batch_cache(run->ledger), &diag);
     if (!inbox->event.verified.ok) {
         run_log(run, RUN_LOG_ERROR, "block_refused", "block=%llu why=\"%s\"",
                 (unsigned long long)action->verify.index, diag.text);
@@ -231,10 +233,10 @@ void *run_worker_main(void *context)
 
 void run_step_back(void)
 {
-    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), ASKER_NICE);
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), REQUEST_WORKER_NICE);
 }
 
-void *run_asker_main(void *context)
+void *run_request_worker_main(void *context)
 {
     struct run *run = context;
 

@@ -8,7 +8,7 @@
  * Every key is either in its column family, or in both a heap and its bin. A heap is erased in
  * the same write as the last bin that may contain one of its keys.
  *
- * The buffer uses about 64 bytes for each of SCATTERED_BINS * SCATTERED_STEP keys. Running out
+ * The buffer uses about 64 bytes for each of INDEX_BUFFER_BINS * INDEX_BUFFER_STEP keys. Running out
  * of memory aborts the process. As with the store, one thread writes and any thread may
  * read. */
 #ifndef STORE_INDEX_BUFFER_H
@@ -17,27 +17,28 @@
 #include "store/store.h"
 
 enum {
-    SCATTERED_BINS = 128,
-    SCATTERED_STEP = 512, /* one bin is written per this many keys */
-    SCATTERED_MIN = 8,    /* puts with fewer such keys bypass the buffer */
+    INDEX_BUFFER_BINS = 128,
+    INDEX_BUFFER_STEP = 512, /* one bin is written per this many keys */
+    INDEX_BUFFER_MIN = 8,    /* puts with fewer such keys bypass the buffer */
 };
 
-struct scattered;
+struct index_buffer;
 
-struct scattered *scattered_open(void);
-void scattered_close(struct scattered *scattered); /* NULL is accepted */
+struct index_buffer *index_buffer_open(void);
+void index_buffer_close(struct index_buffer *index_buffer); /* NULL is accepted */
 /* At startup, fill the bins from the heaps. If that fails, store_whole() reports an error, but
  * the blocks remain valid. */
-void scattered_load(struct scattered *scattered, struct store *store);
+void index_buffer_load(struct index_buffer *index_buffer, struct store *store);
 /* Empty the buffer after the families were cleared. */
-void scattered_clear(struct scattered *scattered);
+void index_buffer_clear(struct index_buffer *index_buffer);
 
 /* Implement store_put() as one write, with the hash-keyed entries replaced by a heap. */
-TALLY_NODISCARD enum tally_err scattered_put(struct scattered *scattered, struct store *store,
-                                             const struct store_put *puts, size_t count,
-                                             struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err index_buffer_put(struct index_buffer *index_buffer,
+                                                struct store *store,
+                                                const struct store_put *puts, size_t count,
+                                                struct tally_diag *diag);
 /* Look up a buffered STORE_STATE key. If this returns false, read the family afterwards. */
-bool scattered_get(struct scattered *scattered, struct bytes key,
-                   struct store_value *ret_value);
+bool index_buffer_get(struct index_buffer *index_buffer, struct bytes key,
+                      struct store_value *ret_value);
 
 #endif

@@ -11,27 +11,27 @@
 #include "crypto/hash.h"
 #include "store/safety_file_internal.h"
 
-struct witness {
+struct safety_file {
     int fd;
     /* Of the newest promise. One in the journal adds 2: the newer of the two places is always
      * place sequence % 2. */
     uint64_t sequence;
     unsigned repaired; /* copies, when it was opened */
-    struct witness_data data;
+    struct safety_file_data data;
     int journal_fd;       /* -1: none is written */
     size_t journal_place; /* the next; JOURNAL_PLACES: the log has to be synced first */
     struct arena *arena;
-    struct witness_blocks carried; /* in the arena */
+    struct safety_file_blocks carried; /* in the arena */
 };
 
-void witness_encode(const struct witness_data *data, uint64_t sequence,
-                    uint8_t ret_slot[WITNESS_SLOT_SIZE])
+void safety_file_encode(const struct safety_file_data *data, uint64_t sequence,
+                        uint8_t ret_slot[SAFETY_FILE_SLOT_SIZE])
 {
-    struct bytes_writer writer = bytes_writer(ret_slot, WITNESS_SLOT_SIZE);
+    struct bytes_writer writer = bytes_writer(ret_slot, SAFETY_FILE_SLOT_SIZE);
     struct tally_hash hash;
 
-    memset(ret_slot, 0, WITNESS_SLOT_SIZE);
-    bytes_put_u8(&writer, WITNESS_VERSION);
+    memset(ret_slot, 0, SAFETY_FILE_SLOT_SIZE);
+    bytes_put_u8(&writer, SAFETY_FILE_VERSION);
     bytes_put_u64(&writer, sequence);
     bytes_put(&writer, data->ledger_id.bytes, 32);
     bytes_put_u32(&writer, data->node_id);
@@ -48,14 +48,14 @@ void witness_encode(const struct witness_data *data, uint64_t sequence,
     bytes_put(&writer, hash.bytes, 32);
 }
 
-bool witness_decode(const uint8_t slot[WITNESS_SLOT_SIZE], struct witness_data *ret_data,
-                    uint64_t *ret_sequence)
+bool safety_file_decode(const uint8_t slot[SAFETY_FILE_SLOT_SIZE],
+                        struct safety_file_data *ret_data, uint64_t *ret_sequence)
 {
-    struct bytes_reader reader = bytes_reader(slot, WITNESS_SLOT_SIZE);
+    struct bytes_reader reader = bytes_reader(slot, SAFETY_FILE_SLOT_SIZE);
     const uint8_t version = bytes_get_u8(&reader);
     const uint64_t sequence = bytes_get_u64(&reader);
     struct tally_hash hash, stored;
-    struct witness_data data;
+    struct safety_file_data data;
 
     bytes_get_copy(&reader, data.ledger_id.bytes, 32);
     data.node_id = bytes_get_u32(&reader);
@@ -69,8 +69,8 @@ bool witness_decode(const uint8_t slot[WITNESS_SLOT_SIZE], struct witness_data *
     bytes_get_copy(&reader, data.signed_root.bytes, 32);
     bytes_get_copy(&reader, stored.bytes, 32);
     hash_tagged("tally/witness/v1", slot, DATA_SIZE, &hash);
-    if (version != WITNESS_VERSION || !hash_equal(&hash, &stored)) return false;
-    while (reader.at < WITNESS_SLOT_SIZE) {
+    if (version != SAFETY_FILE_VERSION || !hash_equal(&hash, &stored)) return false;
+    while (reader.at < SAFETY_FILE_SLOT_SIZE) {
         if (bytes_get_u8(&reader) != 0) return false; /* a later version, or damage */
     }
     *ret_data = data;
@@ -79,95 +79,97 @@ bool witness_decode(const uint8_t slot[WITNESS_SLOT_SIZE], struct witness_data *
 }
 
 /* Both copies of the place that this sequence belongs to. */
-static void encode_place(const struct witness_data *data, uint64_t sequence,
-                         uint8_t ret_place[WITNESS_PLACE_SIZE])
+static void encode_place(const struct safety_file_data *data, uint64_t sequence,
+                         uint8_t ret_place[SAFETY_FILE_PLACE_SIZE])
 {
-    witness_encode(data, sequence, ret_place);
-    memcpy(ret_place + WITNESS_SLOT_SIZE, ret_place, WITNESS_SLOT_SIZE);
+    safety_file_encode(data, sequence, ret_place);
+    memcpy(ret_place + SAFETY_FILE_SLOT_SIZE, ret_place, SAFETY_FILE_SLOT_SIZE);
 }
 
-enum tally_err witness_create(const char *path, const struct witness_data *data,
-                              struct tally_diag *diag)
+enum tally_err safety_file_create(const char *path, const struct safety_file_data *data,
+                                  struct tally_diag *diag)
 {
-    uint8_t file[WITNESS_FILE_SIZE];
+    uint8_t file[SAFETY_FILE_SIZE];
 
     encode_place(data, 0, file);
-    encode_place(data, 1, file + WITNESS_PLACE_SIZE);
+    encode_place(data, 1, file + SAFETY_FILE_PLACE_SIZE);
     return file_create(path, bytes_of(file, sizeof file), 0600, diag);
 }
 
 /* Only the bad copy is written: whatever happens meanwhile, the good one beside it stays. */
-static enum tally_err repair(struct witness *witness, const struct witness_content *content,
-                             struct tally_diag *diag)
+static enum tally_err repair(struct safety_file *safety_file,
+                             const struct safety_file_content *content, struct tally_diag *diag)
 {
     for (unsigned i = 0; i < 4; i++) {
-        const uint8_t *good = content->file + (size_t)(i ^ 1) * WITNESS_SLOT_SIZE;
+        const uint8_t *good = content->file + (size_t)(i ^ 1) * SAFETY_FILE_SLOT_SIZE;
 
         if (!content->differs[i]) continue;
-        if (pwrite(witness->fd, good, WITNESS_SLOT_SIZE, (off_t)i * WITNESS_SLOT_SIZE) !=
-            WITNESS_SLOT_SIZE) {
-            return witness_refuse("repair", diag);
+        if (pwrite(safety_file->fd, good, SAFETY_FILE_SLOT_SIZE,
+                   (off_t)i * SAFETY_FILE_SLOT_SIZE) != SAFETY_FILE_SLOT_SIZE) {
+            return safety_file_refuse("repair", diag);
         }
-        witness->repaired++;
+        safety_file->repaired++;
     }
-    if (witness->repaired > 0 && fdatasync(witness->fd) != 0)
-        return witness_refuse("repair", diag);
+    if (safety_file->repaired > 0 && fdatasync(safety_file->fd) != 0)
+        return safety_file_refuse("repair", diag);
     return TALLY_OK;
 }
 
-static enum tally_err open_files(struct witness *witness, const char *path,
+static enum tally_err open_files(struct safety_file *safety_file, const char *path,
                                  struct tally_diag *diag)
 {
-    struct witness_content content;
-    enum tally_err err = witness_open_file(path, O_RDWR, &witness->fd, diag);
+    struct safety_file_content content;
+    enum tally_err err = safety_file_open_fd(path, O_RDWR, &safety_file->fd, diag);
 
-    if (err == TALLY_OK) err = arena_open(0, &witness->arena);
+    if (err == TALLY_OK) err = arena_open(0, &safety_file->arena);
     if (err == TALLY_OK)
-        err = witness_read_content(witness->fd, path, witness->arena, &content, diag);
-    if (err == TALLY_OK) err = repair(witness, &content, diag);
+        err =
+            safety_file_read_content(safety_file->fd, path, safety_file->arena, &content, diag);
+    if (err == TALLY_OK) err = repair(safety_file, &content, diag);
     if (err != TALLY_OK) return err;
-    witness->data = content.data;
-    witness->sequence = content.sequence;
-    witness->carried = content.carried;
+    safety_file->data = content.data;
+    safety_file->sequence = content.sequence;
+    safety_file->carried = content.carried;
     return TALLY_OK;
 }
 
-enum tally_err witness_open(const char *path, struct witness **ret_witness,
-                            struct tally_diag *diag)
+enum tally_err safety_file_open(const char *path, struct safety_file **ret_safety_file,
+                                struct tally_diag *diag)
 {
-    struct witness *witness = malloc(sizeof *witness);
+    struct safety_file *safety_file = malloc(sizeof *safety_file);
 
-    if (witness == NULL) return TALLY_E_NO_MEMORY;
-    *witness = (struct witness){.fd = -1, .journal_fd = -1, .journal_place = JOURNAL_PLACES};
-    const enum tally_err err = open_files(witness, path, diag);
+    if (safety_file == NULL) return TALLY_E_NO_MEMORY;
+    *safety_file =
+        (struct safety_file){.fd = -1, .journal_fd = -1, .journal_place = JOURNAL_PLACES};
+    const enum tally_err err = open_files(safety_file, path, diag);
     if (err == TALLY_OK)
-        *ret_witness = witness;
+        *ret_safety_file = safety_file;
     else
-        witness_close(witness);
+        safety_file_close(safety_file);
     return err;
 }
 
-unsigned witness_repaired(const struct witness *witness)
+unsigned safety_file_repaired(const struct safety_file *safety_file)
 {
-    return witness->repaired;
+    return safety_file->repaired;
 }
 
-void witness_close(struct witness *witness)
+void safety_file_close(struct safety_file *safety_file)
 {
-    if (witness == NULL) return;
-    if (witness->fd >= 0) close(witness->fd);
-    if (witness->journal_fd >= 0) close(witness->journal_fd);
-    arena_close(witness->arena);
-    free(witness);
+    if (safety_file == NULL) return;
+    if (safety_file->fd >= 0) close(safety_file->fd);
+    if (safety_file->journal_fd >= 0) close(safety_file->journal_fd);
+    arena_close(safety_file->arena);
+    free(safety_file);
 }
 
-struct witness_data witness_data(const struct witness *witness)
+struct safety_file_data safety_file_data(const struct safety_file *safety_file)
 {
-    return witness->data;
+    return safety_file->data;
 }
 
-enum tally_err witness_check(const struct witness_data *data, uint64_t size,
-                             const struct tally_hash *root, struct tally_diag *diag)
+enum tally_err safety_file_check(const struct safety_file_data *data, uint64_t size,
+                                 const struct tally_hash *root, struct tally_diag *diag)
 {
     if (size > data->signed_size) return TALLY_OK;
     if (size == data->signed_size && hash_equal(root, &data->signed_root)) return TALLY_OK;
@@ -179,106 +181,108 @@ enum tally_err witness_check(const struct witness_data *data, uint64_t size,
 }
 
 /* Durable when it returns. */
-static enum tally_err write_next(struct witness *witness, const struct witness_data *next,
-                                 struct tally_diag *diag)
+static enum tally_err write_next(struct safety_file *safety_file,
+                                 const struct safety_file_data *next, struct tally_diag *diag)
 {
-    uint8_t place[WITNESS_PLACE_SIZE];
-    const uint64_t sequence = witness->sequence + 1;
+    uint8_t place[SAFETY_FILE_PLACE_SIZE];
+    const uint64_t sequence = safety_file->sequence + 1;
 
     encode_place(next, sequence, place);
-    if (pwrite(witness->fd, place, sizeof place, (off_t)(sequence % 2 * WITNESS_PLACE_SIZE)) !=
-            WITNESS_PLACE_SIZE ||
-        fdatasync(witness->fd) != 0) {
-        return witness_refuse("write", diag);
+    if (pwrite(safety_file->fd, place, sizeof place,
+               (off_t)(sequence % 2 * SAFETY_FILE_PLACE_SIZE)) != SAFETY_FILE_PLACE_SIZE ||
+        fdatasync(safety_file->fd) != 0) {
+        return safety_file_refuse("write", diag);
     }
-    witness->data = *next;
-    witness->sequence = sequence;
+    safety_file->data = *next;
+    safety_file->sequence = sequence;
     return TALLY_OK;
 }
 
-enum tally_err witness_sign(struct witness *witness, uint64_t size,
-                            const struct tally_hash *root, struct tally_diag *diag)
+enum tally_err safety_file_sign(struct safety_file *safety_file, uint64_t size,
+                                const struct tally_hash *root, struct tally_diag *diag)
 {
-    struct witness_data next = witness->data;
-    enum tally_err err = witness_check(&witness->data, size, root, diag);
+    struct safety_file_data next = safety_file->data;
+    enum tally_err err = safety_file_check(&safety_file->data, size, root, diag);
 
     if (err != TALLY_OK) return err;
-    if (size == witness->data.signed_size) return TALLY_OK; /* signed before a restart */
+    if (size == safety_file->data.signed_size) return TALLY_OK; /* signed before a restart */
     next.signed_size = size;
     next.signed_root = *root;
-    return write_next(witness, &next, diag);
+    return write_next(safety_file, &next, diag);
 }
 
-enum tally_err witness_log(struct witness *witness, const struct witness_log *log,
-                           struct tally_diag *diag)
+enum tally_err safety_file_log(struct safety_file *safety_file,
+                               const struct safety_file_log *log, struct tally_diag *diag)
 {
-    const struct witness_log *old = &witness->data.log;
-    struct witness_data next = witness->data;
+    const struct safety_file_log *old = &safety_file->data.log;
+    struct safety_file_data next = safety_file->data;
 
     ASSERT(log->term >= old->term);
     ASSERT(log->term > old->term || old->vote == 0 || log->vote == old->vote);
     next.log = *log;
-    witness->journal_place = 0;
-    return write_next(witness, &next, diag);
+    safety_file->journal_place = 0;
+    return write_next(safety_file, &next, diag);
 }
 
 /* ---- the journal ---- */
 
-enum tally_err witness_use_journal(struct witness *witness, const char *witness_path,
-                                   struct tally_diag *diag)
+enum tally_err safety_file_use_journal(struct safety_file *safety_file,
+                                       const char *safety_file_path, struct tally_diag *diag)
 {
-    uint8_t slot[WITNESS_SLOT_SIZE];
+    uint8_t slot[SAFETY_FILE_SLOT_SIZE];
     char path[PATH_MAX];
     enum tally_err err = TALLY_OK;
 
-    witness_journal_path(witness_path, path);
-    witness_encode(&witness->data, witness->sequence, slot);
-    if (witness->sequence < HAS_JOURNAL)
+    safety_file_journal_path(safety_file_path, path);
+    safety_file_encode(&safety_file->data, safety_file->sequence, slot);
+    if (safety_file->sequence < HAS_JOURNAL)
         err = journal_create(path, bytes_of(slot, PROMISE_SIZE), diag);
     if (err != TALLY_OK) return err;
     /* Says that there is one. And the newest promise may have had one whole copy only. */
-    witness->sequence |= HAS_JOURNAL;
-    err = write_next(witness, &witness->data, diag);
-    return err == TALLY_OK ? witness_open_file(path, O_WRONLY, &witness->journal_fd, diag)
+    safety_file->sequence |= HAS_JOURNAL;
+    err = write_next(safety_file, &safety_file->data, diag);
+    return err == TALLY_OK ? safety_file_open_fd(path, O_WRONLY, &safety_file->journal_fd, diag)
                            : err;
 }
 
-bool witness_can_carry(const struct witness *witness, struct buffer *const *blocks,
-                       size_t count)
+bool safety_file_can_carry(const struct safety_file *safety_file, struct buffer *const *blocks,
+                           size_t count)
 {
     size_t size = PROMISE_SIZE;
 
     for (size_t i = 0; i < count; i++) size += 4 + blocks[i]->size;
-    return witness->journal_fd >= 0 && witness->journal_place < JOURNAL_PLACES &&
+    return safety_file->journal_fd >= 0 && safety_file->journal_place < JOURNAL_PLACES &&
            size <= JOURNAL_ENTRY_MAX;
 }
 
-enum tally_err witness_carry(struct witness *witness, const struct witness_log *log,
-                             struct buffer *const *blocks, size_t count,
-                             struct tally_diag *diag)
+enum tally_err safety_file_carry(struct safety_file *safety_file,
+                                 const struct safety_file_log *log,
+                                 struct buffer *const *blocks, size_t count,
+                                 struct tally_diag *diag)
 {
     uint8_t entry[JOURNAL_ENTRY_MAX];
     struct bytes_writer writer =
         bytes_writer(entry + PROMISE_SIZE, sizeof entry - PROMISE_SIZE);
-    struct witness_data next = witness->data;
+    struct safety_file_data next = safety_file->data;
 
-    ASSERT(witness_can_carry(witness, blocks, count));
+    ASSERT(safety_file_can_carry(safety_file, blocks, count));
     ASSERT(log->term == next.log.term && log->vote == next.log.vote);
     next.log = *log;
-    witness_encode(&next, witness->sequence + 2, entry);
+    safety_file_encode(&next, safety_file->sequence + 2, entry);
     for (size_t i = 0; i < count; i++) {
         bytes_put_u32(&writer, (uint32_t)blocks[i]->size);
         bytes_put(&writer, blocks[i]->data, blocks[i]->size);
     }
-    const enum tally_err err = journal_write(witness->journal_fd, witness->journal_place++,
-                                             bytes_of(entry, PROMISE_SIZE + writer.at), diag);
+    const enum tally_err err =
+        journal_write(safety_file->journal_fd, safety_file->journal_place++,
+                      bytes_of(entry, PROMISE_SIZE + writer.at), diag);
     if (err != TALLY_OK) return err;
-    witness->data = next;
-    witness->sequence += 2;
+    safety_file->data = next;
+    safety_file->sequence += 2;
     return TALLY_OK;
 }
 
-struct witness_blocks witness_carried(const struct witness *witness)
+struct safety_file_blocks safety_file_carried(const struct safety_file *safety_file)
 {
-    return witness->carried;
+    return safety_file->carried;
 }

@@ -9,7 +9,7 @@
 #include "store/safety_file.h"
 
 enum {
-    WITNESS_VERSION = 1,
+    SAFETY_FILE_VERSION = 1,
     LOG_SIZE = 8 + 4 + 8 + 8 + 32,
     DATA_SIZE = 1 + 8 + 32 + 4 + 8 + LOG_SIZE + 8 + 32, /* version, sequence, fields */
     PROMISE_SIZE = DATA_SIZE + 32, /* a copy without padding; starts each journal entry */
@@ -20,24 +20,24 @@ enum {
 
 /* The parsed file: its newest intact state, and the copies that need repair because they differ
  * from the newest intact copy in their area. */
-struct witness_content {
-    uint8_t file[WITNESS_FILE_SIZE];
-    struct witness_data data;
+struct safety_file_content {
+    uint8_t file[SAFETY_FILE_SIZE];
+    struct safety_file_data data;
     uint64_t sequence;
     bool found;
     bool differs[4]; /* in the order of the file */
-    struct witness_blocks carried;
+    struct safety_file_blocks carried;
 };
 
 /* Errors: TALLY_E_NOT_FOUND, TALLY_E_IO. */
-enum tally_err witness_open_file(const char *path, int flags, int *ret_fd,
-                                 struct tally_diag *diag);
-/* Read the open file and its journal. The blocks live in `arena`. Errors: as witness_read. */
-enum tally_err witness_read_content(int fd, const char *path, struct arena *arena,
-                                    struct witness_content *ret_content,
-                                    struct tally_diag *diag);
-void witness_journal_path(const char *path, char ret_path[PATH_MAX]);
+enum tally_err safety_file_open_fd(const char *path, int flags, int *ret_fd,
+                                   struct tally_diag *diag);
+/* Read the open file and its journal. The blocks live in `arena`. Errors: as safety_file_read. */
+enum tally_err safety_file_read_content(int fd, const char *path, struct arena *arena,
+                                        struct safety_file_content *ret_content,
+                                        struct tally_diag *diag);
+void safety_file_journal_path(const char *path, char ret_path[PATH_MAX]);
 /* Describe errno in `diag` and return TALLY_E_IO. */
-enum tally_err witness_refuse(const char *doing, struct tally_diag *diag);
+enum tally_err safety_file_refuse(const char *doing, struct tally_diag *diag);
 
 #endif

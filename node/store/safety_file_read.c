@@ -9,7 +9,7 @@
 
 #include "store/safety_file_internal.h"
 
-enum tally_err witness_refuse(const char *doing, struct tally_diag *diag)
+enum tally_err safety_file_refuse(const char *doing, struct tally_diag *diag)
 {
     tally_diag_set(diag, "cannot %s the safety file (`witness`): %s", doing, strerror(errno));
     return TALLY_E_IO;
@@ -17,32 +17,33 @@ enum tally_err witness_refuse(const char *doing, struct tally_diag *diag)
 
 /* A file of another size is damaged, even when a copy in it is whole: no write of ours changes
  * the size, and what is gone may have been newer. */
-static enum tally_err read_file(int fd, const char *path, uint8_t file[WITNESS_FILE_SIZE],
+static enum tally_err read_file(int fd, const char *path, uint8_t file[SAFETY_FILE_SIZE],
                                 struct tally_diag *diag)
 {
     struct stat status;
 
-    if (fstat(fd, &status) != 0) return witness_refuse("inspect", diag);
-    if (status.st_size != WITNESS_FILE_SIZE) {
+    if (fstat(fd, &status) != 0) return safety_file_refuse("inspect", diag);
+    if (status.st_size != SAFETY_FILE_SIZE) {
         tally_diag_set(diag, "safety file %s has %lld bytes instead of %d", path,
-                       (long long)status.st_size, WITNESS_FILE_SIZE);
+                       (long long)status.st_size, SAFETY_FILE_SIZE);
         return TALLY_E_CORRUPT;
     }
-    if (pread(fd, file, WITNESS_FILE_SIZE, 0) != WITNESS_FILE_SIZE)
-        return witness_refuse("read", diag);
+    if (pread(fd, file, SAFETY_FILE_SIZE, 0) != SAFETY_FILE_SIZE)
+        return safety_file_refuse("read", diag);
     return TALLY_OK;
 }
 
-static void read_place(struct witness_content *content, unsigned place)
+static void read_place(struct safety_file_content *content, unsigned place)
 {
-    const uint8_t *const copies = content->file + (size_t)place * WITNESS_PLACE_SIZE;
-    struct witness_data data, newest = {0};
+    const uint8_t *const copies = content->file + (size_t)place * SAFETY_FILE_PLACE_SIZE;
+    struct safety_file_data data, newest = {0};
     uint64_t sequences[2] = {0, 0};
     bool whole[2];
     unsigned best;
 
     for (unsigned i = 0; i < 2; i++) {
-        whole[i] = witness_decode(copies + (size_t)i * WITNESS_SLOT_SIZE, &data, &sequences[i]);
+        whole[i] = safety_file_decode(copies + (size_t)i * SAFETY_FILE_SLOT_SIZE, &data,
+                                      &sequences[i]);
         if (whole[i] && sequences[i] % 2 != place) whole[i] = false;
     }
     if (!whole[0] && !whole[1]) return; /* torn: the other place counts */
@@ -50,13 +51,14 @@ static void read_place(struct witness_content *content, unsigned place)
     content->differs[2 * place + 1 - best] =
         !whole[1 - best] || sequences[1 - best] != sequences[best];
     if (content->found && sequences[best] < content->sequence) return;
-    (void)witness_decode(copies + (size_t)best * WITNESS_SLOT_SIZE, &newest, &sequences[best]);
+    (void)safety_file_decode(copies + (size_t)best * SAFETY_FILE_SLOT_SIZE, &newest,
+                             &sequences[best]);
     content->data = newest;
     content->sequence = sequences[best];
     content->found = true;
 }
 
-void witness_journal_path(const char *path, char ret_path[PATH_MAX])
+void safety_file_journal_path(const char *path, char ret_path[PATH_MAX])
 {
     const char *slash = strrchr(path, '/');
 
@@ -65,7 +67,7 @@ void witness_journal_path(const char *path, char ret_path[PATH_MAX])
 }
 
 /* Count the blocks of an entry, and add them where there are items. */
-static void read_blocks(struct bytes entry, struct witness_blocks *blocks)
+static void read_blocks(struct bytes entry, struct safety_file_blocks *blocks)
 {
     struct bytes_reader reader = bytes_reader(entry.data, entry.size);
 
@@ -80,14 +82,14 @@ static void read_blocks(struct bytes entry, struct witness_blocks *blocks)
 }
 
 /* False: the entry has no promise of this node. */
-static bool read_promise(struct bytes entry, struct witness_content *content)
+static bool read_promise(struct bytes entry, struct safety_file_content *content)
 {
-    uint8_t slot[WITNESS_SLOT_SIZE] = {0};
-    struct witness_data data;
+    uint8_t slot[SAFETY_FILE_SLOT_SIZE] = {0};
+    struct safety_file_data data;
     uint64_t sequence;
 
     if (entry.size >= PROMISE_SIZE) memcpy(slot, entry.data, PROMISE_SIZE);
-    if (!witness_decode(slot, &data, &sequence) ||
+    if (!safety_file_decode(slot, &data, &sequence) ||
         data.incarnation != content->data.incarnation)
         return false;
     if (sequence <= content->sequence) return true;
@@ -102,14 +104,14 @@ static int oldest_first(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-static enum tally_err read_journal(const char *witness_path, struct arena *arena,
-                                   struct witness_content *content, struct tally_diag *diag)
+static enum tally_err read_journal(const char *safety_file_path, struct arena *arena,
+                                   struct safety_file_content *content, struct tally_diag *diag)
 {
     struct journal_entries entries;
-    struct witness_blocks counted = {0};
+    struct safety_file_blocks counted = {0};
     char path[PATH_MAX];
 
-    witness_journal_path(witness_path, path);
+    safety_file_journal_path(safety_file_path, path);
     const enum tally_err err = journal_read(path, arena, &entries, diag);
     if (err != TALLY_OK) return err;
     qsort(entries.items, entries.count, sizeof *entries.items, oldest_first);
@@ -125,9 +127,9 @@ static enum tally_err read_journal(const char *witness_path, struct arena *arena
     return TALLY_OK;
 }
 
-enum tally_err witness_read_content(int fd, const char *path, struct arena *arena,
-                                    struct witness_content *ret_content,
-                                    struct tally_diag *diag)
+enum tally_err safety_file_read_content(int fd, const char *path, struct arena *arena,
+                                        struct safety_file_content *ret_content,
+                                        struct tally_diag *diag)
 {
     enum tally_err err;
 
@@ -143,8 +145,8 @@ enum tally_err witness_read_content(int fd, const char *path, struct arena *aren
     return TALLY_E_CORRUPT;
 }
 
-enum tally_err witness_open_file(const char *path, int flags, int *ret_fd,
-                                 struct tally_diag *diag)
+enum tally_err safety_file_open_fd(const char *path, int flags, int *ret_fd,
+                                   struct tally_diag *diag)
 {
     const int fd = open(path, flags | O_CLOEXEC);
 
@@ -158,17 +160,17 @@ enum tally_err witness_open_file(const char *path, int flags, int *ret_fd,
     return TALLY_OK;
 }
 
-enum tally_err witness_read(const char *path, struct witness_data *ret_data,
-                            unsigned *ret_damaged, struct tally_diag *diag)
+enum tally_err safety_file_read(const char *path, struct safety_file_data *ret_data,
+                                unsigned *ret_damaged, struct tally_diag *diag)
 {
-    struct witness_content content;
+    struct safety_file_content content;
     struct arena *arena = NULL;
     int fd = -1;
-    enum tally_err err = witness_open_file(path, O_RDONLY, &fd, diag);
+    enum tally_err err = safety_file_open_fd(path, O_RDONLY, &fd, diag);
 
     if (err != TALLY_OK) return err;
     err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = witness_read_content(fd, path, arena, &content, diag);
+    if (err == TALLY_OK) err = safety_file_read_content(fd, path, arena, &content, diag);
     arena_close(arena);
     close(fd);
     if (err != TALLY_OK) return err;
@@ -178,18 +180,19 @@ enum tally_err witness_read(const char *path, struct witness_data *ret_data,
     return TALLY_OK;
 }
 
-struct witness_data witness_remains(const char *path, uint64_t incarnation, struct arena *arena,
-                                    struct witness_blocks *ret_carried)
+struct safety_file_data safety_file_remains(const char *path, uint64_t incarnation,
+                                            struct arena *arena,
+                                            struct safety_file_blocks *ret_carried)
 {
-    struct witness_content content = {.found = false};
+    struct safety_file_content content = {.found = false};
     int fd = -1;
 
-    if (witness_open_file(path, O_RDONLY, &fd, NULL) == TALLY_OK) {
-        (void)witness_read_content(fd, path, arena, &content, NULL);
+    if (safety_file_open_fd(path, O_RDONLY, &fd, NULL) == TALLY_OK) {
+        (void)safety_file_read_content(fd, path, arena, &content, NULL);
         close(fd);
     }
     if (content.data.incarnation != incarnation) {
-        content = (struct witness_content){.data.incarnation = incarnation};
+        content = (struct safety_file_content){.data.incarnation = incarnation};
         (void)read_journal(path, arena, &content, NULL);
     }
     *ret_carried = content.carried;

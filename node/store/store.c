@@ -184,11 +184,11 @@ enum tally_err store_append(struct store *store, const struct store_append *appe
     return TALLY_OK;
 }
 
-enum tally_err store_mend(struct store *store, const struct store_block *block,
-                          struct tally_diag *diag)
+enum tally_err store_repair(struct store *store, const struct store_block *block,
+                            struct tally_diag *diag)
 {
     ASSERT(block->index > 0 && block->index <= store->last);
-    return store->ops->mend(store, block, diag);
+    return store->ops->repair(store, block, diag);
 }
 
 uint64_t store_last(struct store *store)
@@ -302,14 +302,14 @@ enum tally_err store_put(struct store *store, const struct store_put *puts, size
         ASSERT(puts[i].key.size > 0 && puts[i].key.size <= KEY_SIZE_MAX);
     }
     if (puts_count == 0) return TALLY_OK;
-    if (store->scattered != NULL && atomic_load(&store->new_forms))
-        return scattered_put(store->scattered, store, puts, puts_count, diag);
+    if (store->index_buffer != NULL && atomic_load(&store->new_forms))
+        return index_buffer_put(store->index_buffer, store, puts, puts_count, diag);
     return store->ops->put(store, puts, puts_count, diag);
 }
 
 enum tally_err store_clear(struct store *store, struct tally_diag *diag)
 {
-    if (store->scattered != NULL) scattered_clear(store->scattered);
+    if (store->index_buffer != NULL) index_buffer_clear(store->index_buffer);
     return store->ops->clear(store, diag);
 }
 
@@ -317,8 +317,8 @@ enum tally_err store_get(struct store *store, enum store_family family, struct b
                          struct store_value *ret_value, struct tally_diag *diag)
 {
     ASSERT(family < STORE_FAMILIES);
-    if (family == STORE_STATE && store->scattered != NULL &&
-        scattered_get(store->scattered, key, ret_value))
+    if (family == STORE_STATE && store->index_buffer != NULL &&
+        index_buffer_get(store->index_buffer, key, ret_value))
         return TALLY_OK;
     return store->ops->get(store, family, key, ret_value, diag);
 }

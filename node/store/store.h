@@ -64,9 +64,9 @@ enum store_family {
 /* STORE_STATE keys that consist of this prefix byte and a hash, with values of this size, are
  * written once and never erased. Scans may miss the newest of them (index_buffer.h). */
 enum {
-    STORE_SCATTERED_LETTER = 'e',
-    STORE_SCATTERED_KEY_SIZE = 33,
-    STORE_SCATTERED_VALUE_SIZE = 19
+    STORE_INDEX_BUFFER_TAG = 'e',
+    STORE_INDEX_BUFFER_KEY_SIZE = 33,
+    STORE_INDEX_BUFFER_VALUE_SIZE = 19
 };
 
 struct store_put {
@@ -122,8 +122,9 @@ TALLY_NODISCARD enum tally_err store_append(struct store *store,
 /* Durably rewrite a damaged block in 1..store_last. The caller must have verified by its hash
  * that `block` is the original. This may run concurrently with any call except a truncation of
  * that block. Errors: as store_append. */
-TALLY_NODISCARD enum tally_err store_mend(struct store *store, const struct store_block *block,
-                                          struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err store_repair(struct store *store,
+                                            const struct store_block *block,
+                                            struct tally_diag *diag);
 /* The index of the last block; 0 when there is none. */
 uint64_t store_last(struct store *store);
 /* The newest hard state; zeros when none was written. For the writer, or before it starts. */

@@ -14,8 +14,8 @@ struct store_ops {
     /* `last` is the index of the last block before this step. */
     enum tally_err (*append)(struct store *store, const struct store_append *append,
                              uint64_t last, struct tally_diag *diag);
-    enum tally_err (*mend)(struct store *store, const struct store_block *block,
-                           struct tally_diag *diag);
+    enum tally_err (*repair)(struct store *store, const struct store_block *block,
+                             struct tally_diag *diag);
     /* Give store_collect_add() the blocks from collect->from on, while it has room. */
     enum tally_err (*read)(struct store *store, struct store_collect *collect,
                            struct tally_diag *diag);
@@ -46,8 +46,8 @@ struct store {
     struct store_hard_state hard_state;
     atomic_bool new_forms; /* store_new_forms() was called */
     const char *lacks;     /* why store_whole() fails, as found when it was opened; or NULL */
-    struct scattered *scattered; /* NULL if there is no index write buffer */
-    char *path;                  /* store_path() */
+    struct index_buffer *index_buffer; /* NULL if there is no index write buffer */
+    char *path;                        /* store_path() */
     /* A cache of recent blocks. A truncation invalidates its entries. */
     pthread_mutex_t held_lock;
     struct {

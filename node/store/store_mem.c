@@ -164,8 +164,8 @@ static enum tally_err append_mem(struct store *store, const struct store_append 
     return TALLY_E_IO;
 }
 
-static enum tally_err mend_mem(struct store *store, const struct store_block *block,
-                               struct tally_diag *diag)
+static enum tally_err repair_mem(struct store *store, const struct store_block *block,
+                                 struct tally_diag *diag)
 {
     struct store_mem *self = locked(store);
 
@@ -341,7 +341,7 @@ static const struct store_ops ops = {
     .close = close_mem,
     .append = append_mem,
     .read = read_mem,
-    .mend = mend_mem,
+    .repair = repair_mem,
     .put = put_mem,
     .clear = clear_mem,
     .get = get_mem,

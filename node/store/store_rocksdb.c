@@ -137,8 +137,8 @@ static enum tally_err append_rocksdb(struct store *store, const struct store_app
 
 /* Reads take the newest value of a key, whatever is wrong with the file that has an older one.
  */
-static enum tally_err mend_rocksdb(struct store *store, const struct store_block *block,
-                                   struct tally_diag *diag)
+static enum tally_err repair_rocksdb(struct store *store, const struct store_block *block,
+                                     struct tally_diag *diag)
 {
     struct store_rocksdb *self = rocks(store);
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
@@ -403,7 +403,7 @@ const struct store_ops store_rocksdb_ops = {
     .close = store_rocksdb_close,
     .append = append_rocksdb,
     .read = read_rocksdb,
-    .mend = mend_rocksdb,
+    .repair = repair_rocksdb,
     .put = put_rocksdb,
     .clear = clear_rocksdb,
     .get = get_rocksdb,

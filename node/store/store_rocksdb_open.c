@@ -165,7 +165,7 @@ void store_rocksdb_close(struct store *store)
     if (self->unsynced != NULL) rocksdb_writeoptions_destroy(self->unsynced);
     if (self->read != NULL) rocksdb_readoptions_destroy(self->read);
     if (self->verify != NULL) rocksdb_readoptions_destroy(self->verify);
-    scattered_close(self->store.scattered);
+    index_buffer_close(self->store.index_buffer);
     free(self->store.path);
     free(self);
 }
@@ -176,7 +176,7 @@ static struct store_rocksdb *prepare(void)
 
     if (self == NULL) return NULL;
     store_begin(&self->store, &store_rocksdb_ops);
-    self->store.scattered = scattered_open();
+    self->store.index_buffer = index_buffer_open();
     self->cache = rocksdb_cache_create_lru(CACHE_SIZE);
     for (int i = 0; i < STORE_ROCKSDB_FAMILIES; i++) {
         self->options[i] = family_options(i, self->cache);
@@ -227,7 +227,7 @@ static enum tally_err open_database(const char *path, enum open_mode mode,
     if (self == NULL) return TALLY_E_NO_MEMORY;
     err = open_families(self, path, mode, diag);
     if (err == TALLY_OK) err = store_rocksdb_load(self, diag);
-    if (err == TALLY_OK) scattered_load(self->store.scattered, &self->store);
+    if (err == TALLY_OK) index_buffer_load(self->store.index_buffer, &self->store);
     if (err != TALLY_OK) {
         store_rocksdb_close(&self->store);
         return err;

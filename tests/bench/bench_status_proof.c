@@ -303,9 +303,9 @@ static void measure_proofs(struct ledger_run *run, uint64_t versions)
         enum tally_verdict verdict;
         double begin = now_us();
 
-        ASSERT(ledger_prove_check(run->store, ledger_map(run->ledger), run->fixture.arena,
-                                  &question, run->result.size, 0, &answer, &shown,
-                                  NULL) == TALLY_OK);
+        ASSERT(ledger_prove_check(run->store, ledger_state_tree(run->ledger),
+                                  run->fixture.arena, &question, run->result.size, 0, &answer,
+                                  &shown, NULL) == TALLY_OK);
         make[i] = now_us() - begin;
         const struct bytes file = status_run_file(run, &shown);
 
@@ -355,7 +355,7 @@ static uint64_t add_events(struct ledger_run *run, uint32_t count)
 
 static void measure_start(struct ledger_run *run)
 {
-    char map[4096];
+    char state_tree[4096];
 
     ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
     printf("a start takes %" PRIu64 " ms\n", open_again(run));
@@ -364,8 +364,8 @@ static void measure_start(struct ledger_run *run)
     for (uint32_t i = 0; i < 4; i++) printf(", 500 take %" PRIu64 " ms", add_events(run, 500));
     ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
     (void)open_again(run); /* nobody writes the file any more */
-    (void)snprintf(map, sizeof map, "%s.map", store_path(run->store));
-    (void)unlink(map);
+    (void)snprintf(state_tree, sizeof state_tree, "%s.map", store_path(run->store));
+    (void)unlink(state_tree);
     printf("\na start without the state tree file takes %" PRIu64 " ms\n", open_again(run));
 }
 

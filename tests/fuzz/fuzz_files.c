@@ -15,7 +15,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { WITNESS_DATA_SIZE = 153, KINDS = 7 }; /* docs/internals/storage.md */
+enum { SAFETY_FILE_DATA_SIZE = 153, KINDS = 7 }; /* docs/internals/storage.md */
 
 /* A file in memory; its path opens it anew. */
 static int file_of(struct bytes bytes, char ret_path[64])
@@ -60,32 +60,32 @@ static void try_pending(struct bytes bytes)
     arena_close(arena);
 }
 
-static void try_witness(const char *path)
+static void try_safety_file(const char *path)
 {
-    struct witness_data data;
+    struct safety_file_data data;
     unsigned damaged = 0;
 
-    if (witness_read(path, &data, &damaged, NULL) == TALLY_OK) ASSERT(damaged < 4);
+    if (safety_file_read(path, &data, &damaged, NULL) == TALLY_OK) ASSERT(damaged < 4);
 }
 
 /* With a right checksum behind any fields: what decodes encodes to the same bytes. */
 static void try_slot(struct bytes bytes)
 {
-    uint8_t slot[WITNESS_SLOT_SIZE] = {0}, again[WITNESS_SLOT_SIZE];
-    struct witness_data data;
+    uint8_t slot[SAFETY_FILE_SLOT_SIZE] = {0}, again[SAFETY_FILE_SLOT_SIZE];
+    struct safety_file_data data;
     struct tally_hash hash;
     uint64_t sequence = 0;
 
     if (bytes.size > 0)
         memcpy(slot, bytes.data,
-               bytes.size < WITNESS_DATA_SIZE ? bytes.size : WITNESS_DATA_SIZE);
-    hash_tagged("tally/witness/v1", slot, WITNESS_DATA_SIZE, &hash);
-    memcpy(slot + WITNESS_DATA_SIZE, hash.bytes, sizeof hash.bytes);
-    if (!witness_decode(slot, &data, &sequence)) {
+               bytes.size < SAFETY_FILE_DATA_SIZE ? bytes.size : SAFETY_FILE_DATA_SIZE);
+    hash_tagged("tally/witness/v1", slot, SAFETY_FILE_DATA_SIZE, &hash);
+    memcpy(slot + SAFETY_FILE_DATA_SIZE, hash.bytes, sizeof hash.bytes);
+    if (!safety_file_decode(slot, &data, &sequence)) {
         ASSERT(slot[0] != 1); /* another version, and nothing else */
         return;
     }
-    witness_encode(&data, sequence, again);
+    safety_file_encode(&data, sequence, again);
     ASSERT(memcmp(slot, again, sizeof slot) == 0);
 }
 
@@ -105,7 +105,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const int fd = file_of(bytes, path);
 
         if (kind == 5)
-            try_witness(path);
+            try_safety_file(path);
         else
             try_key(kind, path);
         (void)close(fd);

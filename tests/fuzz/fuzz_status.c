@@ -58,8 +58,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         for (uint32_t i = 0; i < extra.shown_count; i++)
             if (shown(extra.shown[i].key)) notes.items[notes.count++] = extra.shown[i];
         if (notes.count > 0 && record_decode(extra.record, arena, &record, NULL) == TALLY_OK)
-            (void)map_verify(&record.state.map_root, status_leaves(&notes, arena), notes.count,
-                             extra.map_proof);
+            (void)state_tree_verify(&record.state.map_root, status_leaves(&notes, arena),
+                                    notes.count, extra.map_proof);
         answer(&notes, arena);
     }
     arena_close(arena);

@@ -26,7 +26,7 @@ struct storm {
         uint32_t down_ms;             /* a crashed node is back after about so long */
         uint32_t voter_crash_percent; /* right after it decided on a vote */
         bool leader_apart; /* partitions cut off the leader, whose own log grows on */
-    } weather;
+    } faults;
     uint64_t crashes, proposals, committed, terms, truncations, changes, losses, reads;
 };
 
@@ -39,7 +39,7 @@ static uint64_t draw(struct storm *storm, uint64_t below) /* splitmix64 */
     return (z ^ (z >> 31)) % below;
 }
 
-static void draw_weather(struct storm *storm)
+static void draw_faults(struct storm *storm)
 {
     static const uint32_t delays_ms[] = {2, 10, 60, 200, 500};
     static const uint32_t crashes[] = {0, 1, 5, 20};
@@ -50,24 +50,24 @@ static void draw_weather(struct storm *storm)
     static const uint32_t sizes[] = {1000, 1000, 100000, LIMIT_BLOCK_SIZE};
     const bool forgers = draw(storm, 4) == 0;
 
-    storm->weather.loss_percent = (uint32_t)draw(storm, 31);
-    storm->weather.double_percent = (uint32_t)draw(storm, 20);
-    storm->weather.delay_ms = delays_ms[draw(storm, 5)];
-    storm->weather.crash_permille = crashes[draw(storm, 4)];
-    storm->weather.partition_permille = partitions[draw(storm, 4)];
-    storm->weather.jump_permille = jumps[draw(storm, 4)];
-    storm->weather.disk_percent = 2 + (uint32_t)draw(storm, 98);
-    storm->weather.verify_percent = 2 + (uint32_t)draw(storm, 98);
-    storm->weather.propose_percent = 1 + (uint32_t)draw(storm, 30);
-    storm->weather.forge_permille = forgers ? 20 : 0;
-    storm->weather.change_permille = draw(storm, 2) == 0 ? 0 : 3;
-    storm->weather.transfer_permille = draw(storm, 2) == 0 ? 0 : 2;
-    storm->weather.cut_percent = draw(storm, 3) == 0 ? 50 : 0;
-    storm->weather.weak = 1 + (uint32_t)draw(storm, storm->cluster->nodes_count);
-    storm->weather.random_max = draw(storm, 3) == 0 ? 10 : UINT64_C(1) << 40;
-    storm->weather.voter_crash_percent = draw(storm, 3) == 0 ? 30 : 0;
-    storm->weather.down_ms = downs_ms[draw(storm, 4)];
-    storm->weather.leader_apart = draw(storm, 2) == 0;
+    storm->faults.loss_percent = (uint32_t)draw(storm, 31);
+    storm->faults.double_percent = (uint32_t)draw(storm, 20);
+    storm->faults.delay_ms = delays_ms[draw(storm, 5)];
+    storm->faults.crash_permille = crashes[draw(storm, 4)];
+    storm->faults.partition_permille = partitions[draw(storm, 4)];
+    storm->faults.jump_permille = jumps[draw(storm, 4)];
+    storm->faults.disk_percent = 2 + (uint32_t)draw(storm, 98);
+    storm->faults.verify_percent = 2 + (uint32_t)draw(storm, 98);
+    storm->faults.propose_percent = 1 + (uint32_t)draw(storm, 30);
+    storm->faults.forge_permille = forgers ? 20 : 0;
+    storm->faults.change_permille = draw(storm, 2) == 0 ? 0 : 3;
+    storm->faults.transfer_permille = draw(storm, 2) == 0 ? 0 : 2;
+    storm->faults.cut_percent = draw(storm, 3) == 0 ? 50 : 0;
+    storm->faults.weak = 1 + (uint32_t)draw(storm, storm->cluster->nodes_count);
+    storm->faults.random_max = draw(storm, 3) == 0 ? 10 : UINT64_C(1) << 40;
+    storm->faults.voter_crash_percent = draw(storm, 3) == 0 ? 30 : 0;
+    storm->faults.down_ms = downs_ms[draw(storm, 4)];
+    storm->faults.leader_apart = draw(storm, 2) == 0;
     storm->cluster->block_size = sizes[draw(storm, 4)];
 }
 
@@ -76,25 +76,25 @@ static void prepare(struct storm *storm)
 {
     struct cluster *cluster = storm->cluster;
 
-    cluster->random = 1 + draw(storm, storm->weather.random_max);
+    cluster->random = 1 + draw(storm, storm->faults.random_max);
     cluster->crash_in = CLUSTER_NO_CRASH;
-    if (draw(storm, 1000) < storm->weather.crash_permille) {
+    if (draw(storm, 1000) < storm->faults.crash_permille) {
         cluster->crash_in = (uint32_t)draw(storm, 5);
     }
 }
 
 /* Give the messages that were sent since wire[from] their fate. */
-static void weather_on_wire(struct storm *storm, size_t from)
+static void faults_on_wire(struct storm *storm, size_t from)
 {
     struct cluster *cluster = storm->cluster;
 
     for (size_t at = from; at < cluster->wire_count;) {
-        if (draw(storm, 100) < storm->weather.loss_percent) {
+        if (draw(storm, 100) < storm->faults.loss_percent) {
             cluster_lose(cluster, at);
             continue;
         }
-        cluster->wire[at]->at_ms = cluster->now_ms + 1 + draw(storm, storm->weather.delay_ms);
-        if (draw(storm, 100) < storm->weather.double_percent) cluster_repeat(cluster, at);
+        cluster->wire[at]->at_ms = cluster->now_ms + 1 + draw(storm, storm->faults.delay_ms);
+        if (draw(storm, 100) < storm->faults.double_percent) cluster_repeat(cluster, at);
         at++;
     }
 }
@@ -111,7 +111,7 @@ static void partition(struct storm *storm)
         memset(cluster->cut, 0, sizeof cluster->cut);
         return;
     }
-    if (storm->weather.leader_apart && leader != 0) side = UINT32_C(1) << (leader - 1);
+    if (storm->faults.leader_apart && leader != 0) side = UINT32_C(1) << (leader - 1);
     for (uint32_t a = 1; a <= count; a++) {
         for (uint32_t b = 1; b <= count; b++) {
             const bool left = (side >> (a - 1)) & 1, right = (side >> (b - 1)) & 1;
@@ -137,8 +137,8 @@ static void deliveries(struct storm *storm)
         }
         prepare(storm);
         cluster_deliver(cluster, at);
-        weather_on_wire(storm, before - 1);
-        if (voter != 0 && draw(storm, 100) < storm->weather.voter_crash_percent) {
+        faults_on_wire(storm, before - 1);
+        if (voter != 0 && draw(storm, 100) < storm->faults.voter_crash_percent) {
             cluster_crash(cluster, voter);
             storm->crashes++;
         }
@@ -182,7 +182,7 @@ static void cut_short(struct storm *storm, uint32_t id)
     const struct raft_entry *last = &node->disk[node->disk_last];
     const uint64_t kept = 1 + draw(storm, node->disk_last);
 
-    if (id != storm->weather.weak || draw(storm, 100) >= storm->weather.cut_percent) return;
+    if (id != storm->faults.weak || draw(storm, 100) >= storm->faults.cut_percent) return;
     if (node->lost.index < node->disk_last) {
         node->lost = (struct raft_lost){
             .index = node->disk_last, .term = last->term, .hash = last->hash};
@@ -196,9 +196,9 @@ static void lead_turn(struct storm *storm, uint32_t id)
     struct cluster *cluster = storm->cluster;
 
     if (raft_role(cluster->nodes[id].raft) != RAFT_LEADER) return;
-    if (draw(storm, 1000) < storm->weather.change_permille) change_members(storm, id);
+    if (draw(storm, 1000) < storm->faults.change_permille) change_members(storm, id);
     if (!cluster->nodes[id].up) return;
-    if (draw(storm, 1000) < storm->weather.transfer_permille) {
+    if (draw(storm, 1000) < storm->faults.transfer_permille) {
         struct raft_event event = {.type = RAFT_EVENT_TRANSFER};
 
         event.transfer_to = (uint32_t)draw(storm, cluster->nodes_count + 1);
@@ -216,22 +216,22 @@ static void node_turn(struct storm *storm, uint32_t id)
 
     prepare(storm);
     if (!cluster->nodes[id].up) {
-        if (draw(storm, storm->weather.down_ms) == 0) {
+        if (draw(storm, storm->faults.down_ms) == 0) {
             cluster->crash_in = CLUSTER_NO_CRASH;
             cut_short(storm, id);
             cluster_restart(cluster, id);
         }
         return;
     }
-    if (draw(storm, 1000) < storm->weather.jump_permille) {
+    if (draw(storm, 1000) < storm->faults.jump_permille) {
         cluster->nodes[id].ahead_ms += draw(storm, ELECTION_MS * 2); /* it slept, or is eager */
     }
     if (draw(storm, 10) == 0) cluster_tick(cluster, id);
-    if (draw(storm, 100) < storm->weather.disk_percent) (void)cluster_disk(cluster, id);
-    if (draw(storm, 100) < storm->weather.verify_percent) (void)cluster_verify(cluster, id);
+    if (draw(storm, 100) < storm->faults.disk_percent) (void)cluster_disk(cluster, id);
+    if (draw(storm, 100) < storm->faults.verify_percent) (void)cluster_verify(cluster, id);
     if (draw(storm, 4) == 0) (void)cluster_backfill(cluster, id);
-    if (draw(storm, 100) < storm->weather.propose_percent) {
-        cluster->forge = draw(storm, 1000) < storm->weather.forge_permille;
+    if (draw(storm, 100) < storm->faults.propose_percent) {
+        cluster->forge = draw(storm, 1000) < storm->faults.forge_permille;
         if (cluster_propose(cluster, id)) storm->proposals++;
         cluster->forge = false;
     }
@@ -241,7 +241,7 @@ static void node_turn(struct storm *storm, uint32_t id)
     }
     if (!cluster->nodes[id].up) storm->crashes++;
     cluster->crash_in = CLUSTER_NO_CRASH;
-    weather_on_wire(storm, before);
+    faults_on_wire(storm, before);
 }
 
 static void calm(struct storm *storm)
@@ -288,10 +288,10 @@ static void run(uint64_t seed, struct storm *ret_storm)
 
     storm.cluster =
         cluster_open(nodes, draw(&storm, 2) == 0 ? 3 : nodes, ELECTION_MS, ELECTION_MS / 5);
-    draw_weather(&storm);
+    draw_faults(&storm);
     for (uint32_t ms = 0; ms < STORM_MS && storm.cluster->failure[0] == '\0'; ms++) {
         storm.cluster->now_ms++;
-        if (draw(&storm, 1000) < storm.weather.partition_permille) partition(&storm);
+        if (draw(&storm, 1000) < storm.faults.partition_permille) partition(&storm);
         deliveries(&storm);
         for (uint32_t id = 1; id <= storm.cluster->nodes_count; id++) node_turn(&storm, id);
     }

@@ -170,7 +170,7 @@ bool churn_next(struct world *world, struct bytes *ret_event)
 
     if (!members_settled(world)) return false;
     switch_off(world);
-    if (!world_chance(world, world->weather.churn_percent)) return false;
+    if (!world_chance(world, world->faults.churn_percent)) return false;
     if (!choose(world, &change)) return false;
     change.publication = policy_after(world, &change);
     if (change.action == MEMBER_PROMOTE) change.member.voter = true;

@@ -14,7 +14,7 @@ void client_open(struct world *world, uint32_t index)
     struct client *client = &world->clients[index];
 
     client->index = index;
-    if (index == ADMIN && world->weather.churn_percent == 0) return;
+    if (index == ADMIN && world->faults.churn_percent == 0) return;
     client->wrong_clock = world_chance(world, 10);
     client->acknowledged = calloc((size_t)BATCHES_MAX * 8, sizeof *client->acknowledged);
     ASSERT(client->acknowledged != NULL);
@@ -99,10 +99,10 @@ static bool make_batch(struct world *world, struct client *client)
 static struct happening *request_add(struct world *world, uint32_t target)
 {
     const uint64_t delay =
-        1 + (world->calm ? 0 : world_draw(world, world->weather.delay_ms_max));
+        1 + (world->calm ? 0 : world_draw(world, world->faults.delay_ms_max));
     struct happening *request;
 
-    if (!world->calm && world_chance(world, world->weather.loss_percent)) return NULL;
+    if (!world->calm && world_chance(world, world->faults.loss_percent)) return NULL;
     request = world_add(world, HAPPEN_REQUEST, delay);
     request->node = target;
     return request;

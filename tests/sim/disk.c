@@ -18,7 +18,7 @@ uint64_t disk_delay(struct machine *machine, enum node_action_type type)
     if (applies) {
         *queue += world_draw(world, 3);
     } else {
-        *queue += 1 + (world->calm ? 0 : world_draw(world, world->weather.disk_ms_max));
+        *queue += 1 + (world->calm ? 0 : world_draw(world, world->faults.disk_ms_max));
         if (machine->disk_slow_until_ms > world->now_ms) *queue += machine->disk_ms;
     }
     return *queue - world->now_ms;
@@ -31,7 +31,7 @@ static bool carries(const struct machine *machine, const struct node_action *act
 {
     return machine->world->seed % 2 == 1 && machine->journal.room > 0 &&
            action->write.blocks_count <= CARRIED_BLOCKS &&
-           job_witness_may_carry(&machine->witness.log, action);
+           job_safety_file_may_carry(&machine->safety_file.log, action);
 }
 
 static void carry(struct machine *machine, const struct node_action *action)
@@ -49,7 +49,7 @@ static void carry(struct machine *machine, const struct node_action *action)
 enum tally_err disk_restore(struct machine *machine, struct tally_diag *diag)
 {
     struct bytes items[CARRIED_WRITES * CARRIED_BLOCKS];
-    struct witness_blocks carried = {.items = items};
+    struct safety_file_blocks carried = {.items = items};
     size_t count = 0;
 
     for (size_t i = 0; i < CARRIED_WRITES; i++)
@@ -59,10 +59,10 @@ enum tally_err disk_restore(struct machine *machine, struct tally_diag *diag)
     machine->journal.room = 0;
 
     const enum tally_err err =
-        job_restore(machine->store, &machine->witness.log, carried, &count, diag);
+        job_restore(machine->store, &machine->safety_file.log, carried, &count, diag);
     machine->world->totals->restored += count;
     if (!machine->bad_disk && !machine->damaged &&
-        store_last(machine->store) < machine->witness.log.last_index)
+        store_last(machine->store) < machine->safety_file.log.last_index)
         world_violation(machine->world, CHECK_NODES, "node %u lost blocks on a good disk",
                         machine->index + 1);
     return err;
@@ -85,17 +85,17 @@ static void append(struct machine *machine, const struct node_action *action)
     ASSERT(err == TALLY_OK);
 }
 
-static void sign_witness(struct machine *machine, const struct node_action *action)
+static void sign_safety_file(struct machine *machine, const struct node_action *action)
 {
     struct tally_diag diag = {{0}};
 
-    if (witness_check(&machine->witness, action->sign.size, &action->sign.root, &diag) !=
-        TALLY_OK) {
+    if (safety_file_check(&machine->safety_file, action->sign.size, &action->sign.root,
+                          &diag) != TALLY_OK) {
         world_violation(machine->world, CHECK_NODES, "node %u: %s", machine->index + 1,
                         diag.text);
     }
-    machine->witness.signed_size = action->sign.size;
-    machine->witness.signed_root = action->sign.root;
+    machine->safety_file.signed_size = action->sign.size;
+    machine->safety_file.signed_root = action->sign.root;
 }
 
 enum { WRITE_PARTS = 3, SIGN_PARTS = 1 };
@@ -103,12 +103,12 @@ enum { WRITE_PARTS = 3, SIGN_PARTS = 1 };
 /* The parts of a write in their order, as the writer thread does them. */
 static void do_part(struct machine *machine, const struct node_action *action, uint32_t part)
 {
-    struct witness_log *log = &machine->witness.log;
+    struct safety_file_log *log = &machine->safety_file.log;
 
     if (action->type == NODE_SIGN) {
-        sign_witness(machine, action);
+        sign_safety_file(machine, action);
     } else if (part == 0) {
-        *log = job_witness_before(log, action);
+        *log = job_safety_file_before(log, action);
     } else if (part == 1) {
         append(machine, action);
     } else {
@@ -116,7 +116,7 @@ static void do_part(struct machine *machine, const struct node_action *action, u
             carry(machine, action);
         else
             machine->journal.room = CARRIED_WRITES;
-        *log = job_witness_after(log, action);
+        *log = job_safety_file_after(log, action);
     }
 }
 
@@ -145,12 +145,12 @@ void disk_lose_power(struct machine *machine)
 
 static void do_write(struct machine *machine, const struct node_action *action)
 {
-    static const uint32_t points[] = {CRASH_WITNESS_LOWERED, CRASH_BLOCKS_WRITTEN,
-                                      CRASH_WITNESS_WRITTEN};
+    static const uint32_t points[] = {CRASH_SAFETY_FILE_LOWERED, CRASH_BLOCKS_WRITTEN,
+                                      CRASH_SAFETY_FILE_WRITTEN};
     struct node_event event = {.type = NODE_WRITTEN};
     struct world *world = machine->world;
     const bool error = !world->calm && action->write.blocks_count > 0 &&
-                       world_draw(world, 10000) < world->weather.error_per_10000;
+                       world_draw(world, 10000) < world->faults.error_per_10000;
 
     for (uint32_t part = 0; part < WRITE_PARTS; part++) {
         if (part == 1 && error) {
@@ -229,8 +229,8 @@ static void do_verify(struct machine *machine, const struct node_action *action)
 
     event.verified.index = action->verify.index;
     event.verified.term = action->verify.term;
-    event.verified.ok =
-        job_verify(&machine->publish.ledger_id, action, ledger_shelf(machine->ledger), &diag);
+    event.verified.ok = job_verify(&machine->publish.ledger_id, action,
+                                   ledger_batch_cache(machine->ledger), &diag);
     if (!event.verified.ok) {
         world_violation(machine->world, CHECK_NODES, "node %u refuses an honest block: %s",
                         machine->index + 1, diag.text);
@@ -397,13 +397,13 @@ static struct buffer *copy_of(struct machine *machine, uint64_t index)
 /* A job_ask: any other machine that runs. */
 static struct buffer *ask_others(void *context, uint64_t index, const struct tally_hash *hash)
 {
-    const struct machine *asker = context;
-    struct world *world = asker->world;
+    const struct machine *requester = context;
+    struct world *world = requester->world;
 
     for (uint32_t i = 0; i < world->nodes_count; i++) {
         struct machine *other = &world->machines[i];
         struct buffer *copy =
-            other == asker || other->node == NULL ? NULL : copy_of(other, index);
+            other == requester || other->node == NULL ? NULL : copy_of(other, index);
 
         if (copy != NULL && job_block_is(buffer_bytes(copy), hash)) return copy;
         buffer_release(copy);
@@ -424,8 +424,8 @@ void disk_scrub(struct machine *machine)
 
         buffer_release(copy);
         if (copy != NULL) continue;
-        if (job_mend(machine->store, index, ask_others, machine, &last, &diag) == TALLY_OK) {
-            world->totals->mended += last - index + 1;
+        if (job_repair(machine->store, index, ask_others, machine, &last, &diag) == TALLY_OK) {
+            world->totals->repaired += last - index + 1;
             world_trace(world, "node %u: blocks %llu to %llu are mended", machine->index + 1,
                         (unsigned long long)index, (unsigned long long)last);
         }

@@ -12,34 +12,34 @@ static uint32_t some(struct world *world, uint32_t most)
     return world_chance(world, 50) ? drawn : 0;
 }
 
-void weather_draw(struct world *world)
+void faults_draw(struct world *world)
 {
     static const uint32_t counts[] = {3, 3, 3, 4, 5, 5, 7};
-    struct weather *weather = &world->weather;
+    struct faults *faults = &world->faults;
 
     world->nodes_count = counts[world_draw(world, sizeof counts / sizeof counts[0])];
-    weather->churn_percent = some(world, 60);
-    if (weather->churn_percent > 0 && world_chance(world, 15)) world->nodes_count = 1;
-    weather->loss_percent = some(world, 30);
-    weather->duplicate_percent = some(world, 20);
-    weather->delay_ms_max = UINT32_C(1) << world_draw(world, 10); /* 1..512 */
-    weather->disk_ms_max = UINT32_C(1) << world_draw(world, 8);   /* 1..128 */
-    weather->cut_percent = some(world, 60);
-    weather->clog_percent = some(world, 40);
-    weather->pause_percent = some(world, 25);
-    weather->reset_percent = some(world, 30);
-    weather->old_percent = some(world, 60);
-    weather->clock_percent = some(world, 50);
-    weather->slow_percent = some(world, 20);
-    weather->space_percent = some(world, 15);
-    weather->transfer_percent = some(world, 20);
-    weather->damage_percent = some(world, 50);
-    weather->power_permille = some(world, 40);
-    weather->error_per_10000 = some(world, 20);
-    weather->crash_per_100000 = some(world, 120);
-    weather->favourite = (uint32_t)world_draw(world, SIM_CRASH_POINTS);
-    weather->favourite_per_100000 = some(world, 4000);
-    weather->cache_size = world_chance(world, 50) ? NODE_CACHE_SIZE : 5000;
+    faults->churn_percent = some(world, 60);
+    if (faults->churn_percent > 0 && world_chance(world, 15)) world->nodes_count = 1;
+    faults->loss_percent = some(world, 30);
+    faults->duplicate_percent = some(world, 20);
+    faults->delay_ms_max = UINT32_C(1) << world_draw(world, 10); /* 1..512 */
+    faults->disk_ms_max = UINT32_C(1) << world_draw(world, 8);   /* 1..128 */
+    faults->cut_percent = some(world, 60);
+    faults->clog_percent = some(world, 40);
+    faults->pause_percent = some(world, 25);
+    faults->reset_percent = some(world, 30);
+    faults->old_percent = some(world, 60);
+    faults->clock_percent = some(world, 50);
+    faults->slow_percent = some(world, 20);
+    faults->space_percent = some(world, 15);
+    faults->transfer_percent = some(world, 20);
+    faults->damage_percent = some(world, 50);
+    faults->power_permille = some(world, 40);
+    faults->error_per_10000 = some(world, 20);
+    faults->crash_per_100000 = some(world, 120);
+    faults->favourite = (uint32_t)world_draw(world, SIM_CRASH_POINTS);
+    faults->favourite_per_100000 = some(world, 4000);
+    faults->cache_size = world_chance(world, 50) ? NODE_CACHE_SIZE : 5000;
     for (uint32_t i = 0; i < (world->nodes_count - 1) / 2; i++) {
         const uint64_t at = world_draw(world, world->nodes_count);
 
@@ -63,7 +63,7 @@ static void turn_network(struct world *world)
     for (uint32_t a = 0; a < world->nodes_count; a++) {
         for (uint32_t b = 0; b < world->nodes_count; b++) world->cut[a][b] = false;
     }
-    if (world_chance(world, world->weather.cut_percent)) {
+    if (world_chance(world, world->faults.cut_percent)) {
         const uint64_t way = world_draw(world, 4); /* to it, from it, both, one link */
 
         world->totals->faults[way == 2 ? FAULT_CUT : FAULT_ONE_WAY_CUT]++;
@@ -75,16 +75,16 @@ static void turn_network(struct world *world)
         }
         if (way == 3) world->cut[from][to] = true;
     }
-    if (world_chance(world, world->weather.clog_percent)) {
+    if (world_chance(world, world->faults.clog_percent)) {
         world->totals->faults[FAULT_CLOG]++;
         world->clogged_until_ms[from][to] = world->now_ms + 50 + world_draw(world, 1500);
     }
-    if (from != to && world_chance(world, world->weather.reset_percent)) {
+    if (from != to && world_chance(world, world->faults.reset_percent)) {
         world->totals->faults[FAULT_SESSION_RESET]++;
         world_trace(world, "nodes %u and %u begin a new session", from + 1, to + 1);
         network_reset(world, from, to);
     }
-    if (world_chance(world, world->weather.old_percent)) network_old_again(world);
+    if (world_chance(world, world->faults.old_percent)) network_old_again(world);
 }
 
 /* Honest clocks differ by less than the bound on the future; those of a minority by more. */
@@ -92,7 +92,7 @@ static void turn_clock(struct world *world)
 {
     struct machine *machine = any(world);
 
-    if (!world_chance(world, world->weather.clock_percent)) return;
+    if (!world_chance(world, world->faults.clock_percent)) return;
     world->totals->faults[FAULT_CLOCK_JUMP]++;
     machine->clock_off_ms = (int64_t)world_draw(world, 4000) - 2000;
     if (machine->bad_clock && world_chance(world, 50)) {
@@ -112,7 +112,7 @@ static void turn_disk(struct world *world)
 {
     struct machine *machine = any(world);
 
-    if (world_chance(world, world->weather.slow_percent)) {
+    if (world_chance(world, world->faults.slow_percent)) {
         const bool hung = world_chance(world, 30);
 
         world->totals->faults[hung ? FAULT_HUNG_DISK : FAULT_SLOW_DISK]++;
@@ -122,12 +122,12 @@ static void turn_disk(struct world *world)
                     (unsigned long long)machine->disk_ms);
     }
     machine = any(world);
-    if (machine->bad_disk && world_chance(world, world->weather.damage_percent)) {
+    if (machine->bad_disk && world_chance(world, world->faults.damage_percent)) {
         disk_damage(machine);
     }
     machine = any(world);
     if (machine->node != NULL && !machine_paused(machine) && machine->bad_disk &&
-        (machine->space != SPACE_GOOD || world_chance(world, world->weather.space_percent))) {
+        (machine->space != SPACE_GOOD || world_chance(world, world->faults.space_percent))) {
         struct node_event event = {.type = NODE_SPACE};
 
         if (machine->space != SPACE_GOOD) {
@@ -145,7 +145,7 @@ static void turn_nodes(struct world *world)
 {
     struct machine *machine = any(world);
 
-    if (world_chance(world, world->weather.pause_percent)) {
+    if (world_chance(world, world->faults.pause_percent)) {
         world->totals->faults[FAULT_PAUSE]++;
         machine->paused_until_ms = world->now_ms + 50 + world_draw(world, 600);
         world_trace(world, "node %u stands still until %llu", machine->index + 1,
@@ -153,14 +153,14 @@ static void turn_nodes(struct world *world)
     }
     machine = any(world);
     if (machine->node != NULL && !machine_paused(machine) &&
-        world_chance(world, world->weather.transfer_percent)) {
+        world_chance(world, world->faults.transfer_percent)) {
         struct node_event event = {.type = NODE_TRANSFER};
 
         world->totals->faults[FAULT_TRANSFER]++;
         event.transfer_to = (uint32_t)world_draw(world, world->nodes_count + 1);
         machine_step(machine, &event);
     }
-    if (world_draw(world, 1000) < world->weather.power_permille) {
+    if (world_draw(world, 1000) < world->faults.power_permille) {
         world->totals->faults[FAULT_POWER_CUT]++;
         for (uint32_t i = 0; i < world->nodes_count; i++) {
             if (world->machines[i].node != NULL) machine_crash(&world->machines[i]);
@@ -169,10 +169,10 @@ static void turn_nodes(struct world *world)
 }
 
 /* Every quarter of a second the wind turns. */
-void weather_turn(struct world *world)
+void faults_turn(struct world *world)
 {
     if (world->calm) return;
-    world_add(world, HAPPEN_WEATHER, WEATHER_MS);
+    world_add(world, HAPPEN_FAULTS, FAULTS_MS);
     turn_network(world);
     turn_clock(world);
     turn_disk(world);
@@ -181,7 +181,7 @@ void weather_turn(struct world *world)
 
 /* Nothing goes wrong any more, and damage that nobody met so far is found; a wiped node stays
  * away. */
-void weather_heal(struct world *world)
+void faults_heal(struct world *world)
 {
     world->calm = true;
     for (uint32_t a = 0; a < world->nodes_count; a++) {

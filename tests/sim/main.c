@@ -112,7 +112,8 @@ static void print_totals(const struct sim_totals *totals, double seconds)
            " proofs between checkpoints, %" PRIu64 " retries\n",
            totals->blocks, totals->records, totals->denied, totals->elections,
            totals->checkpoints, totals->receipts, totals->reads, totals->backfills,
-           totals->rebuilt, totals->mended, totals->restored, totals->proofs, totals->retries);
+           totals->rebuilt, totals->repaired, totals->restored, totals->proofs,
+           totals->retries);
     for (uint32_t i = 0; i < SIM_FAULTS; i++) {
         printf("fault: %" PRIu64 " %s\n", totals->faults[i], sim_fault_name(i));
     }

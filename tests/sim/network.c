@@ -96,18 +96,18 @@ void network_send(struct machine *machine, uint32_t to, const struct node_messag
     }
     keep(world, from, to, message);
     if (world->cut[from - 1][to - 1] ||
-        (stormy && world_chance(world, world->weather.loss_percent))) {
+        (stormy && world_chance(world, world->faults.loss_percent))) {
         world->totals->faults[FAULT_LOST]++;
         trace(world, from, to, message, " (lost)");
         return;
     }
     trace(world, from, to, message, "");
-    if (stormy && world_chance(world, world->weather.duplicate_percent)) {
+    if (stormy && world_chance(world, world->faults.duplicate_percent)) {
         world->totals->faults[FAULT_DOUBLED]++;
         copies = 2;
     }
     while (copies-- > 0) {
-        uint64_t delay_ms = 1 + (stormy ? world_draw(world, world->weather.delay_ms_max) : 0);
+        uint64_t delay_ms = 1 + (stormy ? world_draw(world, world->faults.delay_ms_max) : 0);
 
         if (clogged_until_ms > world->now_ms) delay_ms += clogged_until_ms - world->now_ms;
         if (delay_ms > ELECTION_MS) world->totals->faults[FAULT_LATE]++;

@@ -56,10 +56,10 @@ void machine_crash(struct machine *machine)
 bool machine_crashes(struct machine *machine, uint32_t point)
 {
     struct world *world = machine->world;
-    uint32_t per_100000 = world->weather.crash_per_100000;
+    uint32_t per_100000 = world->faults.crash_per_100000;
 
     if (world->calm) return false;
-    if (point == world->weather.favourite) per_100000 += world->weather.favourite_per_100000;
+    if (point == world->faults.favourite) per_100000 += world->faults.favourite_per_100000;
     if (world_draw(world, 100000) >= per_100000) return false;
     world->totals->crashes[point]++;
     world_trace(world, "node %u: crash point %s", machine->index + 1, sim_crash_name(point));
@@ -89,7 +89,7 @@ static enum tally_err start_node(struct machine *machine, struct tally_diag *dia
         .election_ms = ELECTION_MS,
         .heartbeat_ms = ELECTION_MS / 5,
         .future_ms = NODE_FUTURE_MS,
-        .cache_size = world->weather.cache_size,
+        .cache_size = world->faults.cache_size,
     };
     struct store_block *blocks = NULL;
     struct store_value checkpoint = {0};
@@ -107,7 +107,7 @@ static enum tally_err start_node(struct machine *machine, struct tally_diag *dia
                                   &machine->publish, diag);
     }
     if (err == TALLY_OK) {
-        err = job_start(machine->store, machine->ledger, &machine->witness, arena, &start,
+        err = job_start(machine->store, machine->ledger, &machine->safety_file, arena, &start,
                         &blocks, &checkpoint, diag);
     }
     if (err == TALLY_OK) {

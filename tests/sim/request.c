@@ -16,9 +16,9 @@ static struct happening *answer_add(struct world *world, uint64_t handle, enum t
     const bool stormy = !world->calm;
     struct happening *answer;
 
-    if (stormy && world_chance(world, world->weather.loss_percent)) return NULL;
+    if (stormy && world_chance(world, world->faults.loss_percent)) return NULL;
     answer = world_add(world, HAPPEN_ANSWER,
-                       1 + (stormy ? world_draw(world, world->weather.delay_ms_max) : 0));
+                       1 + (stormy ? world_draw(world, world->faults.delay_ms_max) : 0));
     answer->client = (uint32_t)((handle - 1) % CLIENTS);
     answer->attempt = (handle - 1) / CLIENTS;
     answer->code = code;
@@ -108,7 +108,7 @@ static void request_append(struct machine *machine, const struct client *client,
     err = arena_open(0, &arena);
     ASSERT(err == TALLY_OK);
     err = job_ingress(machine->store, &machine->publish.ledger_id, client->batch,
-                      ledger_shelf(machine->ledger), arena, &ingress, &diag);
+                      ledger_batch_cache(machine->ledger), arena, &ingress, &diag);
     if (err == TALLY_E_CORRUPT) {
         machine_break(machine, diag.text);
         arena_close(arena);

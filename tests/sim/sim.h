@@ -81,9 +81,9 @@ enum sim_fault {
 /* Where a machine may crash: before it begins an action (its node_action_type), or ... */
 enum sim_crash_point {
     CRASH_STEP_DONE = NODE_HALT + 1,
-    CRASH_WITNESS_LOWERED,
+    CRASH_SAFETY_FILE_LOWERED,
     CRASH_BLOCKS_WRITTEN,
-    CRASH_WITNESS_WRITTEN,
+    CRASH_SAFETY_FILE_WRITTEN,
     CRASH_ROOT_WITNESSED,
     CRASH_APPLIED,
     CRASH_CHECKPOINT_KEPT,
@@ -95,7 +95,7 @@ enum sim_crash_point {
 struct sim_totals {
     uint64_t seeds, virtual_ms;
     uint64_t acknowledged, denied, receipts, records, blocks, checkpoints, elections, retries;
-    uint64_t reads, proofs, backfills, rebuilt, mended, restored;
+    uint64_t reads, proofs, backfills, rebuilt, repaired, restored;
     uint64_t faults[SIM_FAULTS], crashes[SIM_CRASH_POINTS];
 };
 

@@ -184,8 +184,8 @@ static void happen(struct world *world, struct happening *happening)
     case HAPPEN_RESTART:
         machine_restart(machine);
         return;
-    case HAPPEN_WEATHER:
-        weather_turn(world);
+    case HAPPEN_FAULTS:
+        faults_turn(world);
         return;
     }
 }
@@ -227,18 +227,18 @@ uint64_t sim_run(uint64_t seed, const struct sim_options *options, struct sim_to
     world->options = options;
     world->totals = totals;
     world->now_ms = 1;
-    weather_draw(world);
+    faults_draw(world);
     world->standing = seed % 4 == 3;
     fixture_open_level(&world->fixture, world->nodes_count,
                        world->standing ? LEVEL_STANDING : LEVEL_ROOT_KEYS);
     for (uint32_t i = 0; i < world->nodes_count; i++) machine_open(world, i, 0);
     members_open(world);
     for (uint32_t i = 0; i < CLIENTS; i++) client_open(world, i);
-    world_add(world, HAPPEN_WEATHER, WEATHER_MS);
+    world_add(world, HAPPEN_FAULTS, FAULTS_MS);
 
     run_until(world, STORM_MS + world_draw(world, STORM_MS));
     world_trace(world, "--- calm ---");
-    weather_heal(world);
+    faults_heal(world);
     end_ms = world->now_ms + CALM_MS;
     while (!(clients_done(world) && check_converged(world))) {
         if (world->now_ms >= end_ms) check_no_agreement(world);

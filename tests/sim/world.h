@@ -31,7 +31,7 @@ enum {
     ADMIN = CLIENTS - 1, /* the client of churn.c */
     BATCHES_MAX = 64,    /* a client sends so many at most */
     TICK_MS = 10,
-    WEATHER_MS = 250,
+    FAULTS_MS = 250,
     STORM_MS = 4000, /* up to twice as long */
     CALM_MS = 60000,
     ELECTION_MS = 150,
@@ -52,7 +52,7 @@ enum happening_kind {
     HAPPEN_ANSWER,  /* an answer reaches a client */
     HAPPEN_CLIENT,  /* a client looks what to do */
     HAPPEN_RESTART,
-    HAPPEN_WEATHER,
+    HAPPEN_FAULTS,
 };
 
 struct happening {
@@ -76,9 +76,9 @@ enum { CARRIED_WRITES = 6, CARRIED_BLOCKS = 3 }; /* a small journal: it is full 
 
 struct machine {
     struct world *world;
-    uint32_t index;                  /* member id - 1 */
-    struct store *store, *old_store; /* old: a copy of earlier, NULL: none */
-    struct witness_data witness;     /* durable */
+    uint32_t index;                      /* member id - 1 */
+    struct store *store, *old_store;     /* old: a copy of earlier, NULL: none */
+    struct safety_file_data safety_file; /* durable */
     struct {
         struct buffer *places[CARRIED_WRITES][CARRIED_BLOCKS]; /* durable; oldest first */
         uint32_t room; /* places until the log is synced */
@@ -130,7 +130,7 @@ struct client {
     size_t acknowledged_count;
 };
 
-struct weather {
+struct faults {
     uint32_t loss_percent, duplicate_percent, delay_ms_max, disk_ms_max;
     uint32_t cut_percent, clog_percent, pause_percent, reset_percent, old_percent;
     uint32_t clock_percent, slow_percent, space_percent, transfer_percent, damage_percent;
@@ -154,7 +154,7 @@ struct world {
     struct sim_totals *totals;
     struct fixture fixture;
     uint32_t nodes_count; /* that there are or were; grows when one joins */
-    struct weather weather;
+    struct faults faults;
     bool cut[NODES_MAX][NODES_MAX]; /* from, to */
     uint64_t clogged_until_ms[NODES_MAX][NODES_MAX];
     struct {
@@ -214,9 +214,9 @@ struct happening *world_writing(struct world *world, const struct machine *machi
 void world_drop(struct world *world, uint32_t a, uint32_t b);
 
 /* faults.c */
-void weather_draw(struct world *world);
-void weather_turn(struct world *world);
-void weather_heal(struct world *world);
+void faults_draw(struct world *world);
+void faults_turn(struct world *world);
+void faults_heal(struct world *world);
 
 /* network.c */
 void network_send(struct machine *machine, uint32_t to, const struct node_message *message);

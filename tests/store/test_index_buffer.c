@@ -12,7 +12,7 @@
 #include "support/check_main.h"
 #include "support/folder.h"
 
-enum { ROUND = SCATTERED_BINS * SCATTERED_STEP };
+enum { ROUND = INDEX_BUFFER_BINS * INDEX_BUFFER_STEP };
 
 static char folder[64], path[80];
 static struct store *store;
@@ -85,13 +85,13 @@ static size_t keys_in_heaps(void)
 
     ck_assert_int_eq(
         store_scan_back(store, STORE_META, (struct bytes){0}, add_size, &size, NULL), TALLY_OK);
-    return size / (STORE_SCATTERED_KEY_SIZE + STORE_SCATTERED_VALUE_SIZE);
+    return size / (STORE_INDEX_BUFFER_KEY_SIZE + STORE_INDEX_BUFFER_VALUE_SIZE);
 }
 
 /* A start leaves nothing but what is on the disk. */
 START_TEST(none_is_lost)
 {
-    static const uint64_t sizes[] = {300, 1, SCATTERED_MIN, SCATTERED_STEP, 2000, 40};
+    static const uint64_t sizes[] = {300, 1, INDEX_BUFFER_MIN, INDEX_BUFFER_STEP, 2000, 40};
 
     for (uint64_t put = 1; count < 2 * ROUND + ROUND / 2; put++) {
         store_new_forms(store);

@@ -14,36 +14,37 @@
 
 enum { PAGE = 4096, BLOCK_SIZE = 6000, PAGES = 4 }; /* that both copies of such a block take */
 
-static const struct witness_data fresh = {.ledger_id = {{1}}, .node_id = 2, .incarnation = 3};
+static const struct safety_file_data fresh = {
+    .ledger_id = {{1}}, .node_id = 2, .incarnation = 3};
 static char folder[64], path[96], journal[96];
-static struct witness *witness;
+static struct safety_file *safety_file;
 static struct buffer *block;
 
 static void open_again(void)
 {
-    witness_close(witness);
-    ck_assert_int_eq(witness_open(path, &witness, NULL), TALLY_OK);
+    safety_file_close(safety_file);
+    ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_OK);
 }
 
 static void synced(uint64_t last)
 {
-    const struct witness_log log = {.term = 1, .last_index = last};
+    const struct safety_file_log log = {.term = 1, .last_index = last};
 
-    ck_assert_int_eq(witness_log(witness, &log, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_log(safety_file, &log, NULL), TALLY_OK);
 }
 
 /* Each byte of the block is its index. */
 static void carry(uint8_t index)
 {
-    const struct witness_log log = {.term = 1, .last_index = index};
+    const struct safety_file_log log = {.term = 1, .last_index = index};
 
     memset(block->data, index, block->size);
-    ck_assert_int_eq(witness_carry(witness, &log, &block, 1, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_carry(safety_file, &log, &block, 1, NULL), TALLY_OK);
 }
 
 static bool is_carried(uint8_t index)
 {
-    const struct witness_blocks carried = witness_carried(witness);
+    const struct safety_file_blocks carried = safety_file_carried(safety_file);
 
     memset(block->data, index, block->size);
     for (size_t i = 0; i < carried.count; i++)
@@ -72,16 +73,16 @@ static void begin(void)
     snprintf(path, sizeof path, "%s/witness", folder);
     snprintf(journal, sizeof journal, "%s/journal", folder);
     block = buffer_new(BLOCK_SIZE);
-    ck_assert_int_eq(witness_create(path, &fresh, NULL), TALLY_OK);
-    ck_assert_int_eq(witness_open(path, &witness, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_create(path, &fresh, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_OK);
     synced(1);
-    ck_assert(!witness_can_carry(witness, &block, 1));
-    ck_assert_int_eq(witness_use_journal(witness, path, NULL), TALLY_OK);
+    ck_assert(!safety_file_can_carry(safety_file, &block, 1));
+    ck_assert_int_eq(safety_file_use_journal(safety_file, path, NULL), TALLY_OK);
 }
 
 static void end(void)
 {
-    witness_close(witness);
+    safety_file_close(safety_file);
     buffer_release(block);
     folder_remove(folder);
 }
@@ -92,13 +93,14 @@ START_TEST(no_block_is_written_over)
     struct buffer *const three[] = {block, block, block};
     const struct tally_hash root = {{7}};
 
-    ck_assert(witness_can_carry(witness, three, 2) && !witness_can_carry(witness, three, 3));
+    ck_assert(safety_file_can_carry(safety_file, three, 2) &&
+              !safety_file_can_carry(safety_file, three, 3));
     for (unsigned i = 2; i < 2 + JOURNAL_PLACES; i++) carry((uint8_t)i);
-    ck_assert_int_eq(witness_sign(witness, 5, &root, NULL), TALLY_OK);
-    ck_assert(!witness_can_carry(witness, &block, 1));
+    ck_assert_int_eq(safety_file_sign(safety_file, 5, &root, NULL), TALLY_OK);
+    ck_assert(!safety_file_can_carry(safety_file, &block, 1));
     open_again();
-    ck_assert_int_eq(witness_use_journal(witness, path, NULL), TALLY_OK);
-    ck_assert(!witness_can_carry(witness, &block, 1));
+    ck_assert_int_eq(safety_file_use_journal(safety_file, path, NULL), TALLY_OK);
+    ck_assert(!safety_file_can_carry(safety_file, &block, 1));
     open_again();
     for (unsigned i = 2; i < 2 + JOURNAL_PLACES; i++) ck_assert(is_carried((uint8_t)i));
 }
@@ -107,17 +109,17 @@ END_TEST
 START_TEST(the_newest_of_both_files_counts)
 {
     const struct tally_hash root = {{7}};
-    struct witness_data data;
+    struct safety_file_data data;
     unsigned damaged = 0;
 
     carry(2);
-    ck_assert_int_eq(witness_sign(witness, 5, &root, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_sign(safety_file, 5, &root, NULL), TALLY_OK);
     carry(3);
-    ck_assert_int_eq(witness_read(path, &data, &damaged, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_read(path, &data, &damaged, NULL), TALLY_OK);
     ck_assert(data.log.last_index == 3 && data.signed_size == 5 && damaged == 0);
     synced(1); /* a truncation */
     open_again();
-    ck_assert_uint_eq(witness_data(witness).log.last_index, 1);
+    ck_assert_uint_eq(safety_file_data(safety_file).log.last_index, 1);
 }
 END_TEST
 
@@ -133,7 +135,7 @@ START_TEST(torn_write)
         if ((_i >> page & 1) != 0) memcpy(file + page * PAGE, after + page * PAGE, PAGE);
     write_journal(file, JOURNAL_FILE_SIZE);
     open_again();
-    ck_assert_uint_eq(witness_data(witness).log.last_index, whole ? 2 : 1);
+    ck_assert_uint_eq(safety_file_data(safety_file).log.last_index, whole ? 2 : 1);
     ck_assert(is_carried(2) == whole);
     free(file);
     free(after);
@@ -149,7 +151,7 @@ START_TEST(one_damaged_byte)
         write_journal(file, JOURNAL_FILE_SIZE);
         file[at] ^= 0x10;
         open_again();
-        ck_assert_uint_eq(witness_data(witness).log.last_index, 2);
+        ck_assert_uint_eq(safety_file_data(safety_file).log.last_index, 2);
         ck_assert(is_carried(2));
     }
     free(file);
@@ -159,34 +161,34 @@ END_TEST
 /* Reason: without it an older promise would be believed. */
 START_TEST(a_lost_journal_is_missed)
 {
-    const struct witness_data other = {.incarnation = 4};
-    struct witness *again = NULL;
+    const struct safety_file_data other = {.incarnation = 4};
+    struct safety_file *again = NULL;
     uint8_t *file = read_journal();
 
     write_journal(file, JOURNAL_FILE_SIZE - 1);
-    ck_assert_int_eq(witness_open(path, &again, NULL), TALLY_E_CORRUPT);
+    ck_assert_int_eq(safety_file_open(path, &again, NULL), TALLY_E_CORRUPT);
     memset(file, 0, JOURNAL_FILE_SIZE);
     write_journal(file, JOURNAL_FILE_SIZE);
-    ck_assert_int_eq(witness_open(path, &again, NULL), TALLY_E_CORRUPT);
-    witness_encode(&other, 1, file);
+    ck_assert_int_eq(safety_file_open(path, &again, NULL), TALLY_E_CORRUPT);
+    safety_file_encode(&other, 1, file);
     ck_assert_int_eq(journal_create(journal, bytes_of(file, PAGE), NULL), TALLY_OK);
-    ck_assert_int_eq(witness_open(path, &again, NULL), TALLY_E_CORRUPT);
+    ck_assert_int_eq(safety_file_open(path, &again, NULL), TALLY_E_CORRUPT);
     ck_assert_int_eq(unlink(journal), 0);
-    ck_assert_int_eq(witness_open(path, &again, NULL), TALLY_E_CORRUPT);
+    ck_assert_int_eq(safety_file_open(path, &again, NULL), TALLY_E_CORRUPT);
     free(file);
 }
 END_TEST
 
 /* Reason: `tallyd recover` makes a witness whose sequence begins anew. */
-START_TEST(a_new_witness_has_a_new_journal)
+START_TEST(a_new_safety_file_has_a_new_journal)
 {
     carry(2);
     ck_assert_int_eq(unlink(path), 0);
-    ck_assert_int_eq(witness_create(path, &fresh, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_create(path, &fresh, NULL), TALLY_OK);
     open_again();
-    ck_assert_int_eq(witness_use_journal(witness, path, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_use_journal(safety_file, path, NULL), TALLY_OK);
     open_again();
-    ck_assert_uint_eq(witness_data(witness).log.last_index, 0);
+    ck_assert_uint_eq(safety_file_data(safety_file).log.last_index, 0);
 }
 END_TEST
 
@@ -201,7 +203,7 @@ int main(void)
     tcase_add_loop_test(cases, torn_write, 0, 1 << PAGES);
     tcase_add_test(cases, one_damaged_byte);
     tcase_add_test(cases, a_lost_journal_is_missed);
-    tcase_add_test(cases, a_new_witness_has_a_new_journal);
+    tcase_add_test(cases, a_new_safety_file_has_a_new_journal);
     suite_add_tcase(suite, cases);
     return check_main(suite);
 }

@@ -70,7 +70,7 @@ static const struct {
     {"nobody has it", 7, 7, NOBODY, TALLY_E_NOT_FOUND},
 };
 
-START_TEST(mended_or_left)
+START_TEST(repaired_or_left)
 {
     struct store *store = make_log(1);
     struct store *other = cases[_i].time_ms == NOBODY ? NULL : make_log(cases[_i].time_ms);
@@ -83,7 +83,7 @@ START_TEST(mended_or_left)
         ck_assert(store_mem_flip(store, index, 100));
     ck_assert_int_eq(store_read(store, 1, BLOCKS, SIZE_MAX, &blocks, &count, NULL),
                      TALLY_E_CORRUPT);
-    const enum tally_err err = job_mend(store, cases[_i].first, ask, other, &last, &diag);
+    const enum tally_err err = job_repair(store, cases[_i].first, ask, other, &last, &diag);
     ck_assert_msg(err == cases[_i].want, "%s: %s (%s)", cases[_i].name, tally_err_text(err),
                   diag.text);
     ck_assert_uint_eq(last, cases[_i].last);
@@ -136,12 +136,12 @@ static struct store *open_disk(const char *path)
 /* On the disk: a flipped bit hides some blocks. Written again they are there, and stay so when
  * the store is opened anew: from memory, from the write-ahead log, from a table beside the old
  * one. */
-START_TEST(mended_on_disk)
+START_TEST(repaired_on_disk)
 {
     enum { TEXTS = 200 };
     char folder[64], path[96];
     struct store_block *whole = NULL;
-    size_t count = 0, mended = 0;
+    size_t count = 0, repaired = 0;
 
     folder_make(folder, sizeof folder);
     (void)snprintf(path, sizeof path, "%s/db", folder);
@@ -158,13 +158,13 @@ START_TEST(mended_on_disk)
         struct store_block *block = NULL;
 
         if (store_read(store, i + 1, 1, 1, &block, &count, NULL) == TALLY_E_CORRUPT) {
-            ck_assert_int_eq(store_mend(store, &whole[i], NULL), TALLY_OK);
-            mended++;
+            ck_assert_int_eq(store_repair(store, &whole[i], NULL), TALLY_OK);
+            repaired++;
         }
         free(block);
     }
-    ck_assert_uint_gt(mended, 0);
-    ck_assert_uint_lt(mended, TEXTS);
+    ck_assert_uint_gt(repaired, 0);
+    ck_assert_uint_lt(repaired, TEXTS);
     for (int round = 0; round < 3; round++) {
         ck_assert_uint_eq(store_last(store), TEXTS);
         store_texts_check_all(store, "x");
@@ -182,8 +182,8 @@ int main(void)
     Suite *suite = suite_create("mend");
     TCase *tc = tcase_create("mend");
 
-    tcase_add_loop_test(tc, mended_or_left, 0, sizeof cases / sizeof cases[0]);
-    tcase_add_test(tc, mended_on_disk);
+    tcase_add_loop_test(tc, repaired_or_left, 0, sizeof cases / sizeof cases[0]);
+    tcase_add_test(tc, repaired_on_disk);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

@@ -12,9 +12,9 @@
 #include "support/folder.h"
 
 enum {
-    FILE_SIZE = WITNESS_FILE_SIZE,
-    SLOT_SIZE = WITNESS_SLOT_SIZE,
-    PLACE_SIZE = WITNESS_PLACE_SIZE,
+    FILE_SIZE = SAFETY_FILE_SIZE,
+    SLOT_SIZE = SAFETY_FILE_SLOT_SIZE,
+    PLACE_SIZE = SAFETY_FILE_PLACE_SIZE,
     SLOT_USED = 1 + 8 + 32 + 4 + 8 + (8 + 4 + 8 + 8 + 32) + 8 + 32 + 32,
 };
 
@@ -28,43 +28,43 @@ static struct tally_hash root_of(uint8_t number)
     return root;
 }
 
-static const struct witness_data fresh = {
+static const struct safety_file_data fresh = {
     .ledger_id = {{1, 2, 3}}, .node_id = 2, .incarnation = UINT64_C(0x1122334455667788)};
 
 static void begin(void)
 {
     folder_make(folder, sizeof folder);
     snprintf(path, sizeof path, "%s/witness", folder);
-    ck_assert_int_eq(witness_create(path, &fresh, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_create(path, &fresh, NULL), TALLY_OK);
 }
 
-static struct witness *open_file(void)
+static struct safety_file *open_file(void)
 {
-    struct witness *witness = NULL;
+    struct safety_file *safety_file = NULL;
     struct tally_diag diag = {{0}};
 
-    ck_assert_msg(witness_open(path, &witness, &diag) == TALLY_OK, "%s", diag.text);
-    return witness;
+    ck_assert_msg(safety_file_open(path, &safety_file, &diag) == TALLY_OK, "%s", diag.text);
+    return safety_file;
 }
 
 static void sign(uint64_t size, uint8_t root, enum tally_err want)
 {
-    struct witness *witness = open_file();
+    struct safety_file *safety_file = open_file();
     const struct tally_hash hash = root_of(root);
 
-    ck_assert_int_eq(witness_sign(witness, size, &hash, NULL), want);
-    witness_close(witness);
+    ck_assert_int_eq(safety_file_sign(safety_file, size, &hash, NULL), want);
+    safety_file_close(safety_file);
 }
 
 static uint64_t signed_size(void)
 {
-    struct witness *witness = open_file();
-    const struct witness_data data = witness_data(witness);
+    struct safety_file *safety_file = open_file();
+    const struct safety_file_data data = safety_file_data(safety_file);
 
     ck_assert_uint_eq(data.node_id, fresh.node_id);
     ck_assert_uint_eq(data.incarnation, fresh.incarnation);
     ck_assert_mem_eq(&data.ledger_id, &fresh.ledger_id, 32);
-    witness_close(witness);
+    safety_file_close(safety_file);
     return data.signed_size;
 }
 
@@ -90,7 +90,7 @@ START_TEST(signed_once)
         sign(cases[i].size, cases[i].root, cases[i].want);
     }
     ck_assert_uint_eq(signed_size(), 9);
-    ck_assert_int_eq(witness_create(path, &fresh, NULL), TALLY_E_CONFLICT);
+    ck_assert_int_eq(safety_file_create(path, &fresh, NULL), TALLY_E_CONFLICT);
     folder_remove(folder);
 }
 END_TEST
@@ -112,23 +112,23 @@ static void write_file(const uint8_t *file, size_t size)
 
 START_TEST(every_field_comes_back)
 {
-    static const struct witness_log log = {.term = UINT64_C(0x0102030405060708),
-                                           .vote = 0x11121314,
-                                           .last_index = UINT64_C(0x2122232425262728),
-                                           .last_term = UINT64_C(0x3132333435363738),
-                                           .last_hash = {{9, 8, 7}}};
-    struct witness_log lower = log;
-    struct witness *witness;
-    struct witness_data data;
+    static const struct safety_file_log log = {.term = UINT64_C(0x0102030405060708),
+                                               .vote = 0x11121314,
+                                               .last_index = UINT64_C(0x2122232425262728),
+                                               .last_term = UINT64_C(0x3132333435363738),
+                                               .last_hash = {{9, 8, 7}}};
+    struct safety_file_log lower = log;
+    struct safety_file *safety_file;
+    struct safety_file_data data;
 
     begin();
-    witness = open_file();
-    ck_assert_uint_eq(witness_data(witness).log.last_index, 0);
-    ck_assert_int_eq(witness_log(witness, &log, NULL), TALLY_OK);
-    witness_close(witness);
+    safety_file = open_file();
+    ck_assert_uint_eq(safety_file_data(safety_file).log.last_index, 0);
+    ck_assert_int_eq(safety_file_log(safety_file, &log, NULL), TALLY_OK);
+    safety_file_close(safety_file);
     sign(5, 1, TALLY_OK); /* signing leaves the log's part alone */
-    witness = open_file();
-    data = witness_data(witness);
+    safety_file = open_file();
+    data = safety_file_data(safety_file);
     ck_assert_mem_eq(&data.ledger_id, &fresh.ledger_id, 32);
     ck_assert_uint_eq(data.node_id, fresh.node_id);
     ck_assert_uint_eq(data.incarnation, fresh.incarnation);
@@ -139,12 +139,12 @@ START_TEST(every_field_comes_back)
     ck_assert_mem_eq(&data.log.last_hash, &log.last_hash, 32);
     ck_assert_uint_eq(data.signed_size, 5);
     lower.last_index = 3; /* before a truncation */
-    ck_assert_int_eq(witness_log(witness, &lower, NULL), TALLY_OK);
-    witness_close(witness);
-    witness = open_file();
-    ck_assert_uint_eq(witness_data(witness).log.last_index, 3);
-    ck_assert_uint_eq(witness_data(witness).signed_size, 5);
-    witness_close(witness);
+    ck_assert_int_eq(safety_file_log(safety_file, &lower, NULL), TALLY_OK);
+    safety_file_close(safety_file);
+    safety_file = open_file();
+    ck_assert_uint_eq(safety_file_data(safety_file).log.last_index, 3);
+    ck_assert_uint_eq(safety_file_data(safety_file).signed_size, 5);
+    safety_file_close(safety_file);
     folder_remove(folder);
 }
 END_TEST
@@ -152,23 +152,23 @@ END_TEST
 /* Every bit of a slot counts, also of the part that is not used. */
 START_TEST(every_bit_is_checked)
 {
-    struct witness_data data = fresh, decoded = {.node_id = 77};
+    struct safety_file_data data = fresh, decoded = {.node_id = 77};
     uint8_t slot[SLOT_SIZE];
     uint64_t sequence = 0;
 
     data.signed_size = 10;
-    witness_encode(&data, 12, slot);
-    ck_assert(witness_decode(slot, &decoded, &sequence));
+    safety_file_encode(&data, 12, slot);
+    ck_assert(safety_file_decode(slot, &decoded, &sequence));
     ck_assert_uint_eq(sequence, 12);
     ck_assert_uint_eq(decoded.signed_size, 10);
     decoded.node_id = 77;
     for (size_t bit = 0; bit < (size_t)SLOT_SIZE * 8; bit++) {
         slot[bit / 8] ^= (uint8_t)(1 << bit % 8);
-        ck_assert_msg(!witness_decode(slot, &decoded, &sequence), "bit %zu", bit);
+        ck_assert_msg(!safety_file_decode(slot, &decoded, &sequence), "bit %zu", bit);
         slot[bit / 8] ^= (uint8_t)(1 << bit % 8);
     }
     ck_assert_uint_eq(decoded.node_id, 77); /* nothing was given */
-    ck_assert(witness_decode(slot, &decoded, &sequence));
+    ck_assert(safety_file_decode(slot, &decoded, &sequence));
 }
 END_TEST
 
@@ -184,9 +184,9 @@ static void overwrite(size_t at, const uint8_t *data, size_t size)
 /* What a reader finds, and how many damaged copies. */
 static uint64_t read_signed(unsigned *ret_damaged)
 {
-    struct witness_data data;
+    struct safety_file_data data;
 
-    ck_assert_int_eq(witness_read(path, &data, ret_damaged, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_read(path, &data, ret_damaged, NULL), TALLY_OK);
     return data.signed_size;
 }
 
@@ -194,7 +194,7 @@ static uint64_t read_signed(unsigned *ret_damaged)
  * reported and mended. */
 START_TEST(one_damaged_byte)
 {
-    uint8_t *file, *mended;
+    uint8_t *file, *repaired;
 
     begin();
     sign(5, 1, TALLY_OK);
@@ -202,7 +202,7 @@ START_TEST(one_damaged_byte)
     file = read_file();
     for (size_t at = 0; at < FILE_SIZE; at++) {
         const uint8_t flipped = file[at] ^ (uint8_t)(1 << at % 8);
-        struct witness *witness;
+        struct safety_file *safety_file;
         unsigned damaged = 0;
 
         overwrite(at, &flipped, 1);
@@ -212,13 +212,13 @@ START_TEST(one_damaged_byte)
             overwrite(at, &file[at], 1);
             continue;
         }
-        witness = open_file();
-        ck_assert_uint_eq(witness_data(witness).signed_size, 6);
-        ck_assert_uint_eq(witness_repaired(witness), 1);
-        witness_close(witness);
-        mended = read_file();
-        ck_assert_mem_eq(mended, file, FILE_SIZE);
-        free(mended);
+        safety_file = open_file();
+        ck_assert_uint_eq(safety_file_data(safety_file).signed_size, 6);
+        ck_assert_uint_eq(safety_file_repaired(safety_file), 1);
+        safety_file_close(safety_file);
+        repaired = read_file();
+        ck_assert_mem_eq(repaired, file, FILE_SIZE);
+        free(repaired);
     }
     free(file);
     folder_remove(folder);
@@ -286,16 +286,16 @@ START_TEST(damaged_beyond_use)
     static const size_t sizes[] = {
         0, 1, SLOT_USED, SLOT_SIZE, PLACE_SIZE, FILE_SIZE - 1, FILE_SIZE, FILE_SIZE + 1};
     static uint8_t zeros[FILE_SIZE + 1];
-    struct witness *witness = NULL;
+    struct safety_file *safety_file = NULL;
     struct tally_diag diag = {{0}};
 
     begin();
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
         write_file(zeros, sizes[i]);
-        ck_assert_int_eq(witness_open(path, &witness, &diag), TALLY_E_CORRUPT);
+        ck_assert_int_eq(safety_file_open(path, &safety_file, &diag), TALLY_E_CORRUPT);
     }
     unlink(path);
-    ck_assert_int_eq(witness_open(path, &witness, NULL), TALLY_E_NOT_FOUND);
+    ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_E_NOT_FOUND);
     folder_remove(folder);
 }
 END_TEST
@@ -304,19 +304,19 @@ END_TEST
 START_TEST(wrong_size_or_place)
 {
     uint8_t *file, swapped[FILE_SIZE];
-    struct witness *witness = NULL;
+    struct safety_file *safety_file = NULL;
 
     begin();
     sign(5, 1, TALLY_OK);
     file = read_file();
     write_file(file, PLACE_SIZE);
-    ck_assert_int_eq(witness_open(path, &witness, NULL), TALLY_E_CORRUPT);
+    ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_E_CORRUPT);
     write_file(file, FILE_SIZE - 1);
-    ck_assert_int_eq(witness_open(path, &witness, NULL), TALLY_E_CORRUPT);
+    ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_E_CORRUPT);
     memcpy(swapped, file + PLACE_SIZE, PLACE_SIZE);
     memcpy(swapped + PLACE_SIZE, file, PLACE_SIZE);
     write_file(swapped, FILE_SIZE);
-    ck_assert_int_eq(witness_open(path, &witness, NULL), TALLY_E_CORRUPT);
+    ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_E_CORRUPT);
     write_file(file, FILE_SIZE);
     ck_assert_uint_eq(signed_size(), 5);
     free(file);

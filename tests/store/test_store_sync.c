@@ -136,33 +136,34 @@ START_TEST(append_is_synced)
 END_TEST
 
 /* Reason: a witness that forgets lets the node vote, acknowledge or sign against its word. */
-START_TEST(witness_is_synced)
+START_TEST(safety_file_is_synced)
 {
-    const struct witness_data fresh = {.ledger_id = {{1}}, .node_id = 2, .incarnation = 3};
-    const struct witness_log log = {.term = 1, .vote = 2, .last_index = 3};
+    const struct safety_file_data fresh = {.ledger_id = {{1}}, .node_id = 2, .incarnation = 3};
+    const struct safety_file_log log = {.term = 1, .vote = 2, .last_index = 3};
     const struct tally_hash root = {{9}};
-    struct witness *witness = NULL;
+    struct safety_file *safety_file = NULL;
     long before;
 
     begin("witness");
-    ck_assert_int_eq(witness_create(path, &fresh, NULL), TALLY_OK);
-    ck_assert_int_eq(witness_open(path, &witness, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_create(path, &fresh, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_OK);
     before = syncs;
-    ck_assert_int_eq(witness_sign(witness, 5, &root, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_sign(safety_file, 5, &root, NULL), TALLY_OK);
     ck_assert_int_gt(syncs, before);
     before = syncs;
-    ck_assert_int_eq(witness_log(witness, &log, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_log(safety_file, &log, NULL), TALLY_OK);
     ck_assert_int_gt(syncs, before);
-    ck_assert_int_eq(witness_use_journal(witness, path, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_use_journal(safety_file, path, NULL), TALLY_OK);
     before = syncs;
-    ck_assert_int_eq(witness_carry(witness, &log, NULL, 0, NULL), TALLY_OK);
+    ck_assert_int_eq(safety_file_carry(safety_file, &log, NULL, 0, NULL), TALLY_OK);
     ck_assert_int_eq(syncs, before + 1);
     fault_at = syncs + 1;
-    ck_assert_int_eq(witness_carry(witness, &log, NULL, 0, NULL), TALLY_E_IO);
-    ck_assert_int_eq(witness_sign(witness, 6, &root, NULL), TALLY_E_IO);
+    ck_assert_int_eq(safety_file_carry(safety_file, &log, NULL, 0, NULL), TALLY_E_IO);
+    ck_assert_int_eq(safety_file_sign(safety_file, 6, &root, NULL), TALLY_E_IO);
     fault_at = 0;
-    ck_assert_uint_eq(witness_data(witness).signed_size, 5); /* nothing is promised by it */
-    witness_close(witness);
+    ck_assert_uint_eq(safety_file_data(safety_file).signed_size,
+                      5); /* nothing is promised by it */
+    safety_file_close(safety_file);
     folder_remove(folder);
 }
 END_TEST
@@ -213,7 +214,7 @@ static Suite *make_suite(void)
     TCase *cases = tcase_create("fdatasync");
 
     tcase_add_test(cases, append_is_synced);
-    tcase_add_test(cases, witness_is_synced);
+    tcase_add_test(cases, safety_file_is_synced);
     tcase_add_test(cases, crash_at_every_sync);
     tcase_add_test(cases, failed_sync_is_told);
     suite_add_tcase(suite, cases);

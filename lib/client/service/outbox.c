@@ -319,7 +319,7 @@ static bool copy_waiting(const struct outbox *outbox, int to)
 }
 
 /* Rewrites the file without the batches that are recorded. An error leaves it unchanged. */
-static enum tally_err write_anew(struct outbox *outbox, struct tally_diag *diag)
+static enum tally_err write_again(struct outbox *outbox, struct tally_diag *diag)
 {
     char path[PATH_SIZE];
     struct head head = outbox->head;
@@ -350,7 +350,7 @@ static enum tally_err make_room(struct outbox *outbox, uint64_t size, struct tal
 
     if (outbox_waiting(outbox) == 0 || outbox->end + size <= outbox->size_max) return TALLY_OK;
     if (done >= outbox_waiting(outbox) && outbox->end + size - done <= outbox->size_max)
-        return write_anew(outbox, diag);
+        return write_again(outbox, diag);
     tally_diag_set(diag,
                    "outbox '%.140s' is full: %llu bytes of events are waiting to be recorded",
                    outbox->path, (unsigned long long)outbox_waiting(outbox));

@@ -1,16 +1,16 @@
 /* state_tree - The state tree: a versioned sparse Merkle tree over key-value entries.
  *
- * Each leaf (struct map_leaf) holds a key path, `place`, and the hash of a value. state_tree_proof.h
+ * Each leaf (struct state_tree_leaf) holds a key path, `place`, and the hash of a value. state_tree_proof.h
  * defines the root hash and the proof format. Values can change, but leaves are never removed.
  *
- * Updates copy the nodes on their paths, so the newest MAP_KEPT retained versions can still be
+ * Updates copy the nodes on their paths, so the newest STATE_TREE_KEPT retained versions can still be
  * proven. A node is freed when no retained version uses it.
  *
  * A tree can be saved to a file. A loaded tree reads nodes on demand and checks each against
  * its parent's hash. Without the file, the caller must insert all leaves again.
  *
  * Each leaf in memory takes about 90 bytes. Running out of memory aborts the process. One
- * thread may modify the tree while any number of threads call map_prove(). */
+ * thread may modify the tree while any number of threads call state_tree_prove(). */
 #ifndef STATE_TREE_STATE_TREE_H
 #define STATE_TREE_STATE_TREE_H
 
@@ -20,44 +20,46 @@
 
 #include "formats/state_tree/state_tree_proof.h"
 
-enum { MAP_KEPT = 32 };
+enum { STATE_TREE_KEPT = 32 };
 
-struct map;
+struct state_tree;
 
-struct map *map_open(void);
-void map_close(struct map *map); /* NULL is accepted */
+struct state_tree *state_tree_open(void);
+void state_tree_close(struct state_tree *state_tree); /* NULL is accepted */
 
 /* Insert or update `leaves`, which are sorted in place. Duplicates must have the same value.
  * Returns false if the backing file is damaged; the tree is then unchanged, and later calls
  * fail too. */
-TALLY_NODISCARD bool map_put(struct map *map, struct map_leaf *leaves, size_t count);
-void map_root(const struct map *map, struct tally_hash *ret_root);
+TALLY_NODISCARD bool state_tree_put(struct state_tree *state_tree,
+                                    struct state_tree_leaf *leaves, size_t count);
+void map_root(const struct state_tree *state_tree, struct tally_hash *ret_root);
 /* Retain the current tree as version `number`. Numbers must increase. */
-void map_keep(struct map *map, uint64_t number);
+void state_tree_keep(struct state_tree *state_tree, uint64_t number);
 
 /* Write to `writer` a proof that version `number` contains `leaves`, which must be sorted and
  * distinct and have the expected values. Errors:
- *   TALLY_E_NOT_FOUND  the version is not retained, or the file is damaged (map_put() then
+ *   TALLY_E_NOT_FOUND  the version is not retained, or the file is damaged (state_tree_put() then
  *                      fails too)
  *   TALLY_E_MISMATCH   the version has a different value for one of the leaves
  *   TALLY_E_TOO_LARGE  the proof does not fit in the writer */
-TALLY_NODISCARD enum tally_err map_prove(struct map *map, uint64_t number,
-                                         const struct map_leaf *leaves, size_t count,
-                                         struct bytes_writer *writer);
+TALLY_NODISCARD enum tally_err state_tree_prove(struct state_tree *state_tree, uint64_t number,
+                                                const struct state_tree_leaf *leaves,
+                                                size_t count, struct bytes_writer *writer);
 
-/* Save the current tree durably. If `path` is the file that map_load() opened, only new nodes
+/* Save the current tree durably. If `path` is the file that state_tree_load() opened, only new nodes
  * are appended, until the file has doubled in size and is rewritten. Other trees that have the
  * file open are not affected.
  *   goes_on   called every few MiB; false cancels the save; may be NULL
- *   ret_size  the new file size, for map_load()
+ *   ret_size  the new file size, for state_tree_load()
  * Errors: TALLY_E_IO, TALLY_E_CORRUPT, TALLY_E_BUSY (cancelled), TALLY_E_NO_MEMORY. After an
  * error the file still contains the trees that were saved before. */
-TALLY_NODISCARD enum tally_err map_save(struct map *map, const char *path,
-                                        bool (*goes_on)(void *context), void *context,
-                                        uint64_t *ret_size, struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
+                                               bool (*goes_on)(void *context), void *context,
+                                               uint64_t *ret_size, struct tally_diag *diag);
 /* Load into an empty `map` the tree that was saved when the file had `*size` bytes. The caller
  * must check the root. Returns false if there is no such tree. */
-enum { MAP_FILE_END = 0 }; /* replaced by the file's current size */
-TALLY_NODISCARD bool map_load(struct map *map, const char *path, uint64_t *size);
+enum { STATE_TREE_FILE_END = 0 }; /* replaced by the file's current size */
+TALLY_NODISCARD bool state_tree_load(struct state_tree *state_tree, const char *path,
+                                     uint64_t *size);
 
 #endif

@@ -20,7 +20,7 @@
 #include "formats/state_tree/state_tree_internal.h"
 
 enum { HEAD = 16, SIDE = TALLY_HASH_BYTES + 8, END = HEAD + SIDE + 8, BUFFER = 4 << 20 };
-enum { NODE_MAX = BUCKET_MAX * sizeof(struct map_leaf) };
+enum { NODE_MAX = BUCKET_MAX * sizeof(struct state_tree_leaf) };
 _Static_assert((int)NODE_MAX >= 2 * SIDE, "leaves take more than sides");
 
 static const char head[HEAD + 1] = "tally map 1\n\0\0\0\0";
@@ -37,22 +37,22 @@ static struct side get_side(struct bytes_reader *reader)
 }
 
 /* Can they be in one bucket at this depth? Only then is there a tree of them. */
-static bool are_bucket(const struct map_leaf *leaves, uint32_t count, uint32_t depth)
+static bool are_bucket(const struct state_tree_leaf *leaves, uint32_t count, uint32_t depth)
 {
     const struct tally_hash *first = &leaves[0].place, *last = &leaves[count - 1].place;
 
     for (uint32_t i = 1; i < count; i++)
-        if (map_compare(&leaves[i - 1], &leaves[i]) >= 0) return false;
+        if (state_tree_compare(&leaves[i - 1], &leaves[i]) >= 0) return false;
     for (uint32_t above = 0; above < depth; above++)
-        if (map_bit(first, above) != map_bit(last, above)) return false;
+        if (state_tree_bit(first, above) != state_tree_bit(last, above)) return false;
     return true;
 }
 
-static const struct node *read_node(const struct map_file *file, const struct side *side,
-                                    uint32_t depth, struct map_room *room)
+static const struct node *read_node(const struct state_tree_file *file, const struct side *side,
+                                    uint32_t depth, struct state_tree_room *room)
 {
     const uint32_t count = side->filed % 8;
-    const size_t size = count == 0 ? 2 * SIDE : count * sizeof(struct map_leaf);
+    const size_t size = count == 0 ? 2 * SIDE : count * sizeof(struct state_tree_leaf);
     struct bucket *const bucket = (struct bucket *)room->bytes;
     struct fork *const fork = (struct fork *)room->bytes;
     uint8_t bytes[NODE_MAX] = {0};
@@ -64,38 +64,38 @@ static const struct node *read_node(const struct map_file *file, const struct si
         fork->node.leaves_count = 0;
         fork->sides[0] = get_side(&reader);
         fork->sides[1] = get_side(&reader);
-        map_hash_sides(&fork->sides[0].hash, &fork->sides[1].hash, &hash);
+        state_tree_hash_sides(&fork->sides[0].hash, &fork->sides[1].hash, &hash);
     } else {
         bucket->node.leaves_count = count;
         memcpy(bucket->leaves, bytes, size);
         if (!are_bucket(bucket->leaves, count, depth)) return NULL;
-        map_hash_leaves(bucket->leaves, count, depth, &hash);
+        state_tree_hash_leaves(bucket->leaves, count, depth, &hash);
     }
     return hash_equal(&hash, &side->hash) ? &bucket->node : NULL;
 }
 
-const struct node *map_look(struct map *map, const struct side *side, uint32_t depth,
-                            struct map_room *room)
+const struct node *state_tree_look(struct state_tree *state_tree, const struct side *side,
+                                   uint32_t depth, struct state_tree_room *room)
 {
     const struct node *node = side->node;
 
     if (node == NULL && !hash_is_zero(&side->hash)) {
-        node = read_node(&map->file, side, depth, room);
-        if (node == NULL) map->file.damaged = true;
+        node = read_node(&state_tree->file, side, depth, room);
+        if (node == NULL) state_tree->file.damaged = true;
     }
     return node;
 }
 
-static bool fetch(struct map *map, struct side *side, const struct map_leaf *leaves,
-                  size_t count, uint32_t depth)
+static bool fetch(struct state_tree *state_tree, struct side *side,
+                  const struct state_tree_leaf *leaves, size_t count, uint32_t depth)
 {
     struct fork *fork;
     size_t middle;
 
     if (count == 0 || hash_is_zero(&side->hash)) return true;
     if (side->node == NULL) {
-        struct map_room room = {{0}};
-        const struct node *node = map_look(map, side, depth, &room);
+        struct state_tree_room room = {{0}};
+        const struct node *node = state_tree_look(state_tree, side, depth, &room);
         const size_t size = node == NULL ? 0
                             : node->leaves_count > 0
                                 ? sizeof(struct bucket) + node->leaves_count * sizeof *leaves
@@ -108,44 +108,45 @@ static bool fetch(struct map *map, struct side *side, const struct map_leaf *lea
     }
     if (side->node->leaves_count > 0) return true;
     fork = (struct fork *)side->node;
-    middle = map_part(leaves, count, depth);
-    return fetch(map, &fork->sides[0], leaves, middle, depth + 1) &&
-           fetch(map, &fork->sides[1], leaves + middle, count - middle, depth + 1);
+    middle = state_tree_part(leaves, count, depth);
+    return fetch(state_tree, &fork->sides[0], leaves, middle, depth + 1) &&
+           fetch(state_tree, &fork->sides[1], leaves + middle, count - middle, depth + 1);
 }
 
-bool map_fetch(struct map *map, const struct map_leaf *leaves, size_t count)
+bool state_tree_fetch(struct state_tree *state_tree, const struct state_tree_leaf *leaves,
+                      size_t count)
 {
     bool whole;
 
-    if (map->file.fd < 0) return true;
-    (void)pthread_mutex_lock(&map->lock);
-    whole = !map->file.damaged && fetch(map, &map->root, leaves, count, 0);
-    (void)pthread_mutex_unlock(&map->lock);
+    if (state_tree->file.fd < 0) return true;
+    (void)pthread_mutex_lock(&state_tree->lock);
+    whole = !state_tree->file.damaged && fetch(state_tree, &state_tree->root, leaves, count, 0);
+    (void)pthread_mutex_unlock(&state_tree->lock);
     return whole;
 }
 
-bool map_load(struct map *map, const char *path, uint64_t *size)
+bool state_tree_load(struct state_tree *state_tree, const char *path, uint64_t *size)
 {
-    struct map_file file = {.fd = open(path, O_RDONLY | O_CLOEXEC)};
+    struct state_tree_file file = {.fd = open(path, O_RDONLY | O_CLOEXEC)};
     uint8_t end[END];
     struct bytes_reader reader = bytes_reader(end, sizeof end);
-    struct map_room room = {{0}};
+    struct state_tree_room room = {{0}};
     struct stat status;
     struct side side;
 
-    ASSERT(map->root.node == NULL && map->file.fd < 0);
+    ASSERT(state_tree->root.node == NULL && state_tree->file.fd < 0);
     if (file.fd < 0) return false;
     if (fstat(file.fd, &status) != 0) goto other;
     file.size = (uint64_t)status.st_size;
-    if (*size == MAP_FILE_END) *size = file.size;
+    if (*size == STATE_TREE_FILE_END) *size = file.size;
     if (*size < END || !file_read_at(file.fd, end, sizeof end, *size - END) ||
         memcmp(bytes_get(&reader, HEAD), head, HEAD) != 0)
         goto other;
     side = get_side(&reader);
     file.whole = bytes_get_u64(&reader);
     if (read_node(&file, &side, 0, &room) == NULL) goto other;
-    map->root = side;
-    map->file = file;
+    state_tree->root = side;
+    state_tree->file = file;
     return true;
 
 other:
@@ -156,7 +157,7 @@ other:
 /* ---- writing ---- */
 
 struct saver {
-    struct map *map;
+    struct state_tree *state_tree;
     int fd;
     bool whole; /* not only what the file lacks */
     bool (*goes_on)(void *context);
@@ -198,16 +199,16 @@ static uint64_t save(struct saver *saver, const struct side *side, uint32_t dept
 {
     const struct fork *fork;
     const struct node *node;
-    struct map_room room = {{0}};
+    struct state_tree_room room = {{0}};
     uint8_t bytes[2 * SIDE];
     struct bytes_writer writer = bytes_writer(bytes, sizeof bytes);
     uint64_t left, right, place;
 
     if (side->filed != 0 && !saver->whole) return side->filed;
     if (saver->err != TALLY_OK || hash_is_zero(&side->hash)) return 0;
-    (void)pthread_mutex_lock(&saver->map->lock);
-    node = map_look(saver->map, side, depth, &room);
-    (void)pthread_mutex_unlock(&saver->map->lock);
+    (void)pthread_mutex_lock(&saver->state_tree->lock);
+    node = state_tree_look(saver->state_tree, side, depth, &room);
+    (void)pthread_mutex_unlock(&saver->state_tree->lock);
     if (node == NULL) {
         saver->err = TALLY_E_CORRUPT;
         return 0;
@@ -215,7 +216,7 @@ static uint64_t save(struct saver *saver, const struct side *side, uint32_t dept
     if (node->leaves_count > 0) {
         place = saver->at * 8 + node->leaves_count;
         put(saver, bytes_of(((const struct bucket *)node)->leaves,
-                            node->leaves_count * sizeof(struct map_leaf)));
+                            node->leaves_count * sizeof(struct state_tree_leaf)));
         return place;
     }
     fork = (const struct fork *)node;
@@ -235,16 +236,16 @@ static void save_all(struct saver *saver)
     uint64_t root;
 
     if (saver->whole) put(saver, bytes_of(head, HEAD));
-    root = save(saver, &saver->map->root, 0);
+    root = save(saver, &saver->state_tree->root, 0);
     bytes_put(&writer, head, HEAD);
-    put_side(&writer, &saver->map->root, root);
-    bytes_put_u64(&writer, saver->whole ? saver->at : saver->map->file.whole);
+    put_side(&writer, &saver->state_tree->root, root);
+    bytes_put_u64(&writer, saver->whole ? saver->at : saver->state_tree->file.whole);
     put(saver, bytes_of(end, sizeof end));
     flush(saver);
 }
 
 /* Return true if `path` is the file that the tree has open, and it has not doubled in size. */
-static bool may_add(const struct map_file *file, const char *path)
+static bool may_add(const struct state_tree_file *file, const char *path)
 {
     struct stat open, named;
 
@@ -265,10 +266,11 @@ static void save_to(struct saver *saver, const char *path)
     if (close(saver->fd) != 0) saver->err = TALLY_E_IO;
 }
 
-enum tally_err map_save(struct map *map, const char *path, bool (*goes_on)(void *context),
-                        void *context, uint64_t *ret_size, struct tally_diag *diag)
+enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
+                               bool (*goes_on)(void *context), void *context,
+                               uint64_t *ret_size, struct tally_diag *diag)
 {
-    const bool whole = !may_add(&map->file, path);
+    const bool whole = !may_add(&state_tree->file, path);
     struct saver *saver;
     enum tally_err err;
     char new_path[4096];
@@ -277,7 +279,7 @@ enum tally_err map_save(struct map *map, const char *path, bool (*goes_on)(void 
         return TALLY_E_IO;
     saver = calloc(1, sizeof *saver);
     if (saver == NULL) return TALLY_E_NO_MEMORY;
-    saver->map = map;
+    saver->state_tree = state_tree;
     saver->whole = whole;
     saver->goes_on = goes_on;
     saver->context = context;

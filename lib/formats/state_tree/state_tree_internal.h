@@ -29,13 +29,13 @@ struct fork {
 };
 struct bucket {
     struct node node;
-    struct map_leaf leaves[];
+    struct state_tree_leaf leaves[];
 };
 
 /* A buffer large enough for any node. */
-struct map_room {
+struct state_tree_room {
     _Alignas(struct fork)
-        uint8_t bytes[sizeof(struct bucket) + BUCKET_MAX * sizeof(struct map_leaf)];
+        uint8_t bytes[sizeof(struct bucket) + BUCKET_MAX * sizeof(struct state_tree_leaf)];
 };
 
 struct nodes {
@@ -50,14 +50,14 @@ struct version {
     struct nodes old; /* nodes that the next version has replaced */
 };
 
-struct map {
-    struct side root;       /* the current root; writer only */
-    struct map_leaf *merge; /* scratch space for updating a bucket */
+struct state_tree {
+    struct side root;              /* the current root; writer only */
+    struct state_tree_leaf *merge; /* scratch space for updating a bucket */
     size_t merge_room;
     pthread_mutex_t lock; /* guards the rest, except the newest version's `old` */
-    struct version versions[MAP_KEPT];
+    struct version versions[STATE_TREE_KEPT];
     uint32_t versions_count;
-    struct map_file {
+    struct state_tree_file {
         int fd; /* -1 if there is no file */
         uint64_t size;
         uint64_t whole; /* size when it was last rewritten in full */
@@ -66,15 +66,16 @@ struct map {
 };
 
 /* Hash the leaves of one bucket. */
-void map_hash_leaves(const struct map_leaf *leaves, size_t count, uint32_t depth,
-                     struct tally_hash *ret_hash);
+void state_tree_hash_leaves(const struct state_tree_leaf *leaves, size_t count, uint32_t depth,
+                            struct tally_hash *ret_hash);
 
 /* Return the node of `side`, reading it from the file into `room` unless it is in memory.
  * Returns NULL if it does not match its hash. The caller holds the lock. */
-const struct node *map_look(struct map *map, const struct side *side, uint32_t depth,
-                            struct map_room *room);
+const struct node *state_tree_look(struct state_tree *state_tree, const struct side *side,
+                                   uint32_t depth, struct state_tree_room *room);
 /* Load all nodes on the paths to `leaves`, which must be sorted. Returns false if the file is
  * damaged. */
-bool map_fetch(struct map *map, const struct map_leaf *leaves, size_t count);
+bool state_tree_fetch(struct state_tree *state_tree, const struct state_tree_leaf *leaves,
+                      size_t count);
 
 #endif

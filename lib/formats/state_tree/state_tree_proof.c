@@ -4,21 +4,21 @@
 
 #include "crypto/hash.h"
 
-int map_compare(const void *a, const void *b)
+int state_tree_compare(const void *a, const void *b)
 {
-    const struct map_leaf *x = a, *y = b;
+    const struct state_tree_leaf *x = a, *y = b;
 
     return memcmp(&x->place, &y->place, sizeof x->place);
 }
 
-size_t map_part(const struct map_leaf *leaves, size_t count, uint32_t depth)
+size_t state_tree_part(const struct state_tree_leaf *leaves, size_t count, uint32_t depth)
 {
     size_t low = 0, high = count;
 
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
 
-        if (map_bit(&leaves[middle].place, depth))
+        if (state_tree_bit(&leaves[middle].place, depth))
             high = middle;
         else
             low = middle + 1;
@@ -36,13 +36,13 @@ static void hash_two(uint8_t tag, const struct tally_hash *first,
     hash_sha256(input, sizeof input, ret_hash);
 }
 
-void map_hash_leaf(const struct map_leaf *leaf, struct tally_hash *ret_hash)
+void state_tree_hash_leaf(const struct state_tree_leaf *leaf, struct tally_hash *ret_hash)
 {
     hash_two(0x02, &leaf->place, &leaf->value, ret_hash);
 }
 
-void map_hash_sides(const struct tally_hash *left, const struct tally_hash *right,
-                    struct tally_hash *ret_hash)
+void state_tree_hash_sides(const struct tally_hash *left, const struct tally_hash *right,
+                           struct tally_hash *ret_hash)
 {
     hash_two(0x03, left, right, ret_hash);
 }
@@ -56,18 +56,19 @@ static bool same_way(const struct tally_hash *a, const struct tally_hash *b, uin
            (rest == 0 || (a->bytes[whole] ^ b->bytes[whole]) >> (8 - rest) == 0);
 }
 
-static bool check(struct bytes_reader *proof, const struct map_leaf *leaves, size_t count,
-                  uint32_t depth, uint8_t before, struct tally_hash *ret_hash);
+static bool check(struct bytes_reader *proof, const struct state_tree_leaf *leaves,
+                  size_t count, uint32_t depth, uint8_t before, struct tally_hash *ret_hash);
 
-static bool check_run(struct bytes_reader *proof, const struct map_leaf *leaves, size_t count,
-                      uint32_t depth, uint8_t step, struct tally_hash *ret_hash)
+static bool check_run(struct bytes_reader *proof, const struct state_tree_leaf *leaves,
+                      size_t count, uint32_t depth, uint8_t step, struct tally_hash *ret_hash)
 {
     const struct tally_hash *place = &leaves[0].place;
-    const bool lone = (step & ~MAP_RUN_MAX) == MAP_LONE;
-    const uint32_t levels = step & MAP_RUN_MAX;
+    const bool lone = (step & ~STATE_TREE_RUN_MAX) == STATE_TREE_LONE;
+    const uint32_t levels = step & STATE_TREE_RUN_MAX;
     const uint8_t *others = NULL;
 
-    if (step >= MAP_LONE + MAP_RUN || levels == 0 || depth + levels > MAP_DEPTH ||
+    if (step >= STATE_TREE_LONE + STATE_TREE_RUN || levels == 0 ||
+        depth + levels > STATE_TREE_DEPTH ||
         !same_way(place, &leaves[count - 1].place, depth + levels))
         return false;
     if (!lone) others = bytes_get(proof, (size_t)levels * TALLY_HASH_BYTES);
@@ -77,33 +78,33 @@ static bool check_run(struct bytes_reader *proof, const struct map_leaf *leaves,
 
         if (!lone) memcpy(other.bytes, others + (size_t)i * sizeof other, sizeof other);
         if (!lone && hash_is_zero(&other)) return false;
-        if (map_bit(place, depth + i))
-            map_hash_sides(&other, ret_hash, ret_hash);
+        if (state_tree_bit(place, depth + i))
+            state_tree_hash_sides(&other, ret_hash, ret_hash);
         else
-            map_hash_sides(ret_hash, &other, ret_hash);
+            state_tree_hash_sides(ret_hash, &other, ret_hash);
     }
     return true;
 }
 
-static bool check_sides(struct bytes_reader *proof, const struct map_leaf *leaves, size_t count,
-                        uint32_t depth, struct tally_hash *ret_hash)
+static bool check_sides(struct bytes_reader *proof, const struct state_tree_leaf *leaves,
+                        size_t count, uint32_t depth, struct tally_hash *ret_hash)
 {
-    const size_t left = depth < MAP_DEPTH ? map_part(leaves, count, depth) : 0;
+    const size_t left = depth < STATE_TREE_DEPTH ? state_tree_part(leaves, count, depth) : 0;
     struct tally_hash right;
 
     if (left == 0 || left == count) return false;
-    if (!check(proof, leaves, left, depth + 1, MAP_PART, ret_hash) ||
-        !check(proof, leaves + left, count - left, depth + 1, MAP_PART, &right))
+    if (!check(proof, leaves, left, depth + 1, STATE_TREE_PART, ret_hash) ||
+        !check(proof, leaves + left, count - left, depth + 1, STATE_TREE_PART, &right))
         return false;
-    map_hash_sides(ret_hash, &right, ret_hash);
+    state_tree_hash_sides(ret_hash, &right, ret_hash);
     return true;
 }
 
 /* One leaf is here that nobody asked about. */
-static bool check_other(struct bytes_reader *proof, const struct map_leaf *leaves, size_t count,
-                        uint32_t depth, struct tally_hash *ret_hash)
+static bool check_other(struct bytes_reader *proof, const struct state_tree_leaf *leaves,
+                        size_t count, uint32_t depth, struct tally_hash *ret_hash)
 {
-    struct map_leaf other = {.value = {{0}}};
+    struct state_tree_leaf other = {.value = {{0}}};
 
     bytes_get_copy(proof, other.place.bytes, sizeof other.place.bytes);
     bytes_get_copy(proof, other.value.bytes, sizeof other.value.bytes);
@@ -111,45 +112,46 @@ static bool check_other(struct bytes_reader *proof, const struct map_leaf *leave
     for (size_t i = 0; i < count; i++) {
         if (hash_equal(&other.place, &leaves[i].place)) return false;
     }
-    map_hash_leaf(&other, ret_hash);
+    state_tree_hash_leaf(&other, ret_hash);
     return true;
 }
 
 /* The hash of the node to which all these places lead; `before` is the step that led here. */
-static bool check(struct bytes_reader *proof, const struct map_leaf *leaves, size_t count,
-                  uint32_t depth, uint8_t before, struct tally_hash *ret_hash)
+static bool check(struct bytes_reader *proof, const struct state_tree_leaf *leaves,
+                  size_t count, uint32_t depth, uint8_t before, struct tally_hash *ret_hash)
 {
     const uint8_t step = bytes_get_u8(proof);
-    const struct map_leaf *there = NULL;
+    const struct state_tree_leaf *there = NULL;
 
     if (proof->bad) return false;
-    if (step >= MAP_RUN) {
-        const bool goes_on = before >= MAP_RUN && ((before ^ step) & ~MAP_RUN_MAX) == 0;
+    if (step >= STATE_TREE_RUN) {
+        const bool goes_on =
+            before >= STATE_TREE_RUN && ((before ^ step) & ~STATE_TREE_RUN_MAX) == 0;
 
-        if (goes_on && (before & MAP_RUN_MAX) < MAP_RUN_MAX) return false;
+        if (goes_on && (before & STATE_TREE_RUN_MAX) < STATE_TREE_RUN_MAX) return false;
         return check_run(proof, leaves, count, depth, step, ret_hash);
     }
-    if (step == MAP_PART) return check_sides(proof, leaves, count, depth, ret_hash);
+    if (step == STATE_TREE_PART) return check_sides(proof, leaves, count, depth, ret_hash);
     for (size_t i = 0; i < count; i++) {
         if (hash_is_zero(&leaves[i].value)) continue;
         if (there != NULL) return false;
         there = &leaves[i];
     }
-    if ((step == MAP_ASKED) != (there != NULL)) return false;
-    if (step == MAP_OTHER) return check_other(proof, leaves, count, depth, ret_hash);
+    if ((step == STATE_TREE_ASKED) != (there != NULL)) return false;
+    if (step == STATE_TREE_OTHER) return check_other(proof, leaves, count, depth, ret_hash);
     *ret_hash = (struct tally_hash){{0}};
-    if (step == MAP_ASKED) map_hash_leaf(there, ret_hash);
-    return step == MAP_ASKED || step == MAP_EMPTY;
+    if (step == STATE_TREE_ASKED) state_tree_hash_leaf(there, ret_hash);
+    return step == STATE_TREE_ASKED || step == STATE_TREE_EMPTY;
 }
 
-bool map_verify(const struct tally_hash *root, const struct map_leaf *leaves, size_t count,
-                struct bytes proof)
+bool state_tree_verify(const struct tally_hash *root, const struct state_tree_leaf *leaves,
+                       size_t count, struct bytes proof)
 {
     struct bytes_reader reader = bytes_reader(proof.data, proof.size);
     struct tally_hash hash;
 
     for (size_t i = 1; i < count; i++) {
-        if (map_compare(&leaves[i - 1], &leaves[i]) >= 0) return false;
+        if (state_tree_compare(&leaves[i - 1], &leaves[i]) >= 0) return false;
     }
     return count > 0 && check(&reader, leaves, count, 0, 0, &hash) &&
            bytes_reader_done(&reader) && hash_equal(&hash, root);

@@ -30,44 +30,44 @@
 
 #include "base/bytes.h"
 
-enum { MAP_DEPTH = 8 * TALLY_HASH_BYTES };
+enum { STATE_TREE_DEPTH = 8 * TALLY_HASH_BYTES };
 
-struct map_leaf {
+struct state_tree_leaf {
     struct tally_hash place;
     struct tally_hash value; /* SHA-256 of the value; zeros if the key is absent */
 };
 
-enum map_step {
-    MAP_EMPTY,
-    MAP_ASKED,
-    MAP_OTHER,
-    MAP_PART,
-    MAP_RUN = 0x40,
-    MAP_LONE = 0x80,
-    MAP_RUN_MAX = 63
+enum state_tree_step {
+    STATE_TREE_EMPTY,
+    STATE_TREE_ASKED,
+    STATE_TREE_OTHER,
+    STATE_TREE_PART,
+    STATE_TREE_RUN = 0x40,
+    STATE_TREE_LONE = 0x80,
+    STATE_TREE_RUN_MAX = 63
 };
 
 /* Return true if `proof` shows that the tree with this root contains `leaves`, which must be
  * sorted and distinct. */
-bool map_verify(const struct tally_hash *root, const struct map_leaf *leaves, size_t count,
-                struct bytes proof);
+bool state_tree_verify(const struct tally_hash *root, const struct state_tree_leaf *leaves,
+                       size_t count, struct bytes proof);
 
 /* Compare two leaves by key path, for qsort(). */
-int map_compare(const void *a, const void *b);
+int state_tree_compare(const void *a, const void *b);
 
 /* ---- for state_tree.c ---- */
 
 /* Return the bit of the key path that selects the side at this depth. */
-static inline bool map_bit(const struct tally_hash *place, uint32_t depth)
+static inline bool state_tree_bit(const struct tally_hash *place, uint32_t depth)
 {
     return (place->bytes[depth / 8] >> (7 - depth % 8) & 1) != 0;
 }
 /* Count the leaves that belong on the left side. They must be sorted and share their path above
  * `depth`. */
-size_t map_part(const struct map_leaf *leaves, size_t count, uint32_t depth);
-void map_hash_leaf(const struct map_leaf *leaf, struct tally_hash *ret_hash);
+size_t state_tree_part(const struct state_tree_leaf *leaves, size_t count, uint32_t depth);
+void state_tree_hash_leaf(const struct state_tree_leaf *leaf, struct tally_hash *ret_hash);
 /* `ret_hash` may alias either input. */
-void map_hash_sides(const struct tally_hash *left, const struct tally_hash *right,
-                    struct tally_hash *ret_hash);
+void state_tree_hash_sides(const struct tally_hash *left, const struct tally_hash *right,
+                           struct tally_hash *ret_hash);
 
 #endif

@@ -4,7 +4,7 @@
 #include "formats/state_tree/state_tree_internal.h"
 
 struct prover {
-    struct map *map;
+    struct state_tree *state_tree;
     struct bytes_writer *writer;
     size_t run; /* where the last step is, if that is a run that may go on; else SIZE_MAX */
 };
@@ -13,7 +13,7 @@ struct prover {
  * bucket. */
 struct spot {
     const struct side *side; /* NULL: some leaves */
-    const struct map_leaf *leaves;
+    const struct state_tree_leaf *leaves;
     size_t count;
 };
 
@@ -32,30 +32,30 @@ static void say(struct prover *prover, uint8_t step)
 static void say_run(struct prover *prover, const struct spot *other, uint32_t depth)
 {
     struct bytes_writer *writer = prover->writer;
-    const uint8_t kind = spot_empty(other) ? MAP_LONE : MAP_RUN;
+    const uint8_t kind = spot_empty(other) ? STATE_TREE_LONE : STATE_TREE_RUN;
     struct tally_hash hash;
 
     if (prover->run != SIZE_MAX && !writer->bad &&
-        (writer->data[prover->run] & ~MAP_RUN_MAX) == kind &&
-        (writer->data[prover->run] & MAP_RUN_MAX) < MAP_RUN_MAX) {
+        (writer->data[prover->run] & ~STATE_TREE_RUN_MAX) == kind &&
+        (writer->data[prover->run] & STATE_TREE_RUN_MAX) < STATE_TREE_RUN_MAX) {
         writer->data[prover->run]++;
     } else {
         prover->run = writer->at;
         bytes_put_u8(writer, kind + 1);
     }
-    if (kind == MAP_LONE) return;
+    if (kind == STATE_TREE_LONE) return;
     if (other->side != NULL)
         hash = other->side->hash;
     else
-        map_hash_leaves(other->leaves, other->count, depth, &hash);
+        state_tree_hash_leaves(other->leaves, other->count, depth, &hash);
     bytes_put(writer, hash.bytes, sizeof hash.bytes);
 }
 
 /* A single leaf, or none, is where all these places lead. False: it has another value. */
 static bool prove_end(struct prover *prover, const struct spot *spot,
-                      const struct map_leaf *leaves, size_t count)
+                      const struct state_tree_leaf *leaves, size_t count)
 {
-    const struct map_leaf *here = spot->count == 1 ? spot->leaves : NULL;
+    const struct state_tree_leaf *here = spot->count == 1 ? spot->leaves : NULL;
     bool asked = false;
 
     for (size_t i = 0; i < count; i++) {
@@ -66,18 +66,18 @@ static bool prove_end(struct prover *prover, const struct spot *spot,
             return false;
         asked |= is_here;
     }
-    say(prover, here == NULL ? MAP_EMPTY : asked ? MAP_ASKED : MAP_OTHER);
+    say(prover, here == NULL ? STATE_TREE_EMPTY : asked ? STATE_TREE_ASKED : STATE_TREE_OTHER);
     if (here != NULL && !asked) bytes_put(prover->writer, here, sizeof *here);
     return true;
 }
 
-static bool prove(struct prover *prover, struct spot spot, const struct map_leaf *leaves,
+static bool prove(struct prover *prover, struct spot spot, const struct state_tree_leaf *leaves,
                   size_t count, uint32_t depth)
 {
-    struct map_room room = {{0}};
+    struct state_tree_room room = {{0}};
     const struct node *node =
-        spot.side == NULL ? NULL : map_look(prover->map, spot.side, depth, &room);
-    const size_t left = map_part(leaves, count, depth);
+        spot.side == NULL ? NULL : state_tree_look(prover->state_tree, spot.side, depth, &room);
+    const size_t left = state_tree_part(leaves, count, depth);
     struct spot sides[2] = {{.side = NULL}};
 
     if (node != NULL && node->leaves_count == 0) {
@@ -90,12 +90,12 @@ static bool prove(struct prover *prover, struct spot spot, const struct map_leaf
         }
         if (spot.count <= 1) return prove_end(prover, &spot, leaves, count);
         sides[0].leaves = spot.leaves;
-        sides[0].count = map_part(spot.leaves, spot.count, depth);
+        sides[0].count = state_tree_part(spot.leaves, spot.count, depth);
         sides[1].leaves = spot.leaves + sides[0].count;
         sides[1].count = spot.count - sides[0].count;
     }
     if (left > 0 && left < count) {
-        say(prover, MAP_PART);
+        say(prover, STATE_TREE_PART);
         return prove(prover, sides[0], leaves, left, depth + 1) &&
                prove(prover, sides[1], leaves + left, count - left, depth + 1);
     }
@@ -103,21 +103,22 @@ static bool prove(struct prover *prover, struct spot spot, const struct map_leaf
     return prove(prover, sides[left == 0], leaves, count, depth + 1);
 }
 
-enum tally_err map_prove(struct map *map, uint64_t number, const struct map_leaf *leaves,
-                         size_t count, struct bytes_writer *writer)
+enum tally_err state_tree_prove(struct state_tree *state_tree, uint64_t number,
+                                const struct state_tree_leaf *leaves, size_t count,
+                                struct bytes_writer *writer)
 {
-    struct prover prover = {.map = map, .writer = writer, .run = SIZE_MAX};
+    struct prover prover = {.state_tree = state_tree, .writer = writer, .run = SIZE_MAX};
     enum tally_err err = TALLY_E_NOT_FOUND;
 
     ASSERT(count > 0);
-    (void)pthread_mutex_lock(&map->lock);
-    for (uint32_t i = 0; i < map->versions_count; i++) {
-        if (map->versions[i].number != number) continue;
-        const struct spot root = {.side = &map->versions[i].root};
+    (void)pthread_mutex_lock(&state_tree->lock);
+    for (uint32_t i = 0; i < state_tree->versions_count; i++) {
+        if (state_tree->versions[i].number != number) continue;
+        const struct spot root = {.side = &state_tree->versions[i].root};
 
         err = prove(&prover, root, leaves, count, 0) ? TALLY_OK : TALLY_E_MISMATCH;
     }
-    if (map->file.damaged) err = TALLY_E_NOT_FOUND;
-    (void)pthread_mutex_unlock(&map->lock);
+    if (state_tree->file.damaged) err = TALLY_E_NOT_FOUND;
+    (void)pthread_mutex_unlock(&state_tree->lock);
     return err == TALLY_OK && writer->bad ? TALLY_E_TOO_LARGE : err;
 }

@@ -151,13 +151,14 @@ static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *ve
 static enum tally_err find_end(struct inquiry *inquiry, const char *subject,
                                uint64_t *ret_index)
 {
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
     enum tally_err err;
 
     if (subject == NULL) return TALLY_E_NO_MEMORY;
-    err = topic_find(inquiry->entries, subject, strlen(subject), &found, &topic);
-    *ret_index = err == TALLY_OK && topic.ended ? topic.head_index : 0;
+    err =
+        subject_state_find(inquiry->entries, subject, strlen(subject), &found, &subject_state);
+    *ret_index = err == TALLY_OK && subject_state.ended ? subject_state.head_index : 0;
     inquiry_note(inquiry, *ret_index);
     return err;
 }

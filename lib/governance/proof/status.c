@@ -125,13 +125,13 @@ struct entries status_entries(struct status_notes *notes, struct arena *arena,
     return (struct entries){.get = get, .context = notes, .arena = arena, .diag = diag};
 }
 
-struct map_leaf *status_leaves(const struct status_notes *notes, struct arena *arena)
+struct state_tree_leaf *status_leaves(const struct status_notes *notes, struct arena *arena)
 {
-    struct map_leaf *leaves = arena_zalloc(arena, notes->count, sizeof *leaves);
+    struct state_tree_leaf *leaves = arena_zalloc(arena, notes->count, sizeof *leaves);
 
     if (leaves == NULL) return NULL;
     for (uint32_t i = 0; i < notes->count; i++)
         shown_leaf(notes->items[i].key, notes->items[i].part, &leaves[i]);
-    qsort(leaves, notes->count, sizeof *leaves, map_compare);
+    qsort(leaves, notes->count, sizeof *leaves, state_tree_compare);
     return leaves;
 }

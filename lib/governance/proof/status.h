@@ -46,6 +46,6 @@ struct entries status_entries(struct status_notes *notes, struct arena *arena,
                               struct tally_diag *diag);
 /* Return the notes->count leaves of these entries in the state tree, in ascending order; NULL
  * if memory runs out. */
-struct map_leaf *status_leaves(const struct status_notes *notes, struct arena *arena);
+struct state_tree_leaf *status_leaves(const struct status_notes *notes, struct arena *arena);
 
 #endif

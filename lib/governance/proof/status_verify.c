@@ -58,8 +58,8 @@ static enum tally_err check_query(const struct tally_check_query *query,
 
 /* The proof's record must be the newest of its tree, because a later one could change the
  * answer. */
-static enum tally_err find_map(const struct checked *checked, struct tally_hash *ret_root,
-                               struct tally_diag *diag)
+static enum tally_err find_state_tree(const struct checked *checked,
+                                      struct tally_hash *ret_root, struct tally_diag *diag)
 {
     const struct tally_receipt *receipt = checked->receipt;
     struct record *record = arena_alloc(checked->arena, sizeof *record);
@@ -91,7 +91,7 @@ static enum tally_err check_entries(struct checked *checked, const struct tally_
 {
     const struct proof_extra *extra = receipt_extra(checked->receipt);
     struct status_notes *notes = &checked->notes;
-    const struct map_leaf *leaves;
+    const struct state_tree_leaf *leaves;
 
     for (uint32_t i = 0; i < extra->shown_count; i++) {
         const struct shown_entry *entry = &extra->shown[i];
@@ -107,7 +107,7 @@ static enum tally_err check_entries(struct checked *checked, const struct tally_
     }
     leaves = status_leaves(notes, checked->arena);
     if (leaves == NULL) return TALLY_E_NO_MEMORY;
-    if (map_verify(root, leaves, notes->count, extra->map_proof)) return TALLY_OK;
+    if (state_tree_verify(root, leaves, notes->count, extra->map_proof)) return TALLY_OK;
     tally_diag_set(
         diag,
         "the entries in the status proof do not match the root of the ledger's state tree");
@@ -201,7 +201,7 @@ static enum tally_err open_proof(struct bytes trust, struct bytes proof,
     if (err == TALLY_OK) err = receipt_judge_open(trust, &checked->judge, diag);
     if (err == TALLY_OK)
         err = receipt_judge(checked->judge, proof, NULL, &verdict, &checked->receipt, diag);
-    if (err == TALLY_OK) err = find_map(checked, &root, diag);
+    if (err == TALLY_OK) err = find_state_tree(checked, &root, diag);
     return err == TALLY_OK ? check_entries(checked, &root, diag) : err;
 }
 
@@ -238,14 +238,14 @@ enum tally_err tally_status_verify(const void *trust, size_t trust_size, const v
 
 void tally_story_add(struct tally_story *story, const uint8_t *record, size_t size)
 {
-    struct topic topic = {.records = story->records};
+    struct subject_state subject_state = {.records = story->records};
     struct tally_hash leaf;
 
     hash_leaf(record, size, &leaf);
-    memcpy(topic.story.bytes, story->chain, sizeof story->chain);
-    topic_tell(&topic, &leaf);
-    story->records = topic.records;
-    memcpy(story->chain, topic.story.bytes, sizeof story->chain);
+    memcpy(subject_state.story.bytes, story->chain, sizeof story->chain);
+    subject_state_add_leaf(&subject_state, &leaf);
+    story->records = subject_state.records;
+    memcpy(story->chain, subject_state.story.bytes, sizeof story->chain);
 }
 
 static enum tally_err read_story(struct checked *checked, const char *subject,
@@ -253,19 +253,20 @@ static enum tally_err read_story(struct checked *checked, const char *subject,
 {
     const struct entries entries = status_entries(&checked->notes, checked->arena, diag);
     struct governance governance = {0};
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
     enum tally_err err = governance_get(&entries, &governance);
 
     if (err == TALLY_OK) err = check_members(checked, governance.members, diag);
-    if (err == TALLY_OK) err = topic_find(&entries, subject, strlen(subject), &found, &topic);
+    if (err == TALLY_OK)
+        err = subject_state_find(&entries, subject, strlen(subject), &found, &subject_state);
     if (err == TALLY_E_PROOF) {
         tally_diag_set(diag, "the proof was not made for %s", subject);
         return TALLY_E_MISMATCH;
     }
     if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;
-    ret_story->records = topic.records;
-    memcpy(ret_story->chain, topic.story.bytes, sizeof ret_story->chain);
+    ret_story->records = subject_state.records;
+    memcpy(ret_story->chain, subject_state.story.bytes, sizeof ret_story->chain);
     return TALLY_OK;
 }
 

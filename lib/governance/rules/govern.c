@@ -141,8 +141,8 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     err = in_force_find(entries, &facts->governance, govern->time_ms, &govern->policy);
     if (err == TALLY_OK) err = gather_actor(entries, batch, event, facts);
     if (err == TALLY_OK)
-        err = topic_find(entries, event->subject, strlen(event->subject), &facts->subject_found,
-                         &facts->subject);
+        err = subject_state_find(entries, event->subject, strlen(event->subject),
+                                 &facts->subject_found, &facts->subject);
     if (err == TALLY_OK) err = subjects_gather(entries, event, facts);
     if (err != TALLY_OK || event->type == 0) return err; /* it was cut: nothing is left */
     return gather_rooms(govern, batch, event, facts);

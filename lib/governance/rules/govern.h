@@ -63,7 +63,7 @@ struct usage {
  * allocate one per block rather than on the stack. */
 struct facts {
     struct decide_facts facts;
-    struct topic subject; /* of the event; all zeros when it is new */
+    struct subject_state subject; /* of the event; all zeros when it is new */
     bool subject_found;
     struct principal actor, target; /* target: the principal that the event is about */
     struct ledger_key key;

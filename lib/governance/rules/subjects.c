@@ -63,25 +63,26 @@ bool subject_run(const struct event *event, char ret_path[LIMIT_SUBJECT_SIZE + 1
 
 /* ---- facts ---- */
 
-static struct decide_subject subject_of(const struct topic *topic)
+static struct decide_subject subject_of(const struct subject_state *subject_state)
 {
-    return (struct decide_subject){.has_head = topic->has_head,
-                                   .head = topic->head,
-                                   .registered = topic->registered,
-                                   .ended = topic->ended,
-                                   .failed = topic->failed,
-                                   .registration = topic->registration,
-                                   .manifest_root = topic->manifest_root};
+    return (struct decide_subject){.has_head = subject_state->has_head,
+                                   .head = subject_state->head,
+                                   .registered = subject_state->registered,
+                                   .ended = subject_state->ended,
+                                   .failed = subject_state->failed,
+                                   .registration = subject_state->registration,
+                                   .manifest_root = subject_state->manifest_root};
 }
 
 static enum tally_err gather_path(const struct entries *entries, const char *path,
                                   struct decide_subject *ret_subject)
 {
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
-    const enum tally_err err = topic_find(entries, path, strlen(path), &found, &topic);
+    const enum tally_err err =
+        subject_state_find(entries, path, strlen(path), &found, &subject_state);
 
-    if (err == TALLY_OK) *ret_subject = subject_of(&topic);
+    if (err == TALLY_OK) *ret_subject = subject_of(&subject_state);
     return err;
 }
 
@@ -255,7 +256,8 @@ void subjects_decide(const struct decide_facts *facts, const struct event *event
 
 /* ---- what it changes ---- */
 
-void subjects_change_topic(const struct event *event, uint64_t index, struct topic *subject)
+void subjects_change_state(const struct event *event, uint64_t index,
+                           struct subject_state *subject)
 {
     const struct event_type_info *info = event_type_info(event->type);
     const struct event_artifact *artifact = NULL;

@@ -12,7 +12,7 @@ struct event;
 struct facts;
 struct failures;
 struct govern;
-struct topic;
+struct subject_state;
 
 /* The facts about a subject that decisions need. */
 struct decide_subject {
@@ -41,8 +41,9 @@ TALLY_NODISCARD enum tally_err subjects_gather(const struct entries *entries,
                                                const struct event *event, struct facts *facts);
 void subjects_decide(const struct decide_facts *facts, const struct event *event,
                      struct failures *failures);
-/* Apply an allowed event to its subject's struct topic. */
-void subjects_change_topic(const struct event *event, uint64_t index, struct topic *subject);
+/* Apply an allowed event to its subject's struct subject_state. */
+void subjects_change_state(const struct event *event, uint64_t index,
+                           struct subject_state *subject);
 /* Store the other facts that an allowed event establishes about its subject. */
 TALLY_NODISCARD enum tally_err subjects_change(struct govern *govern, const struct event *event,
                                                struct facts *facts);

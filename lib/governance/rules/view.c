@@ -210,7 +210,7 @@ static enum tally_err find_model(struct view_maker *maker, bool *ret_ended)
                        : event->type == EVENT_CHANGE_REQUESTED ? event->change_requested.model
                                                                : event->subject;
     const char *end;
-    struct topic topic;
+    struct subject_state subject_state;
     enum tally_err err;
     bool found;
 
@@ -219,8 +219,9 @@ static enum tally_err find_model(struct view_maker *maker, bool *ret_ended)
     end = strchr(path + strlen("model/"), '/');
     const size_t size = end == NULL ? strlen(path) : (size_t)(end - path);
     err = about_get(maker->entries, path, size, &maker->model);
-    if (err == TALLY_OK) err = topic_find(maker->entries, path, size, &found, &topic);
-    if (err == TALLY_OK) *ret_ended = topic.ended;
+    if (err == TALLY_OK)
+        err = subject_state_find(maker->entries, path, size, &found, &subject_state);
+    if (err == TALLY_OK) *ret_ended = subject_state.ended;
     return err;
 }
 

@@ -15,7 +15,7 @@
 #include "governance/state/people.h"
 
 struct emergency {
-    uint64_t list; /* list number of the incident's struct topic */
+    uint64_t list; /* list number of the incident's struct subject_state */
     uint32_t actions, uses, uses_max;
     uint64_t expires_ms, review_due_ms;
     bool closed, reviewed;

@@ -54,7 +54,7 @@ struct entry_key {
     uint8_t data[1 + 16 + LIMIT_SUBJECT_SIZE];
 };
 
-struct topic; /* subject.h */
+struct subject_state; /* subject.h */
 
 /* Access to the current state. */
 struct entries {
@@ -67,7 +67,7 @@ struct entries {
     /* An optional fast path that returns a subject's state already decoded. If it is NULL,
      * get() is used. */
     enum tally_err (*subject)(void *context, const struct entry_key *key, bool *ret_found,
-                              struct topic *ret_topic, struct tally_diag *diag);
+                              struct subject_state *ret_subject_state, struct tally_diag *diag);
     void *context;
     struct arena *arena;
     struct tally_diag *diag; /* receives the name of a corrupt value; may be NULL */

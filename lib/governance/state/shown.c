@@ -58,7 +58,7 @@ uint32_t shown_since(struct bytes key)
 
 struct bytes shown_part(struct bytes key, struct bytes value)
 {
-    return key.data[0] != 's' || value.data == NULL ? value : topic_head(value);
+    return key.data[0] != 's' || value.data == NULL ? value : subject_state_head(value);
 }
 
 struct bytes shown_value(struct bytes key, struct bytes part, struct arena *arena)
@@ -140,7 +140,7 @@ static bool subgroup_of(struct bytes key, struct tally_hash *ret_hash)
     return true;
 }
 
-void shown_leaf(struct bytes key, struct bytes part, struct map_leaf *ret_leaf)
+void shown_leaf(struct bytes key, struct bytes part, struct state_tree_leaf *ret_leaf)
 {
     const struct bytes group = group_of(key);
     struct tally_hash head;

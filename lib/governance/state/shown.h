@@ -3,7 +3,7 @@
  *
  * From feature level 3 on, the root of that tree is in the ledger's records. A key or a value
  * with another encoding therefore needs a new level; docs/internals/status-proofs.md describes
- * them. For a subject, the tree omits the record list of its struct topic, because that list
+ * them. For a subject, the tree omits the record list of its struct subject_state, because that list
  * grows with every event below the subject. At level 4 the entries of state/legacy stay in the
  * tree and no longer change.
  *
@@ -42,6 +42,6 @@ struct bytes shown_part(struct bytes key, struct bytes value);
 struct bytes shown_value(struct bytes key, struct bytes part, struct arena *arena);
 /* Compute the leaf for a key and that part of its value. If the part's data is NULL, the leaf
  * is empty. */
-void shown_leaf(struct bytes key, struct bytes part, struct map_leaf *ret_leaf);
+void shown_leaf(struct bytes key, struct bytes part, struct state_tree_leaf *ret_leaf);
 
 #endif

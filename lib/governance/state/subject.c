@@ -5,85 +5,92 @@
 
 enum { ID_SIZE = 16, ABOUT_VERSION = 1 };
 enum {
-    TOPIC_HEAD = 1,
-    TOPIC_REGISTERED = 2,
-    TOPIC_BYTES = 4,
-    TOPIC_ENDED = 8,
-    TOPIC_FAILED = 16
+    SUBJECT_STATE_HEAD = 1,
+    SUBJECT_STATE_REGISTERED = 2,
+    SUBJECT_STATE_BYTES = 4,
+    SUBJECT_STATE_ENDED = 8,
+    SUBJECT_STATE_FAILED = 16
 };
 
 /* ---- topics ---- */
 
-void topic_key(const char *path, size_t size, struct entry_key *ret_key)
+void subject_state_key(const char *path, size_t size, struct entry_key *ret_key)
 {
     entry_key_make('s', path, size, ret_key);
 }
 
-void topic_key_type(uint32_t type, struct entry_key *ret_key)
+void subject_state_key_type(uint32_t type, struct entry_key *ret_key)
 {
     ASSERT(type <= UINT16_MAX);
     entry_key_numbered('t', NULL, 0, type, 2, ret_key);
 }
 
-size_t topic_encode(const struct topic *topic, uint8_t ret_value[TOPIC_SIZE_MAX])
+size_t subject_state_encode(const struct subject_state *subject_state,
+                            uint8_t ret_value[SUBJECT_STATE_SIZE_MAX])
 {
-    struct bytes_writer writer = bytes_writer(ret_value, TOPIC_SIZE_MAX);
+    struct bytes_writer writer = bytes_writer(ret_value, SUBJECT_STATE_SIZE_MAX);
 
-    bytes_put_u8(&writer, (uint8_t)((topic->has_head ? TOPIC_HEAD : 0) |
-                                    (topic->registered ? TOPIC_REGISTERED : 0) |
-                                    (topic->has_bytes ? TOPIC_BYTES : 0) |
-                                    (topic->ended ? TOPIC_ENDED : 0) |
-                                    (topic->failed ? TOPIC_FAILED : 0)));
-    bytes_put_u64(&writer, topic->list);
-    bytes_put_u64(&writer, topic->events);
-    bytes_put_u64(&writer, topic->records);
-    if (topic->records > 0) bytes_put(&writer, topic->story.bytes, 32);
-    if (topic->has_head) {
-        bytes_put_u64(&writer, topic->head_index);
-        bytes_put(&writer, topic->head.bytes, 32);
+    bytes_put_u8(&writer, (uint8_t)((subject_state->has_head ? SUBJECT_STATE_HEAD : 0) |
+                                    (subject_state->registered ? SUBJECT_STATE_REGISTERED : 0) |
+                                    (subject_state->has_bytes ? SUBJECT_STATE_BYTES : 0) |
+                                    (subject_state->ended ? SUBJECT_STATE_ENDED : 0) |
+                                    (subject_state->failed ? SUBJECT_STATE_FAILED : 0)));
+    bytes_put_u64(&writer, subject_state->list);
+    bytes_put_u64(&writer, subject_state->events);
+    bytes_put_u64(&writer, subject_state->records);
+    if (subject_state->records > 0) bytes_put(&writer, subject_state->story.bytes, 32);
+    if (subject_state->has_head) {
+        bytes_put_u64(&writer, subject_state->head_index);
+        bytes_put(&writer, subject_state->head.bytes, 32);
     }
-    if (topic->registered) bytes_put(&writer, topic->registration.bytes, 32);
-    if (topic->has_bytes) bytes_put(&writer, topic->manifest_root.bytes, 32);
-    bytes_put_u64(&writer, topic->count);
-    bytes_put(&writer, topic->tail, topic->count % LIST_CHUNK * LIST_ENTRY_SIZE);
+    if (subject_state->registered) bytes_put(&writer, subject_state->registration.bytes, 32);
+    if (subject_state->has_bytes) bytes_put(&writer, subject_state->manifest_root.bytes, 32);
+    bytes_put_u64(&writer, subject_state->count);
+    bytes_put(&writer, subject_state->tail,
+              subject_state->count % LIST_CHUNK * LIST_ENTRY_SIZE);
     ASSERT(!writer.bad);
     return writer.at;
 }
 
-static void get_head(struct bytes_reader *reader, struct topic *ret_topic)
+static void get_head(struct bytes_reader *reader, struct subject_state *ret_subject_state)
 {
     const uint8_t flags = bytes_get_u8(reader);
 
-    *ret_topic = (struct topic){.has_head = (flags & TOPIC_HEAD) != 0,
-                                .registered = (flags & TOPIC_REGISTERED) != 0,
-                                .has_bytes = (flags & TOPIC_BYTES) != 0,
-                                .ended = (flags & TOPIC_ENDED) != 0,
-                                .failed = (flags & TOPIC_FAILED) != 0};
-    if (flags >= 2 * TOPIC_FAILED) reader->bad = true;
-    ret_topic->list = bytes_get_u64(reader);
-    ret_topic->events = bytes_get_u64(reader);
-    ret_topic->records = bytes_get_u64(reader);
-    if (ret_topic->records > 0) bytes_get_copy(reader, ret_topic->story.bytes, 32);
-    if (ret_topic->has_head) {
-        ret_topic->head_index = bytes_get_u64(reader);
-        bytes_get_copy(reader, ret_topic->head.bytes, 32);
+    *ret_subject_state =
+        (struct subject_state){.has_head = (flags & SUBJECT_STATE_HEAD) != 0,
+                               .registered = (flags & SUBJECT_STATE_REGISTERED) != 0,
+                               .has_bytes = (flags & SUBJECT_STATE_BYTES) != 0,
+                               .ended = (flags & SUBJECT_STATE_ENDED) != 0,
+                               .failed = (flags & SUBJECT_STATE_FAILED) != 0};
+    if (flags >= 2 * SUBJECT_STATE_FAILED) reader->bad = true;
+    ret_subject_state->list = bytes_get_u64(reader);
+    ret_subject_state->events = bytes_get_u64(reader);
+    ret_subject_state->records = bytes_get_u64(reader);
+    if (ret_subject_state->records > 0)
+        bytes_get_copy(reader, ret_subject_state->story.bytes, 32);
+    if (ret_subject_state->has_head) {
+        ret_subject_state->head_index = bytes_get_u64(reader);
+        bytes_get_copy(reader, ret_subject_state->head.bytes, 32);
     }
-    if (ret_topic->registered) bytes_get_copy(reader, ret_topic->registration.bytes, 32);
-    if (ret_topic->has_bytes) bytes_get_copy(reader, ret_topic->manifest_root.bytes, 32);
+    if (ret_subject_state->registered)
+        bytes_get_copy(reader, ret_subject_state->registration.bytes, 32);
+    if (ret_subject_state->has_bytes)
+        bytes_get_copy(reader, ret_subject_state->manifest_root.bytes, 32);
 }
 
-bool topic_decode(struct bytes value, void *ret)
+bool subject_state_decode(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct topic *topic = ret;
+    struct subject_state *subject_state = ret;
 
-    get_head(&reader, topic);
-    topic->count = bytes_get_u64(&reader);
-    bytes_get_copy(&reader, topic->tail, topic->count % LIST_CHUNK * LIST_ENTRY_SIZE);
+    get_head(&reader, subject_state);
+    subject_state->count = bytes_get_u64(&reader);
+    bytes_get_copy(&reader, subject_state->tail,
+                   subject_state->count % LIST_CHUNK * LIST_ENTRY_SIZE);
     return bytes_reader_done(&reader);
 }
 
-struct bytes topic_head(struct bytes value)
+struct bytes subject_state_head(struct bytes value)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
     const uint8_t flags = bytes_get_u8(&reader);
@@ -91,43 +98,45 @@ struct bytes topic_head(struct bytes value)
 
     (void)bytes_get(&reader, 2 * 8);
     if (bytes_get_u64(&reader) == 0) return (struct bytes){0};
-    if ((flags & TOPIC_HEAD) != 0) hashes++;
-    if ((flags & TOPIC_REGISTERED) != 0) hashes++;
-    if ((flags & TOPIC_BYTES) != 0) hashes++;
-    (void)bytes_get(&reader, hashes * 32 + ((flags & TOPIC_HEAD) != 0 ? 8 : 0));
+    if ((flags & SUBJECT_STATE_HEAD) != 0) hashes++;
+    if ((flags & SUBJECT_STATE_REGISTERED) != 0) hashes++;
+    if ((flags & SUBJECT_STATE_BYTES) != 0) hashes++;
+    (void)bytes_get(&reader, hashes * 32 + ((flags & SUBJECT_STATE_HEAD) != 0 ? 8 : 0));
     return bytes_of(value.data, reader.bad ? 0 : reader.at);
 }
 
-void topic_tell(struct topic *topic, const struct tally_hash *leaf)
+void subject_state_add_leaf(struct subject_state *subject_state, const struct tally_hash *leaf)
 {
     struct hash_state state;
 
     hash_begin(&state);
-    hash_update(&state, topic->story.bytes, sizeof topic->story.bytes);
+    hash_update(&state, subject_state->story.bytes, sizeof subject_state->story.bytes);
     hash_update(&state, leaf->bytes, sizeof leaf->bytes);
-    hash_finish(&state, &topic->story);
-    topic->records++;
+    hash_finish(&state, &subject_state->story);
+    subject_state->records++;
 }
 
-enum tally_err topic_get(const struct entries *entries, const struct entry_key *key,
-                         bool *ret_found, struct topic *ret_topic)
+enum tally_err subject_state_get(const struct entries *entries, const struct entry_key *key,
+                                 bool *ret_found, struct subject_state *ret_subject_state)
 {
     enum tally_err err;
 
     if (entries->subject != NULL)
-        return entries->subject(entries->context, key, ret_found, ret_topic, entries->diag);
-    err = entry_read(entries, key, "subject", topic_decode, ret_topic, ret_found);
-    if (!*ret_found) *ret_topic = (struct topic){0};
+        return entries->subject(entries->context, key, ret_found, ret_subject_state,
+                                entries->diag);
+    err =
+        entry_read(entries, key, "subject", subject_state_decode, ret_subject_state, ret_found);
+    if (!*ret_found) *ret_subject_state = (struct subject_state){0};
     return err;
 }
 
-enum tally_err topic_find(const struct entries *entries, const char *path, size_t size,
-                          bool *ret_found, struct topic *ret_topic)
+enum tally_err subject_state_find(const struct entries *entries, const char *path, size_t size,
+                                  bool *ret_found, struct subject_state *ret_subject_state)
 {
     struct entry_key key;
 
-    topic_key(path, size, &key);
-    return topic_get(entries, &key, ret_found, ret_topic);
+    subject_state_key(path, size, &key);
+    return subject_state_get(entries, &key, ret_found, ret_subject_state);
 }
 
 static size_t top_size(const char *path)
@@ -149,11 +158,12 @@ bool subject_same_top(const char *a, const char *b)
 
 enum tally_err house_of(const struct entries *entries, const char *subject, uint64_t *ret_house)
 {
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
-    const enum tally_err err = topic_find(entries, subject, top_size(subject), &found, &topic);
+    const enum tally_err err =
+        subject_state_find(entries, subject, top_size(subject), &found, &subject_state);
 
-    *ret_house = topic.registered ? topic.list : 0;
+    *ret_house = subject_state.registered ? subject_state.list : 0;
     return err;
 }
 

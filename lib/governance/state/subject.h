@@ -1,8 +1,8 @@
 /* subject - Stores the state of each subject, and the indexes of events (entry.h).
  *
  *   key                            value
- *   's' path                       struct topic
- *   't' event type u16             struct topic
+ *   's' path                       struct subject_state
+ *   't' event type u16             struct subject_state
  *   'w' path                       struct about
  *   'e' event hash                 struct event_place
  *   'r' event hash                 u64: the record that retracted it
@@ -14,7 +14,7 @@
  * model/m/version and model/m/version/1. A subject and everything below it is therefore one
  * list, in which binary search finds a starting point.
  *
- * The newest items of a list are stored in its struct topic. node/ledger stores every full
+ * The newest items of a list are stored in its struct subject_state. node/ledger stores every full
  * group of LIST_CHUNK items as one value, because one key per item would account for half of
  * all writes. Readers fetch chunks by number, and the topic holds the count, so a missing chunk
  * is detected. */
@@ -26,7 +26,7 @@
 enum { LIST_CHUNK = 16, LIST_ENTRY_SIZE = 10, LIST_CHUNK_SIZE = LIST_CHUNK * LIST_ENTRY_SIZE };
 
 /* The record list of a path or an event type and, for a subject, its state. */
-struct topic {
+struct subject_state {
     uint64_t list, count;          /* the list's number, and its length */
     uint8_t tail[LIST_CHUNK_SIZE]; /* the last count % LIST_CHUNK of them, encoded */
     uint64_t events;               /* allowed events that name exactly this subject */
@@ -38,25 +38,27 @@ struct topic {
     uint64_t head_index;
     struct tally_hash head, registration, manifest_root; /* zeros unless the flag is set */
 };
-enum { TOPIC_SIZE_MAX = 1 + 4 * 8 + 8 + 4 * 32 + LIST_CHUNK_SIZE };
+enum { SUBJECT_STATE_SIZE_MAX = 1 + 4 * 8 + 8 + 4 * 32 + LIST_CHUNK_SIZE };
 
-void topic_key(const char *path, size_t size, struct entry_key *ret_key);
-void topic_key_type(uint32_t type, struct entry_key *ret_key);
-size_t topic_encode(const struct topic *topic, uint8_t ret_value[TOPIC_SIZE_MAX]);
-entry_decode topic_decode; /* a struct topic */
+void subject_state_key(const char *path, size_t size, struct entry_key *ret_key);
+void subject_state_key_type(uint32_t type, struct entry_key *ret_key);
+size_t subject_state_encode(const struct subject_state *subject_state,
+                            uint8_t ret_value[SUBJECT_STATE_SIZE_MAX]);
+entry_decode subject_state_decode; /* a struct subject_state */
 /* Return the start of an encoded topic: everything except its list. The data is NULL if no
  * record is about exactly this path, that is, if there are only subjects below it. */
-struct bytes topic_head(struct bytes value);
+struct bytes subject_state_head(struct bytes value);
 /* Count a record about exactly this subject, and add it to the hash chain. */
-void topic_tell(struct topic *topic, const struct tally_hash *leaf);
+void subject_state_add_leaf(struct subject_state *subject_state, const struct tally_hash *leaf);
 /* Zeros when it is not found. */
-TALLY_NODISCARD enum tally_err topic_get(const struct entries *entries,
-                                         const struct entry_key *key, bool *ret_found,
-                                         struct topic *ret_topic);
+TALLY_NODISCARD enum tally_err subject_state_get(const struct entries *entries,
+                                                 const struct entry_key *key, bool *ret_found,
+                                                 struct subject_state *ret_subject_state);
 /* Read the topic of a path of `size` characters. */
-TALLY_NODISCARD enum tally_err topic_find(const struct entries *entries, const char *path,
-                                          size_t size, bool *ret_found,
-                                          struct topic *ret_topic);
+TALLY_NODISCARD enum tally_err subject_state_find(const struct entries *entries,
+                                                  const char *path, size_t size,
+                                                  bool *ret_found,
+                                                  struct subject_state *ret_subject_state);
 
 /* Find the owning subject of a subject that has an artifact: a base or a data set owns itself,
  * and a model owns its versions. The result is the owner's list number, or 0 if it is not

@@ -39,7 +39,7 @@ bool tls_public_bytes(const EVP_PKEY *key, uint8_t ret_bytes[TLS_PUBLIC_BYTES])
 }
 
 /* Has the certificate one of them? The handshake shows that the private one is there, too. */
-static bool has_believed_key(const struct tls_config *config, const X509 *cert)
+static bool has_trusted_key(const struct tls_config *config, const X509 *cert)
 {
     uint8_t key[TLS_PUBLIC_BYTES];
     bool found = false;
@@ -60,7 +60,7 @@ static int check_peer(X509_STORE_CTX *store, void *context)
     const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
 
     (void)context;
-    if (!has_believed_key(SSL_get_ex_data(ssl, config_place), X509_STORE_CTX_get0_cert(store)))
+    if (!has_trusted_key(SSL_get_ex_data(ssl, config_place), X509_STORE_CTX_get0_cert(store)))
         return X509_verify_cert(store) == 1;
     X509_STORE_CTX_set_error(store, X509_V_OK);
     return 1;
@@ -199,7 +199,7 @@ static const char *read_keys(struct tls_config *config, const char *pem)
     return bio == NULL || config->keys == NULL ? "out of memory" : NULL;
 }
 
-static const char *read_believed(struct tls_config *config, const char *pem)
+static const char *read_trusted(struct tls_config *config, const char *pem)
 {
     const char *why = read_keys(config, pem);
     BIO *bio = BIO_new_mem_buf(pem, -1);
@@ -235,7 +235,7 @@ struct tls_config *tls_config_new(bool server, const struct tls_texts *texts,
     if (context_of(server) != NULL) why = NULL;
     if (why == NULL && texts->cert != NULL) why = read_own(config, texts->cert, texts->key);
     if (why == NULL && texts->ca != NULL) {
-        why = read_believed(config, texts->ca);
+        why = read_trusted(config, texts->ca);
         ret_fault->in_ca = true;
     }
     ERR_clear_error();

@@ -33,7 +33,7 @@ struct asking {
 
 /* What is known of it, and of the request. */
 struct subject {
-    struct topic topic;
+    struct subject_state subject_state;
     struct stage stage;
     struct request request;
 };
@@ -70,7 +70,7 @@ static enum tally_err find_end(struct asking *asking, const struct tally_hash *n
     if (err != TALLY_OK) return err;
     if (final)
         row->stuck = obstacle;
-    else if (subject->topic.ended)
+    else if (subject->subject_state.ended)
         row->stuck = "the version is retired";
     else if (subject->stage.approved && !renewable)
         row->stuck = "the version is already approved for this environment";
@@ -144,7 +144,8 @@ static enum tally_err add_row(struct asking *asking, const char *version,
     if (votes == NULL) return TALLY_E_NO_MEMORY;
     *row = (struct tally_approval){
         .version = version, .environment = environment, .by = "", .stuck = ""};
-    memcpy(row->manifest_root, subject->topic.manifest_root.bytes, sizeof row->manifest_root);
+    memcpy(row->manifest_root, subject->subject_state.manifest_root.bytes,
+           sizeof row->manifest_root);
     memcpy(row->transition, subject->stage.transition.bytes, sizeof row->transition);
     if (err == TALLY_OK && name != NULL) err = put_request(asking, name, subject, row, votes);
     if (err == TALLY_OK && row->stuck[0] == '\0') err = gate_try(&asking->gate, row, votes);
@@ -170,7 +171,7 @@ static enum tally_err add_request(struct asking *asking, const char *version,
         return err;
     const struct bytes environment = arena_copy(entries->arena, subject.request.environment);
     if (environment.data == NULL) return TALLY_E_NO_MEMORY;
-    err = topic_find(entries, version, strlen(version), &found, &subject.topic);
+    err = subject_state_find(entries, version, strlen(version), &found, &subject.subject_state);
     if (err == TALLY_OK)
         err = add_row(asking, version, (const char *)environment.data, name, &subject);
     if (err != TALLY_OK || row->stuck[0] == '\0') return err;
@@ -313,9 +314,9 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
     enum tally_err err;
 
     if (path.data == NULL || place.data == NULL) return TALLY_E_NO_MEMORY;
-    err = topic_find(entries, version, path.size, &found, &subject.topic);
+    err = subject_state_find(entries, version, path.size, &found, &subject.subject_state);
     if (err != TALLY_OK) return err;
-    if (!subject.topic.registered) {
+    if (!subject.subject_state.registered) {
         tally_diag_set(entries->diag, "%s is not registered", version);
         return TALLY_E_NOT_FOUND;
     }
@@ -325,7 +326,7 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
                        LIMIT_NAME_SIZE);
         return TALLY_E_NOT_FOUND;
     }
-    err = put_results(asking, &subject.topic.manifest_root, result);
+    err = put_results(asking, &subject.subject_state.manifest_root, result);
     if (err == TALLY_OK) err = add_requests(asking, version);
     if (err == TALLY_OK && place.size > 0)
         err = add_row(asking, version, (const char *)place.data, NULL, &subject);

@@ -28,7 +28,7 @@ static enum tally_err find_root(const struct entries *entries,
                                 const struct tally_check_query *query,
                                 struct tally_hash *ret_root)
 {
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
     enum tally_err err;
 
@@ -36,9 +36,10 @@ static enum tally_err find_root(const struct entries *entries,
         memcpy(ret_root->bytes, query->manifest_root, sizeof ret_root->bytes);
         return TALLY_OK;
     }
-    err = topic_find(entries, query->version, strlen(query->version), &found, &topic);
-    *ret_root = topic.manifest_root;
-    if (err != TALLY_OK || topic.registered) return err;
+    err = subject_state_find(entries, query->version, strlen(query->version), &found,
+                             &subject_state);
+    *ret_root = subject_state.manifest_root;
+    if (err != TALLY_OK || subject_state.registered) return err;
     tally_diag_set(entries->diag, "%s is not registered", query->version);
     return TALLY_E_NOT_FOUND;
 }
@@ -143,9 +144,10 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     return err;
 }
 
-enum tally_err ledger_prove_check(struct store *store, struct map *map, struct arena *arena,
-                                  const struct tally_question *question, uint64_t size,
-                                  uint64_t now_ms, struct tally_answer *ret_answer,
+enum tally_err ledger_prove_check(struct store *store, struct state_tree *state_tree,
+                                  struct arena *arena, const struct tally_question *question,
+                                  uint64_t size, uint64_t now_ms,
+                                  struct tally_answer *ret_answer,
                                   struct proof_extra *ret_extra, struct tally_diag *diag)
 {
     const struct entries stored = entries_stored(store, arena, diag);
@@ -165,5 +167,5 @@ enum tally_err ledger_prove_check(struct store *store, struct map *map, struct a
     }
     *ret_answer = proving->found.eligibility.answer;
     ret_answer->check.size = size;
-    return ledger_prove_notes(map, size, &proving->notes, arena, ret_extra, diag);
+    return ledger_prove_notes(state_tree, size, &proving->notes, arena, ret_extra, diag);
 }

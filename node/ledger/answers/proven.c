@@ -3,24 +3,24 @@
 #include "governance/state/governance.h"
 #include "ledger/ledger_internal.h"
 
-enum { MAP_PROOF_MAX = PROOF_EXTRA_SIZE_MAX };
+enum { STATE_TREE_PROOF_MAX = PROOF_EXTRA_SIZE_MAX };
 
-enum tally_err ledger_prove_notes(struct map *map, uint64_t size,
+enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
                                   const struct status_notes *notes, struct arena *arena,
                                   struct proof_extra *extra, struct tally_diag *diag)
 {
-    const struct map_leaf *leaves = status_leaves(notes, arena);
-    uint8_t *room = arena_alloc(arena, MAP_PROOF_MAX);
-    struct bytes_writer writer = bytes_writer(room, MAP_PROOF_MAX);
+    const struct state_tree_leaf *leaves = status_leaves(notes, arena);
+    uint8_t *room = arena_alloc(arena, STATE_TREE_PROOF_MAX);
+    struct bytes_writer writer = bytes_writer(room, STATE_TREE_PROOF_MAX);
     size_t entries_size = 0;
     enum tally_err err;
 
     if (leaves == NULL || room == NULL) return TALLY_E_NO_MEMORY;
-    err = map_prove(map, size, leaves, notes->count, &writer);
+    err = state_tree_prove(state_tree, size, leaves, notes->count, &writer);
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_MISMATCH) return TALLY_E_BUSY;
     for (uint32_t i = 0; i < notes->count; i++)
         entries_size += notes->items[i].key.size + notes->items[i].part.size + 8;
-    if (err == TALLY_E_TOO_LARGE || writer.at + entries_size > MAP_PROOF_MAX - 1024) {
+    if (err == TALLY_E_TOO_LARGE || writer.at + entries_size > STATE_TREE_PROOF_MAX - 1024) {
         tally_diag_set(
             diag,
             "the answer depends on %u state entries, which is too many for one status proof",
@@ -33,15 +33,15 @@ enum tally_err ledger_prove_notes(struct map *map, uint64_t size,
     return err;
 }
 
-enum tally_err ledger_prove_subject(struct store *store, struct map *map, struct arena *arena,
-                                    const char *subject, uint64_t size,
+enum tally_err ledger_prove_subject(struct store *store, struct state_tree *state_tree,
+                                    struct arena *arena, const char *subject, uint64_t size,
                                     struct proof_extra *ret_extra, struct tally_diag *diag)
 {
     const struct entries stored = entries_stored(store, arena, diag);
     struct status_notes *notes = arena_zalloc(arena, 1, sizeof *notes);
     struct governance governance;
     struct entries entries;
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
     enum tally_err err;
 
@@ -49,6 +49,8 @@ enum tally_err ledger_prove_subject(struct store *store, struct map *map, struct
     notes->from = &stored;
     entries = status_entries(notes, arena, diag);
     err = governance_get(&entries, &governance); /* which has the version of the Config */
-    if (err == TALLY_OK) err = topic_find(&entries, subject, strlen(subject), &found, &topic);
-    return err == TALLY_OK ? ledger_prove_notes(map, size, notes, arena, ret_extra, diag) : err;
+    if (err == TALLY_OK)
+        err = subject_state_find(&entries, subject, strlen(subject), &found, &subject_state);
+    return err == TALLY_OK ? ledger_prove_notes(state_tree, size, notes, arena, ret_extra, diag)
+                           : err;
 }

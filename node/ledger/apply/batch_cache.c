@@ -12,18 +12,18 @@ struct item {
     struct buffer *bytes;
 };
 
-struct shelf {
+struct batch_cache {
     pthread_mutex_t lock;
     size_t size, count;
-    struct item items[SHELF_PLACES]; /* the oldest first */
+    struct item items[BATCH_CACHE_PLACES]; /* the oldest first */
 };
 
-struct shelf *shelf_open(void)
+struct batch_cache *batch_cache_open(void)
 {
-    struct shelf *shelf = calloc(1, sizeof *shelf);
+    struct batch_cache *batch_cache = calloc(1, sizeof *batch_cache);
 
-    if (shelf != NULL) (void)pthread_mutex_init(&shelf->lock, NULL);
-    return shelf;
+    if (batch_cache != NULL) (void)pthread_mutex_init(&batch_cache->lock, NULL);
+    return batch_cache;
 }
 
 static size_t size_of(const struct item *item)
@@ -31,51 +31,52 @@ static size_t size_of(const struct item *item)
     return arena_used(item->arena) + item->bytes->size;
 }
 
-static void drop(struct shelf *shelf, size_t place)
+static void drop(struct batch_cache *batch_cache, size_t place)
 {
-    struct item *item = &shelf->items[place];
+    struct item *item = &batch_cache->items[place];
 
-    shelf->size -= size_of(item);
+    batch_cache->size -= size_of(item);
     arena_close(item->arena);
     buffer_release(item->bytes);
-    memmove(item, item + 1, (--shelf->count - place) * sizeof *item);
+    memmove(item, item + 1, (--batch_cache->count - place) * sizeof *item);
 }
 
-void shelf_close(struct shelf *shelf)
+void batch_cache_close(struct batch_cache *batch_cache)
 {
-    if (shelf == NULL) return;
-    while (shelf->count > 0) drop(shelf, shelf->count - 1);
-    (void)pthread_mutex_destroy(&shelf->lock);
-    free(shelf);
+    if (batch_cache == NULL) return;
+    while (batch_cache->count > 0) drop(batch_cache, batch_cache->count - 1);
+    (void)pthread_mutex_destroy(&batch_cache->lock);
+    free(batch_cache);
 }
 
 /* The oldest go, but for those that apply looks at. */
-static bool make_room(struct shelf *shelf, size_t size)
+static bool make_room(struct batch_cache *batch_cache, size_t size)
 {
-    for (size_t place = 0; shelf->count == SHELF_PLACES || shelf->size + size > SHELF_SIZE;) {
-        if (place == shelf->count) return false;
-        if (shelf->items[place].found > 0)
+    for (size_t place = 0; batch_cache->count == BATCH_CACHE_PLACES ||
+                           batch_cache->size + size > BATCH_CACHE_SIZE;) {
+        if (place == batch_cache->count) return false;
+        if (batch_cache->items[place].found > 0)
             place++;
         else
-            drop(shelf, place);
+            drop(batch_cache, place);
     }
     return true;
 }
 
-void shelf_put(struct shelf *shelf, const struct body_part *parts, uint32_t count,
-               struct arena *arena, struct buffer *bytes)
+void batch_cache_put(struct batch_cache *batch_cache, const struct body_part *parts,
+                     uint32_t count, struct arena *arena, struct buffer *bytes)
 {
     const struct item item = {.parts = parts, .count = count, .arena = arena, .bytes = bytes};
 
-    (void)pthread_mutex_lock(&shelf->lock);
-    if (count > 0 && make_room(shelf, size_of(&item))) {
+    (void)pthread_mutex_lock(&batch_cache->lock);
+    if (count > 0 && make_room(batch_cache, size_of(&item))) {
         (void)buffer_hold(bytes);
-        shelf->items[shelf->count++] = item;
-        shelf->size += size_of(&item);
+        batch_cache->items[batch_cache->count++] = item;
+        batch_cache->size += size_of(&item);
     } else {
         arena_close(arena);
     }
-    (void)pthread_mutex_unlock(&shelf->lock);
+    (void)pthread_mutex_unlock(&batch_cache->lock);
 }
 
 /* A follower applies the very buffer that it checked. Else the end, a signature, tells soonest
@@ -89,26 +90,26 @@ static bool same(struct bytes a, struct bytes b)
            (memcmp(a.data + end, b.data + end, a.size - end) == 0 && bytes_equal(a, b));
 }
 
-const struct body_part *shelf_find(void *context, struct bytes batch)
+const struct body_part *batch_cache_find(void *context, struct bytes batch)
 {
-    struct shelf *shelf = context;
+    struct batch_cache *batch_cache = context;
     const struct body_part *part = NULL;
 
-    (void)pthread_mutex_lock(&shelf->lock);
-    for (size_t place = 0; place < shelf->count && part == NULL; place++) {
-        struct item *item = &shelf->items[place];
+    (void)pthread_mutex_lock(&batch_cache->lock);
+    for (size_t place = 0; place < batch_cache->count && part == NULL; place++) {
+        struct item *item = &batch_cache->items[place];
 
         if (item->found < item->count && same(item->parts[item->found].batch.bytes, batch))
             part = &item->parts[item->found++];
     }
-    (void)pthread_mutex_unlock(&shelf->lock);
+    (void)pthread_mutex_unlock(&batch_cache->lock);
     return part;
 }
 
-void shelf_sweep(struct shelf *shelf)
+void batch_cache_sweep(struct batch_cache *batch_cache)
 {
-    (void)pthread_mutex_lock(&shelf->lock);
-    for (size_t place = shelf->count; place-- > 0;)
-        if (shelf->items[place].found > 0) drop(shelf, place);
-    (void)pthread_mutex_unlock(&shelf->lock);
+    (void)pthread_mutex_lock(&batch_cache->lock);
+    for (size_t place = batch_cache->count; place-- > 0;)
+        if (batch_cache->items[place].found > 0) drop(batch_cache, place);
+    (void)pthread_mutex_unlock(&batch_cache->lock);
 }

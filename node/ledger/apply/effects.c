@@ -1,46 +1,46 @@
 #include "base/assert.h"
 #include "ledger/ledger_internal.h"
 
-enum tally_err effects_topic_put(struct ledger *ledger, const struct entry_key *key,
-                                 const struct topic *topic)
+enum tally_err effects_subject_state_put(struct ledger *ledger, const struct entry_key *key,
+                                         const struct subject_state *subject_state)
 {
-    struct state_topic *now = NULL;
-    const enum tally_err err = state_topic(ledger->state, codec_bytes(key), &now, NULL);
+    struct state_subject *now = NULL;
+    const enum tally_err err = state_subject(ledger->state, codec_bytes(key), &now, NULL);
 
     if (err != TALLY_OK) return err;
-    now->topic = *topic;
-    state_topic_changed(ledger->state, now, true);
+    now->subject_state = *subject_state;
+    state_subject_changed(ledger->state, now, true);
     return TALLY_OK;
 }
 
 /* ---- lists ---- */
 
-enum tally_err effects_list(struct ledger *ledger, struct topic *topic, bool found,
-                            uint64_t index, uint32_t type)
+enum tally_err effects_list(struct ledger *ledger, struct subject_state *subject_state,
+                            bool found, uint64_t index, uint32_t type)
 {
     const struct list_entry entry = {.index = index, .type = (uint16_t)type};
     struct entry_key key;
 
-    if (!found) topic->list = ledger->applied.lists++;
-    codec_entry_put(&entry, topic->count % LIST_CHUNK, topic->tail);
-    topic->count++;
-    if (topic->count % LIST_CHUNK != 0) return TALLY_OK;
-    codec_key_chunk(topic->list, topic->count / LIST_CHUNK - 1, &key);
+    if (!found) subject_state->list = ledger->applied.lists++;
+    codec_entry_put(&entry, subject_state->count % LIST_CHUNK, subject_state->tail);
+    subject_state->count++;
+    if (subject_state->count % LIST_CHUNK != 0) return TALLY_OK;
+    codec_key_chunk(subject_state->list, subject_state->count / LIST_CHUNK - 1, &key);
     return state_add(ledger->state, STORE_INDEX, codec_bytes(&key),
-                     bytes_of(topic->tail, sizeof topic->tail));
+                     bytes_of(subject_state->tail, sizeof subject_state->tail));
 }
 
 /* `list`: the number of its list; 0: the next one, if it is new. */
 static enum tally_err list_in(struct ledger *ledger, const struct entry_key *key, uint64_t list,
                               uint64_t index, uint32_t type, struct tally_diag *diag)
 {
-    struct state_topic *now = NULL;
-    enum tally_err err = state_topic(ledger->state, codec_bytes(key), &now, diag);
+    struct state_subject *now = NULL;
+    enum tally_err err = state_subject(ledger->state, codec_bytes(key), &now, diag);
 
-    if (err == TALLY_OK && list > 0) now->topic.list = list;
+    if (err == TALLY_OK && list > 0) now->subject_state.list = list;
     if (err == TALLY_OK)
-        err = effects_list(ledger, &now->topic, now->found || list > 0, index, type);
-    if (err == TALLY_OK) state_topic_changed(ledger->state, now, false);
+        err = effects_list(ledger, &now->subject_state, now->found || list > 0, index, type);
+    if (err == TALLY_OK) state_subject_changed(ledger->state, now, false);
     return err;
 }
 
@@ -53,11 +53,11 @@ static enum tally_err list_above(struct ledger *ledger, const struct event *even
     struct entry_key key;
     enum tally_err err;
 
-    topic_key_type(event->type, &key);
+    subject_state_key_type(event->type, &key);
     err = list_in(ledger, &key, UINT64_MAX - event->type, index, event->type, diag);
     for (const char *end = strchr(event->subject, '/'); end != NULL && err == TALLY_OK;
          end = strchr(end + 1, '/')) {
-        topic_key(event->subject, (size_t)(end - event->subject), &key);
+        subject_state_key(event->subject, (size_t)(end - event->subject), &key);
         err = list_in(ledger, &key, 0, index, event->type, diag);
     }
     return err;
@@ -80,13 +80,13 @@ enum tally_err effects_put(struct ledger *ledger, const struct event *event,
     if (err == TALLY_OK)
         err = effects_list(ledger, &facts->subject, facts->subject_found, index, event->type);
     place.list = facts->subject.list;
-    topic_tell(&facts->subject, &ledger->leaf);
+    subject_state_add_leaf(&facts->subject, &ledger->leaf);
     if (err == TALLY_OK) err = event_id_put(entries, event->id, event->actor, index);
     if (err == TALLY_OK) err = event_place_put(entries, &event->hash, &place);
     if (err != TALLY_OK) return err;
-    if (allowed) subjects_change_topic(event, index, &facts->subject);
-    topic_key(event->subject, strlen(event->subject), &key);
-    err = effects_topic_put(ledger, &key, &facts->subject);
+    if (allowed) subjects_change_state(event, index, &facts->subject);
+    subject_state_key(event->subject, strlen(event->subject), &key);
+    err = effects_subject_state_put(ledger, &key, &facts->subject);
     if (err != TALLY_OK || !allowed) return err;
     if (event->type == EVENT_LEDGER_UPGRADED)
         err = level_need(ledger, event->upgraded.level, diag);

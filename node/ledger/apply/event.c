@@ -21,8 +21,9 @@ static enum tally_err decode_body(struct apply *apply, struct body *ret_body)
 {
     struct ledger *ledger = apply->ledger;
     const struct tally_hash *ledger_id = &ledger->govern.ledger_id;
-    enum tally_err err = body_decode(apply->body, apply->verified ? shelf_find : NULL,
-                                     ledger->shelf, ledger_id, ledger->block, ret_body, NULL);
+    enum tally_err err =
+        body_decode(apply->body, apply->verified ? batch_cache_find : NULL, ledger->batch_cache,
+                    ledger_id, ledger->block, ret_body, NULL);
 
     if (err == TALLY_OK && !apply->verified) body_verify(ret_body, ledger_id, NULL);
     if (err != TALLY_OK) return err;

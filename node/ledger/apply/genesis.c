@@ -33,11 +33,11 @@ static enum tally_err add_principal(struct ledger *ledger, const struct event *e
                                     struct governance *governance)
 {
     struct principal *principal = arena_zalloc(ledger->scratch, 1, sizeof *principal);
-    struct topic topic = {.events = 1,
-                          .has_head = true,
-                          .registered = true,
-                          .head = event->hash,
-                          .registration = event->hash};
+    struct subject_state subject_state = {.events = 1,
+                                          .has_head = true,
+                                          .registered = true,
+                                          .head = event->hash,
+                                          .registration = event->hash};
     char subject[LIMIT_SUBJECT_SIZE + 1] = "principal/";
     struct entry_key key;
     enum tally_err err;
@@ -54,10 +54,10 @@ static enum tally_err add_principal(struct ledger *ledger, const struct event *e
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++)
         err = officers_keep(&ledger->govern.entries, subject, principal,
                             principal->roles[i].name);
-    if (err == TALLY_OK) err = effects_list(ledger, &topic, false, 0, event->type);
-    topic_tell(&topic, &ledger->leaf);
-    topic_key(subject, strlen(subject), &key);
-    if (err == TALLY_OK) err = effects_topic_put(ledger, &key, &topic);
+    if (err == TALLY_OK) err = effects_list(ledger, &subject_state, false, 0, event->type);
+    subject_state_add_leaf(&subject_state, &ledger->leaf);
+    subject_state_key(subject, strlen(subject), &key);
+    if (err == TALLY_OK) err = effects_subject_state_put(ledger, &key, &subject_state);
     return err;
 }
 
@@ -66,7 +66,7 @@ static enum tally_err add_principals(struct ledger *ledger, const struct event *
                                      struct governance *governance)
 {
     const struct event_genesis *genesis = &event->genesis;
-    struct topic topic = {0};
+    struct subject_state subject_state = {0};
     struct entry_key key;
     enum tally_err err = TALLY_OK;
 
@@ -74,9 +74,9 @@ static enum tally_err add_principals(struct ledger *ledger, const struct event *
     for (uint32_t i = 0; i < genesis->principals_count && err == TALLY_OK; i++) {
         err = add_principal(ledger, event, &genesis->principals[i], governance);
     }
-    if (err == TALLY_OK) err = effects_list(ledger, &topic, false, 0, event->type);
-    topic_key("principal", strlen("principal"), &key);
-    return err != TALLY_OK ? err : effects_topic_put(ledger, &key, &topic);
+    if (err == TALLY_OK) err = effects_list(ledger, &subject_state, false, 0, event->type);
+    subject_state_key("principal", strlen("principal"), &key);
+    return err != TALLY_OK ? err : effects_subject_state_put(ledger, &key, &subject_state);
 }
 
 /* Who the ledger is. */

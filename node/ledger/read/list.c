@@ -7,7 +7,7 @@
 /* A list as of one moment: its topic, and the chunk that was read last. */
 struct list {
     struct store *store;
-    const struct topic *topic;
+    const struct subject_state *subject_state;
     uint64_t chunk; /* number of the one below; UINT64_MAX: none yet */
     uint8_t entries[LIST_CHUNK_SIZE];
 };
@@ -18,7 +18,7 @@ static enum tally_err read_chunk(struct list *list, uint64_t chunk, struct tally
     struct entry_key key;
     enum tally_err err;
 
-    codec_key_chunk(list->topic->list, chunk, &key);
+    codec_key_chunk(list->subject_state->list, chunk, &key);
     err = store_get(list->store, STORE_INDEX, codec_bytes(&key), &value, diag);
     if (err == TALLY_OK) {
         if (value.size == sizeof list->entries) {
@@ -42,9 +42,9 @@ static enum tally_err entry_at(struct list *list, uint64_t position,
 {
     const uint64_t chunk = position / LIST_CHUNK;
 
-    ASSERT(position < list->topic->count);
-    if (chunk == list->topic->count / LIST_CHUNK) {
-        codec_entry_get(list->topic->tail, position % LIST_CHUNK, ret_entry);
+    ASSERT(position < list->subject_state->count);
+    if (chunk == list->subject_state->count / LIST_CHUNK) {
+        codec_entry_get(list->subject_state->tail, position % LIST_CHUNK, ret_entry);
         return TALLY_OK;
     }
     if (chunk != list->chunk) {
@@ -60,7 +60,7 @@ static enum tally_err entry_at(struct list *list, uint64_t position,
 static enum tally_err bisect(struct list *list, uint64_t from, uint64_t *ret_position,
                              struct tally_diag *diag)
 {
-    uint64_t low = 0, high = list->topic->count;
+    uint64_t low = 0, high = list->subject_state->count;
 
     while (low < high) {
         const uint64_t middle = low + (high - low) / 2;
@@ -87,7 +87,7 @@ static enum tally_err collect(struct list *list, uint32_t type, uint64_t from, u
     enum tally_err err = bisect(list, from, &position, diag);
 
     *ret_count = 0;
-    for (; err == TALLY_OK && position < list->topic->count; position++) {
+    for (; err == TALLY_OK && position < list->subject_state->count; position++) {
         struct list_entry entry;
 
         err = entry_at(list, position, &entry, diag);
@@ -99,9 +99,10 @@ static enum tally_err collect(struct list *list, uint32_t type, uint64_t from, u
     return err;
 }
 
-static enum tally_err find_topic(struct store *store, const char *subject, uint32_t type,
-                                 bool *ret_found, struct topic *ret_topic,
-                                 struct tally_diag *diag)
+static enum tally_err find_subject_state(struct store *store, const char *subject,
+                                         uint32_t type, bool *ret_found,
+                                         struct subject_state *ret_subject_state,
+                                         struct tally_diag *diag)
 {
     struct arena *arena = NULL;
     struct entry_key key;
@@ -110,11 +111,11 @@ static enum tally_err find_topic(struct store *store, const char *subject, uint3
     if (err != TALLY_OK) return err;
     const struct entries entries = entries_stored(store, arena, diag);
     if (subject[0] != '\0') {
-        topic_key(subject, strlen(subject), &key);
+        subject_state_key(subject, strlen(subject), &key);
     } else {
-        topic_key_type(type, &key);
+        subject_state_key_type(type, &key);
     }
-    err = topic_get(&entries, &key, ret_found, ret_topic);
+    err = subject_state_get(&entries, &key, ret_found, ret_subject_state);
     arena_close(arena);
     return err;
 }
@@ -138,11 +139,12 @@ enum tally_err ledger_read_list(struct store *store, const char *subject, uint32
             count++;
         }
     } else if (strlen(subject) <= LIMIT_SUBJECT_SIZE && type <= UINT16_MAX) {
-        struct topic topic;
-        struct list list = {.store = store, .topic = &topic, .chunk = UINT64_MAX};
+        struct subject_state subject_state;
+        struct list list = {
+            .store = store, .subject_state = &subject_state, .chunk = UINT64_MAX};
         bool found = false;
 
-        err = find_topic(store, subject, type, &found, &topic, diag);
+        err = find_subject_state(store, subject, type, &found, &subject_state, diag);
         if (err == TALLY_OK && found) {
             err = collect(&list, type, from, to, limit, ret_indexes, &count, diag);
         }

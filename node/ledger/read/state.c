@@ -125,18 +125,19 @@ enum tally_err ledger_read_key(struct store *store, const uint8_t key_id[32],
 
 static enum tally_err ask_subject(const struct entries *entries, const void *what, void *ret)
 {
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
-    const enum tally_err err = topic_find(entries, what, strlen(what), &found, &topic);
+    const enum tally_err err =
+        subject_state_find(entries, what, strlen(what), &found, &subject_state);
 
     if (err != TALLY_OK) return err;
-    if (topic.events == 0) return TALLY_E_NOT_FOUND;
+    if (subject_state.events == 0) return TALLY_E_NOT_FOUND;
     *(struct ledger_subject *)ret =
-        (struct ledger_subject){.head = topic.head,
-                                .registered = topic.registration,
-                                .manifest_root = topic.manifest_root,
-                                .head_index = topic.head_index,
-                                .events = topic.events};
+        (struct ledger_subject){.head = subject_state.head,
+                                .registered = subject_state.registration,
+                                .manifest_root = subject_state.manifest_root,
+                                .head_index = subject_state.head_index,
+                                .events = subject_state.events};
     return TALLY_OK;
 }
 

@@ -7,13 +7,14 @@
 enum tally_err replay_story(struct ledger_replay *replay, const char *subject,
                             uint64_t *ret_records, struct tally_diag *diag)
 {
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
 
     arena_reset(replay->ledger->scratch, 0);
-    const enum tally_err err = topic_find(&ledger_govern(replay->ledger, diag)->entries,
-                                          subject, strlen(subject), &found, &topic);
-    if (err == TALLY_OK) *ret_records = topic.records;
+    const enum tally_err err =
+        subject_state_find(&ledger_govern(replay->ledger, diag)->entries, subject,
+                           strlen(subject), &found, &subject_state);
+    if (err == TALLY_OK) *ret_records = subject_state.records;
     return err;
 }
 
@@ -34,12 +35,13 @@ enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *co
     const struct entries entries = status_entries(notes, arena, diag);
     err = governance_get(&entries, &governance); /* which has the version of the Config */
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        struct topic topic;
+        struct subject_state subject_state;
         bool found;
 
-        err = topic_find(&entries, subjects[i], strlen(subjects[i]), &found, &topic);
+        err = subject_state_find(&entries, subjects[i], strlen(subjects[i]), &found,
+                                 &subject_state);
     }
-    return err == TALLY_OK ? ledger_prove_notes(replay->ledger->map, replay_size(replay), notes,
-                                                arena, ret_extra, diag)
+    return err == TALLY_OK ? ledger_prove_notes(replay->ledger->state_tree, replay_size(replay),
+                                                notes, arena, ret_extra, diag)
                            : err;
 }

@@ -107,7 +107,7 @@ enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *dia
 {
     const struct store_hard_state hard_state = {.commit = 1};
     const struct store_append sync = {.hard_state = &hard_state};
-    enum tally_err err = ledger_map_follow(replay->ledger, diag);
+    enum tally_err err = ledger_state_tree_follow(replay->ledger, diag);
 
     if (err == TALLY_OK) err = state_flush(replay->ledger->state, diag);
     arena_reset(replay->ledger->results, 0);

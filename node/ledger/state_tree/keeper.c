@@ -31,7 +31,7 @@ struct job {
     struct tally_diag diag;
 };
 
-struct map_keeper {
+struct state_tree_keeper {
     struct store *store;
     char path[PATH_MAX]; /* "": it does nothing */
     bool filed;          /* `mark` is valid; otherwise no notes are logged */
@@ -43,9 +43,9 @@ struct map_keeper {
     struct tally_diag failure; /* "": none that was not told */
 };
 
-struct map_keeper *keeper_open(struct store *store)
+struct state_tree_keeper *keeper_open(struct store *store)
 {
-    struct map_keeper *keeper = calloc(1, sizeof *keeper);
+    struct state_tree_keeper *keeper = calloc(1, sizeof *keeper);
     const char *const path = store_path(store);
 
     if (keeper == NULL) return NULL;
@@ -56,32 +56,32 @@ struct map_keeper *keeper_open(struct store *store)
     return keeper;
 }
 
-void keeper_stop(struct map_keeper *keeper)
+void keeper_stop(struct state_tree_keeper *keeper)
 {
     atomic_store(&keeper->closing, true);
 }
 
-static void break_off(struct map_keeper *keeper)
+static void break_off(struct state_tree_keeper *keeper)
 {
     keeper_stop(keeper);
     if (keeper->job.begun) (void)pthread_join(keeper->job.thread, NULL);
     keeper->job.begun = false;
 }
 
-void keeper_close(struct map_keeper *keeper)
+void keeper_close(struct state_tree_keeper *keeper)
 {
     if (keeper != NULL) break_off(keeper);
     free(keeper);
 }
 
-void keeper_give_up(struct map_keeper *keeper, struct tally_diag *diag)
+void keeper_give_up(struct state_tree_keeper *keeper, struct tally_diag *diag)
 {
     break_off(keeper);
     (void)unlink(keeper->path);
     tally_diag_set(diag, "the state tree file %s is damaged and will be rebuilt", keeper->path);
 }
 
-bool keeper_failed(struct map_keeper *keeper, struct tally_diag *ret_why)
+bool keeper_failed(struct state_tree_keeper *keeper, struct tally_diag *ret_why)
 {
     if (keeper->failure.text[0] == '\0') return false;
     *ret_why = keeper->failure;
@@ -93,7 +93,7 @@ bool keeper_failed(struct map_keeper *keeper, struct tally_diag *ret_why)
 
 struct changes {
     struct change {
-        struct map_leaf leaf;
+        struct state_tree_leaf leaf;
         uint64_t note;
     } * items;
     size_t count, room;
@@ -102,7 +102,7 @@ struct changes {
 
 static void add_note(struct changes *changes, struct bytes note)
 {
-    const size_t count = note.size / sizeof(struct map_leaf);
+    const size_t count = note.size / sizeof(struct state_tree_leaf);
 
     if (changes->count + count > changes->room) {
         changes->room = 2 * (changes->count + count);
@@ -122,7 +122,7 @@ static void add_note(struct changes *changes, struct bytes note)
 static int compare_changes(const void *a, const void *b)
 {
     const struct change *x = a, *y = b;
-    const int order = map_compare(&x->leaf, &y->leaf);
+    const int order = state_tree_compare(&x->leaf, &y->leaf);
 
     return order != 0 ? order : (x->note < y->note) - (x->note > y->note);
 }
@@ -135,7 +135,7 @@ static enum tally_err read_changes(struct store *store, uint64_t end, struct cha
         struct store_value note;
         struct entry_key key;
 
-        codec_key_map_note(changes->next, &key);
+        codec_key_state_tree_note(changes->next, &key);
         const enum tally_err err = store_get(store, STORE_META, codec_bytes(&key), &note, diag);
         if (err == TALLY_E_NOT_FOUND) break;
         if (err != TALLY_OK) return err;
@@ -147,16 +147,16 @@ static enum tally_err read_changes(struct store *store, uint64_t end, struct cha
     return TALLY_OK;
 }
 
-static bool put_changes(struct map *map, const struct changes *changes)
+static bool put_changes(struct state_tree *state_tree, const struct changes *changes)
 {
-    struct map_leaf *leaves = malloc((changes->count + 1) * sizeof *leaves);
+    struct state_tree_leaf *leaves = malloc((changes->count + 1) * sizeof *leaves);
     size_t count = 0;
 
     ASSERT(leaves != NULL);
     for (size_t i = 0; i < changes->count; i++)
-        if (count == 0 || map_compare(&leaves[count - 1], &changes->items[i].leaf) != 0)
+        if (count == 0 || state_tree_compare(&leaves[count - 1], &changes->items[i].leaf) != 0)
             leaves[count++] = changes->items[i].leaf;
-    const bool done = map_put(map, leaves, count);
+    const bool done = state_tree_put(state_tree, leaves, count);
     free(leaves);
     return done;
 }
@@ -165,19 +165,20 @@ static bool put_changes(struct map *map, const struct changes *changes)
  * save, or a save of state that the store lost in a power failure. If the file has since been
  * rewritten, the snapshot at its end is used and `size` is updated. Returns NULL if neither
  * gives `root`. */
-static struct map *bring_forward(const char *path, uint64_t *size,
-                                 const struct changes *changes, const struct tally_hash *root)
+static struct state_tree *bring_forward(const char *path, uint64_t *size,
+                                        const struct changes *changes,
+                                        const struct tally_hash *root)
 {
-    const bool at_end = *size == MAP_FILE_END;
-    struct map *map = map_open();
+    const bool at_end = *size == STATE_TREE_FILE_END;
+    struct state_tree *state_tree = state_tree_open();
     struct tally_hash found;
 
-    if (map_load(map, path, size) && put_changes(map, changes)) {
-        map_root(map, &found);
-        if (hash_equal(&found, root)) return map;
+    if (state_tree_load(state_tree, path, size) && put_changes(state_tree, changes)) {
+        map_root(state_tree, &found);
+        if (hash_equal(&found, root)) return state_tree;
     }
-    map_close(map);
-    *size = MAP_FILE_END;
+    state_tree_close(state_tree);
+    *size = STATE_TREE_FILE_END;
     return at_end ? NULL : bring_forward(path, size, changes, root);
 }
 
@@ -185,7 +186,8 @@ static enum tally_err read_mark(struct store *store, struct file_mark *ret_mark,
                                 struct tally_diag *diag)
 {
     struct store_value value;
-    const enum tally_err err = store_get(store, STORE_META, codec_key_map_file(), &value, diag);
+    const enum tally_err err =
+        store_get(store, STORE_META, codec_key_state_tree_file(), &value, diag);
 
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
     struct bytes_reader reader = bytes_reader(value.data, value.size);
@@ -195,10 +197,10 @@ static enum tally_err read_mark(struct store *store, struct file_mark *ret_mark,
     return TALLY_OK;
 }
 
-enum tally_err keeper_restore(struct map_keeper *keeper, const struct tally_hash *root,
-                              struct map **ret_map, struct tally_diag *diag)
+enum tally_err keeper_restore(struct state_tree_keeper *keeper, const struct tally_hash *root,
+                              struct state_tree **ret_state_tree, struct tally_diag *diag)
 {
-    *ret_map = NULL;
+    *ret_state_tree = NULL;
     if (keeper->path[0] == '\0') return TALLY_OK;
     enum tally_err err = read_mark(keeper->store, &keeper->stored, diag);
     struct changes changes = {.next = keeper->stored.first};
@@ -206,8 +208,8 @@ enum tally_err keeper_restore(struct map_keeper *keeper, const struct tally_hash
     keeper->mark = keeper->stored;
     if (err == TALLY_OK) err = read_changes(keeper->store, UINT64_MAX, &changes, diag);
     if (err == TALLY_OK)
-        *ret_map = bring_forward(keeper->path, &keeper->mark.size, &changes, root);
-    keeper->filed = *ret_map != NULL;
+        *ret_state_tree = bring_forward(keeper->path, &keeper->mark.size, &changes, root);
+    keeper->filed = *ret_state_tree != NULL;
     keeper->next = changes.next;
     keeper->weight = changes.count + (changes.next - keeper->mark.first) * KEEPER_NOTE_WEIGHT;
     free(changes.items);
@@ -218,7 +220,7 @@ enum tally_err keeper_restore(struct map_keeper *keeper, const struct tally_hash
 
 static bool may_save(void *context)
 {
-    const struct map_keeper *keeper = context;
+    const struct state_tree_keeper *keeper = context;
     uint64_t available = 0;
 
     return !atomic_load(&keeper->closing) &&
@@ -226,19 +228,19 @@ static bool may_save(void *context)
             available >= KEEPER_SPACE_LEFT);
 }
 
-void keeper_renew(struct map_keeper *keeper, struct map *map)
+void keeper_renew(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
     if (keeper->path[0] == '\0') return;
     ASSERT(!keeper->job.begun);
     (void)unlink(keeper->path);
     keeper->mark = (struct file_mark){.first = keeper->next};
-    keeper->filed = map_save(map, keeper->path, may_save, keeper, &keeper->mark.size,
-                             &keeper->failure) == TALLY_OK;
+    keeper->filed = state_tree_save(state_tree, keeper->path, may_save, keeper,
+                                    &keeper->mark.size, &keeper->failure) == TALLY_OK;
     keeper->weight = 0;
     keeper->due = keeper->filed ? KEEPER_DUE : 2 * keeper->due; /* each try may take long */
 }
 
-void keeper_outdate(struct map_keeper *keeper)
+void keeper_outdate(struct state_tree_keeper *keeper)
 {
     keeper->filed = false;
     keeper->weight = keeper->due;
@@ -246,36 +248,36 @@ void keeper_outdate(struct map_keeper *keeper)
 
 static void *save_beside(void *context)
 {
-    struct map_keeper *keeper = context;
+    struct state_tree_keeper *keeper = context;
     struct job *job = &keeper->job;
     struct changes changes = {.next = job->from.first};
-    struct map *map = NULL;
+    struct state_tree *state_tree = NULL;
 
     (void)pthread_setname_np(pthread_self(), "map");
     if (read_changes(keeper->store, job->to.first, &changes, NULL) == TALLY_OK)
-        map = bring_forward(keeper->path, &job->from.size, &changes, &job->root);
-    job->err = map == NULL
-                   ? TALLY_E_CORRUPT
-                   : map_save(map, keeper->path, may_save, keeper, &job->to.size, &job->diag);
-    map_close(map);
+        state_tree = bring_forward(keeper->path, &job->from.size, &changes, &job->root);
+    job->err = state_tree == NULL ? TALLY_E_CORRUPT
+                                  : state_tree_save(state_tree, keeper->path, may_save, keeper,
+                                                    &job->to.size, &job->diag);
+    state_tree_close(state_tree);
     free(changes.items);
     atomic_store(&job->done, true);
     return NULL;
 }
 
-static void job_begin(struct map_keeper *keeper, const struct map *map)
+static void job_begin(struct state_tree_keeper *keeper, const struct state_tree *state_tree)
 {
     struct job *job = &keeper->job;
 
     job->from = keeper->mark;
     job->to.first = keeper->next;
-    map_root(map, &job->root);
+    map_root(state_tree, &job->root);
     atomic_store(&job->done, false);
     job->begun = pthread_create(&job->thread, NULL, save_beside, keeper) == 0;
     keeper->weight = 0;
 }
 
-static void job_end(struct map_keeper *keeper)
+static void job_end(struct state_tree_keeper *keeper)
 {
     struct job *job = &keeper->job;
 
@@ -295,20 +297,20 @@ static void job_end(struct map_keeper *keeper)
 
 /* ---- with each flush ---- */
 
-enum tally_err keeper_note(struct map_keeper *keeper, struct ledger_state *state,
-                           const struct map_leaf *leaves, size_t count)
+enum tally_err keeper_note(struct state_tree_keeper *keeper, struct ledger_state *state,
+                           const struct state_tree_leaf *leaves, size_t count)
 {
     struct entry_key key;
 
     if (count == 0) return TALLY_OK;
     keeper->weight += count + KEEPER_NOTE_WEIGHT;
     if (!keeper->filed) return TALLY_OK;
-    codec_key_map_note(keeper->next++, &key);
+    codec_key_state_tree_note(keeper->next++, &key);
     return state_add(state, STORE_META, codec_bytes(&key),
                      bytes_of(leaves, count * sizeof *leaves));
 }
 
-enum tally_err keeper_flush(struct map_keeper *keeper, struct ledger_state *state)
+enum tally_err keeper_flush(struct state_tree_keeper *keeper, struct ledger_state *state)
 {
     uint8_t value[2 * sizeof(uint64_t)];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
@@ -320,17 +322,18 @@ enum tally_err keeper_flush(struct map_keeper *keeper, struct ledger_state *stat
         return TALLY_OK;
     for (uint64_t note = keeper->stored.first; note < keeper->mark.first && err == TALLY_OK;
          note++) {
-        codec_key_map_note(note, &key);
+        codec_key_state_tree_note(note, &key);
         err = state_erase(state, STORE_META, codec_bytes(&key));
     }
     if (err != TALLY_OK) return err;
     keeper->stored = keeper->mark;
     bytes_put_u64(&writer, keeper->mark.size);
     bytes_put_u64(&writer, keeper->mark.first);
-    return state_set(state, STORE_META, codec_key_map_file(), bytes_of(value, sizeof value));
+    return state_set(state, STORE_META, codec_key_state_tree_file(),
+                     bytes_of(value, sizeof value));
 }
 
-void keeper_flushed(struct map_keeper *keeper, struct map *map)
+void keeper_flushed(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
     if (keeper->path[0] == '\0') return;
     if (keeper->job.begun) {
@@ -339,7 +342,7 @@ void keeper_flushed(struct map_keeper *keeper, struct map *map)
     }
     if (keeper->weight < keeper->due || !may_save(keeper)) return;
     if (keeper->filed)
-        job_begin(keeper, map);
+        job_begin(keeper, state_tree);
     else
-        keeper_renew(keeper, map);
+        keeper_renew(keeper, state_tree);
 }

@@ -22,38 +22,39 @@ enum { KEEPER_DUE = 16384, KEEPER_NOTE_WEIGHT = 8 };
 /* A save is cancelled if fewer than this many bytes are free on the file system. */
 enum { KEEPER_SPACE_LEFT = 640 << 20 };
 
-struct map_keeper;
+struct state_tree_keeper;
 
 /* Returns NULL if out of memory. The keeper does nothing for a store without a path, because
  * `tallyd check` must read all entries and a read-only node could not repair a damaged file. */
-struct map_keeper *keeper_open(struct store *store);
-void keeper_stop(struct map_keeper *keeper);  /* cancels saves; thread-safe */
-void keeper_close(struct map_keeper *keeper); /* stops it; NULL is accepted */
+struct state_tree_keeper *keeper_open(struct store *store);
+void keeper_stop(struct state_tree_keeper *keeper);  /* cancels saves; thread-safe */
+void keeper_close(struct state_tree_keeper *keeper); /* stops it; NULL is accepted */
 
-/* At startup, restore the state tree of the last flush, which must have this root. *ret_map is
+/* At startup, restore the state tree of the last flush, which must have this root. *ret_state_tree is
  * NULL if the file and the notes do not produce it. Errors, from the store: TALLY_E_CORRUPT,
  * TALLY_E_IO. */
-TALLY_NODISCARD enum tally_err keeper_restore(struct map_keeper *keeper,
+TALLY_NODISCARD enum tally_err keeper_restore(struct state_tree_keeper *keeper,
                                               const struct tally_hash *root,
-                                              struct map **ret_map, struct tally_diag *diag);
+                                              struct state_tree **ret_state_tree,
+                                              struct tally_diag *diag);
 /* Write a complete new snapshot now. `map` must be the tree of the last flush. */
-void keeper_renew(struct map_keeper *keeper, struct map *map);
+void keeper_renew(struct state_tree_keeper *keeper, struct state_tree *state_tree);
 /* Report that the tree changed without a note. The file is rewritten after the next flush. */
-void keeper_outdate(struct map_keeper *keeper);
+void keeper_outdate(struct state_tree_keeper *keeper);
 /* Delete the damaged file, and describe that in `diag`. */
-void keeper_give_up(struct map_keeper *keeper, struct tally_diag *diag);
+void keeper_give_up(struct state_tree_keeper *keeper, struct tally_diag *diag);
 
 /* Log leaves that change with the next flush. This and keeper_flush() can fail with
  * TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err keeper_note(struct map_keeper *keeper,
+TALLY_NODISCARD enum tally_err keeper_note(struct state_tree_keeper *keeper,
                                            struct ledger_state *state,
-                                           const struct map_leaf *leaves, size_t count);
+                                           const struct state_tree_leaf *leaves, size_t count);
 /* Call these before and after each flush, respectively. */
-TALLY_NODISCARD enum tally_err keeper_flush(struct map_keeper *keeper,
+TALLY_NODISCARD enum tally_err keeper_flush(struct state_tree_keeper *keeper,
                                             struct ledger_state *state);
-void keeper_flushed(struct map_keeper *keeper, struct map *map);
+void keeper_flushed(struct state_tree_keeper *keeper, struct state_tree *state_tree);
 
 /* Return true once after each failure to write the file. */
-bool keeper_failed(struct map_keeper *keeper, struct tally_diag *ret_why);
+bool keeper_failed(struct state_tree_keeper *keeper, struct tally_diag *ret_why);
 
 #endif

@@ -13,7 +13,7 @@
 #include "ledger/ledger_internal.h"
 
 struct leaves {
-    struct map_leaf *items;
+    struct state_tree_leaf *items;
     size_t count, room;
     uint32_t above, up_to; /* it takes the entries that begin with these feature levels */
 };
@@ -128,16 +128,17 @@ static enum tally_err find_level(struct ledger *ledger, uint32_t *ret_level,
     return err;
 }
 
-static enum tally_err read_map(struct ledger *ledger, const atomic_bool *stop,
-                               struct tally_diag *diag)
+static enum tally_err read_state_tree(struct ledger *ledger, const atomic_bool *stop,
+                                      struct tally_diag *diag)
 {
-    struct leaves stored = {.up_to = ledger->map_level};
+    struct leaves stored = {.up_to = ledger->state_tree_level};
     const enum tally_err err = read_stored(ledger, stop, &stored, diag);
 
-    ledger->mapped = map_put(ledger->map, stored.items, stored.count) && err == TALLY_OK;
+    ledger->mapped =
+        state_tree_put(ledger->state_tree, stored.items, stored.count) && err == TALLY_OK;
     free(stored.items);
     if (ledger->mapped && stored.count > 0 && (stop == NULL || !atomic_load(stop)))
-        keeper_renew(ledger->keeper, ledger->map);
+        keeper_renew(ledger->keeper, ledger->state_tree);
     return err;
 }
 
@@ -147,7 +148,7 @@ static enum tally_err read_noted(struct ledger *ledger, struct tally_hash *ret_r
 {
     struct store_value noted;
     const enum tally_err err =
-        store_get(ledger->store, STORE_META, codec_key_map(), &noted, diag);
+        store_get(ledger->store, STORE_META, codec_key_state_tree(), &noted, diag);
     struct bytes_reader reader;
     bool whole;
 
@@ -162,16 +163,16 @@ static enum tally_err read_noted(struct ledger *ledger, struct tally_hash *ret_r
 static void keep_boundary(struct ledger *ledger)
 {
     if (ledger->applied.boundary.size == ledger->applied.size)
-        map_keep(ledger->map, ledger->applied.size);
+        state_tree_keep(ledger->state_tree, ledger->applied.size);
 }
 
-static enum tally_err check_map(struct ledger *ledger, struct tally_diag *diag)
+static enum tally_err check_state_tree(struct ledger *ledger, struct tally_diag *diag)
 {
     struct tally_hash noted, root;
     const enum tally_err err = read_noted(ledger, &noted, diag);
 
     if (err != TALLY_OK) return err;
-    map_root(ledger->map, &root);
+    map_root(ledger->state_tree, &root);
     if (!hash_equal(&noted, &root)) {
         tally_diag_set(
             diag, "the stored state entries do not match the stored root of the state tree");
@@ -184,16 +185,16 @@ static enum tally_err check_map(struct ledger *ledger, struct tally_diag *diag)
 /* ---- at a start ---- */
 
 /* Sets `mapped` if the state tree could be restored from its file. */
-static enum tally_err load_map(struct ledger *ledger, struct tally_diag *diag)
+static enum tally_err load_state_tree(struct ledger *ledger, struct tally_diag *diag)
 {
     struct tally_hash noted;
-    struct map *map = NULL;
+    struct state_tree *state_tree = NULL;
     enum tally_err err = read_noted(ledger, &noted, diag);
 
-    if (err == TALLY_OK) err = keeper_restore(ledger->keeper, &noted, &map, diag);
-    if (map == NULL) return err;
-    map_close(ledger->map);
-    ledger->map = map;
+    if (err == TALLY_OK) err = keeper_restore(ledger->keeper, &noted, &state_tree, diag);
+    if (state_tree == NULL) return err;
+    state_tree_close(ledger->state_tree);
+    ledger->state_tree = state_tree;
     ledger->mapped = true;
     keep_boundary(ledger);
     return TALLY_OK;
@@ -203,19 +204,19 @@ static void *read_beside(void *context)
 {
     struct ledger_mapping *mapping = context;
 
-    mapping->err = read_map(mapping->ledger, &mapping->stop, &mapping->diag);
+    mapping->err = read_state_tree(mapping->ledger, &mapping->stop, &mapping->diag);
     if (mapping->err == TALLY_OK && !atomic_load(&mapping->stop))
-        mapping->err = check_map(mapping->ledger, &mapping->diag);
+        mapping->err = check_state_tree(mapping->ledger, &mapping->diag);
     atomic_store(&mapping->ledger->reading, false);
     return NULL;
 }
 
-enum tally_err ledger_map_restore(struct ledger *ledger, struct tally_diag *diag)
+enum tally_err ledger_state_tree_restore(struct ledger *ledger, struct tally_diag *diag)
 {
-    enum tally_err err = find_level(ledger, &ledger->map_level, diag);
-    const bool has = ledger->map_level >= LEVEL_STANDING;
+    enum tally_err err = find_level(ledger, &ledger->state_tree_level, diag);
+    const bool has = ledger->state_tree_level >= LEVEL_STANDING;
 
-    if (err == TALLY_OK && has) err = load_map(ledger, diag);
+    if (err == TALLY_OK && has) err = load_state_tree(ledger, diag);
     if (err != TALLY_OK || !has || ledger->mapped) return err;
     if (ledger->applied.size > LARGE) {
         ledger->mapping = calloc(1, sizeof *ledger->mapping);
@@ -228,8 +229,8 @@ enum tally_err ledger_map_restore(struct ledger *ledger, struct tally_diag *diag
         free(ledger->mapping);
         ledger->mapping = NULL;
     }
-    err = read_map(ledger, NULL, diag);
-    return err == TALLY_OK ? check_map(ledger, diag) : err;
+    err = read_state_tree(ledger, NULL, diag);
+    return err == TALLY_OK ? check_state_tree(ledger, diag) : err;
 }
 
 enum tally_err ledger_wait(struct ledger *ledger, struct tally_diag *diag)
@@ -251,7 +252,7 @@ bool ledger_is_reading(const struct ledger *ledger)
     return atomic_load(&ledger->reading);
 }
 
-void ledger_map_stop(struct ledger *ledger)
+void ledger_state_tree_stop(struct ledger *ledger)
 {
     struct ledger_mapping *mapping = ledger->mapping;
 
@@ -266,14 +267,17 @@ void ledger_map_stop(struct ledger *ledger)
 
 /* Entries of a higher level are always stored, and enter the state tree with the upgrade. There
  * may be millions, so the tree's file is rewritten instead of logging each of them. */
-static enum tally_err raise_map(struct ledger *ledger, uint32_t level, struct tally_diag *diag)
+static enum tally_err raise_state_tree(struct ledger *ledger, uint32_t level,
+                                       struct tally_diag *diag)
 {
-    struct leaves stored = {.above = ledger->map_level, .up_to = level}, pending = stored;
+    struct leaves stored = {.above = ledger->state_tree_level, .up_to = level},
+                  pending = stored;
     enum tally_err err = read_stored(ledger, NULL, &stored, diag);
 
     state_pending(ledger->state, add, &pending);
-    if (err == TALLY_OK && !(map_put(ledger->map, stored.items, stored.count) &&
-                             map_put(ledger->map, pending.items, pending.count))) {
+    if (err == TALLY_OK &&
+        !(state_tree_put(ledger->state_tree, stored.items, stored.count) &&
+          state_tree_put(ledger->state_tree, pending.items, pending.count))) {
         keeper_give_up(ledger->keeper, diag);
         err = TALLY_E_BUSY;
     }
@@ -290,23 +294,24 @@ static enum tally_err follow_level(struct ledger *ledger, struct tally_diag *dia
     enum tally_err err = find_level(ledger, &level, diag);
 
     if (err != TALLY_OK || level < LEVEL_STANDING) return err;
-    if (ledger->mapped && level > ledger->map_level) err = raise_map(ledger, level, diag);
-    ledger->map_level = level;
-    return ledger->mapped ? err : read_map(ledger, NULL, diag);
+    if (ledger->mapped && level > ledger->state_tree_level)
+        err = raise_state_tree(ledger, level, diag);
+    ledger->state_tree_level = level;
+    return ledger->mapped ? err : read_state_tree(ledger, NULL, diag);
 }
 
-enum tally_err ledger_map_follow(struct ledger *ledger, struct tally_diag *diag)
+enum tally_err ledger_state_tree_follow(struct ledger *ledger, struct tally_diag *diag)
 {
     struct leaves written = {.count = 0};
     enum tally_err err = ledger_wait(ledger, diag);
 
-    if (err == TALLY_OK && (!ledger->mapped || ledger->level > ledger->map_level))
+    if (err == TALLY_OK && (!ledger->mapped || ledger->level > ledger->state_tree_level))
         err = follow_level(ledger, diag);
     if (err != TALLY_OK || !ledger->mapped) return err;
-    written.up_to = ledger->map_level;
+    written.up_to = ledger->state_tree_level;
     state_written(ledger->state, add, &written);
     err = keeper_note(ledger->keeper, ledger->state, written.items, written.count);
-    if (err == TALLY_OK && !map_put(ledger->map, written.items, written.count)) {
+    if (err == TALLY_OK && !state_tree_put(ledger->state_tree, written.items, written.count)) {
         keeper_give_up(ledger->keeper, diag);
         err = TALLY_E_BUSY;
     }
@@ -314,15 +319,15 @@ enum tally_err ledger_map_follow(struct ledger *ledger, struct tally_diag *diag)
     return err;
 }
 
-enum tally_err ledger_map_note(struct ledger *ledger, struct tally_diag *diag)
+enum tally_err ledger_state_tree_note(struct ledger *ledger, struct tally_diag *diag)
 {
     struct tally_hash root;
-    enum tally_err err = ledger_map_follow(ledger, diag);
+    enum tally_err err = ledger_state_tree_follow(ledger, diag);
 
     if (err == TALLY_OK) err = keeper_flush(ledger->keeper, ledger->state);
     if (err != TALLY_OK || !ledger->mapped) return err;
-    map_root(ledger->map, &root);
-    return state_set(ledger->state, STORE_META, codec_key_map(),
+    map_root(ledger->state_tree, &root);
+    return state_set(ledger->state, STORE_META, codec_key_state_tree(),
                      bytes_of(root.bytes, sizeof root.bytes));
 }
 

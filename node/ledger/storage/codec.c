@@ -66,17 +66,17 @@ struct bytes codec_key_kept(void)
     return bytes_of("kept", 4);
 }
 
-struct bytes codec_key_map(void)
+struct bytes codec_key_state_tree(void)
 {
     return bytes_of("map", 3);
 }
 
-struct bytes codec_key_map_file(void)
+struct bytes codec_key_state_tree_file(void)
 {
     return bytes_of("map file", 8);
 }
 
-void codec_key_map_note(uint64_t number, struct entry_key *ret_key)
+void codec_key_state_tree_note(uint64_t number, struct entry_key *ret_key)
 {
     struct bytes_writer writer = begin(ret_key);
 

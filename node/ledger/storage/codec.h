@@ -45,9 +45,9 @@ void codec_key_chunk(uint64_t list, uint64_t chunk, struct entry_key *ret_key);
 struct bytes codec_key_applied(void);
 struct bytes codec_key_level(void);
 struct bytes codec_key_kept(void);
-struct bytes codec_key_map(void);
-struct bytes codec_key_map_file(void);
-void codec_key_map_note(uint64_t number, struct entry_key *ret_key);
+struct bytes codec_key_state_tree(void);
+struct bytes codec_key_state_tree_file(void);
+void codec_key_state_tree_note(uint64_t number, struct entry_key *ret_key);
 
 /* A locator records where the contents of a record are stored. */
 enum locator_form {

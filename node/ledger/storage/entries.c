@@ -22,14 +22,16 @@ static enum tally_err put_pending(void *context, const struct entry_key *key,
 }
 
 static enum tally_err find_subject(void *context, const struct entry_key *key, bool *ret_found,
-                                   struct topic *ret_topic, struct tally_diag *diag)
+                                   struct subject_state *ret_subject_state,
+                                   struct tally_diag *diag)
 {
-    struct state_topic *now = NULL;
-    const enum tally_err err = state_topic(context, bytes_of(key->data, key->size), &now, diag);
+    struct state_subject *now = NULL;
+    const enum tally_err err =
+        state_subject(context, bytes_of(key->data, key->size), &now, diag);
 
     if (err != TALLY_OK) return err;
     *ret_found = now->found;
-    *ret_topic = now->topic;
+    *ret_subject_state = now->subject_state;
     return TALLY_OK;
 }
 

@@ -40,7 +40,7 @@ struct ledger_state {
     uint32_t *written;  /* numbers of puts to STORE_STATE: state_written() */
     size_t written_count, written_room;
     struct cached *cache;
-    struct topics *topics;
+    struct subject_cache *subject_cache;
     struct recent_ids ids;
 };
 
@@ -99,7 +99,8 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
     state->slots = calloc(state->slots_count, sizeof *state->slots);
     state->cache = calloc(CACHE_SLOTS, sizeof *state->cache);
     if (state->puts == NULL || state->slots == NULL || state->cache == NULL ||
-        arena_open(0, &state->arena) != TALLY_OK || topics_open(&state->topics) != TALLY_OK) {
+        arena_open(0, &state->arena) != TALLY_OK ||
+        subject_cache_open(&state->subject_cache) != TALLY_OK) {
         state_close(state);
         return TALLY_E_NO_MEMORY;
     }
@@ -128,7 +129,7 @@ void state_close(struct ledger_state *state)
 {
     if (state == NULL) return;
     arena_close(state->arena);
-    topics_close(state->topics);
+    subject_cache_close(state->subject_cache);
     free(state->puts);
     free(state->slots);
     free(state->written);
@@ -348,16 +349,17 @@ enum tally_err state_get(struct ledger_state *state, enum store_family family, s
     return err;
 }
 
-enum tally_err state_topic(struct ledger_state *state, struct bytes key,
-                           struct state_topic **ret_topic, struct tally_diag *diag)
+enum tally_err state_subject(struct ledger_state *state, struct bytes key,
+                             struct state_subject **ret_subject_state, struct tally_diag *diag)
 {
-    return topics_find(state->topics, state->store, key, hash_of(state, STORE_STATE, key),
-                       ret_topic, diag);
+    return subject_cache_find(state->subject_cache, state->store, key,
+                              hash_of(state, STORE_STATE, key), ret_subject_state, diag);
 }
 
-void state_topic_changed(struct ledger_state *state, struct state_topic *topic, bool told)
+void state_subject_changed(struct ledger_state *state, struct state_subject *subject_state,
+                           bool told)
 {
-    topics_changed(state->topics, topic, told);
+    subject_cache_changed(state->subject_cache, subject_state, told);
 }
 
 void state_written(struct ledger_state *state, state_visit *visit, void *context)
@@ -368,7 +370,7 @@ void state_written(struct ledger_state *state, state_visit *visit, void *context
         visit(context, put->key, put->value);
     }
     state->written_count = 0;
-    topics_told(state->topics, visit, context);
+    subject_cache_told(state->subject_cache, visit, context);
 }
 
 void state_pending(struct ledger_state *state, state_visit *visit, void *context)
@@ -390,13 +392,13 @@ static int compare_puts(const void *a, const void *b)
 
 enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
 {
-    enum tally_err err = topics_put(state->topics, state);
+    enum tally_err err = subject_cache_put(state->subject_cache, state);
 
     if (err != TALLY_OK || state->puts_count == 0) return err;
     qsort(state->puts, state->puts_count, sizeof *state->puts, compare_puts);
     err = store_put(state->store, state->puts, state->puts_count, diag);
     if (err != TALLY_OK) return err;
-    topics_flushed(state->topics);
+    subject_cache_flushed(state->subject_cache);
     state->puts_count = state->written_count = 0;
     memset(state->slots, 0, state->slots_count * sizeof *state->slots);
     arena_reset(state->arena, 0);

@@ -44,17 +44,18 @@ TALLY_NODISCARD enum tally_err state_add(struct ledger_state *state, enum store_
 TALLY_NODISCARD enum tally_err state_erase(struct ledger_state *state, enum store_family family,
                                            struct bytes key);
 /* The current state of a topic. Its key must not be accessed through the other functions. */
-struct state_topic {
-    struct topic topic; /* zeros when it was never written */
+struct state_subject {
+    struct subject_state subject_state; /* zeros when it was never written */
     bool found;
 };
 /* The topic is valid until the next flush. Errors: as state_get, except TALLY_E_NOT_FOUND. */
-TALLY_NODISCARD enum tally_err state_topic(struct ledger_state *state, struct bytes key,
-                                           struct state_topic **ret_topic,
-                                           struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err state_subject(struct ledger_state *state, struct bytes key,
+                                             struct state_subject **ret_subject_state,
+                                             struct tally_diag *diag);
 /* Call this after modifying a topic in place; it also sets `found`. `told` is true if more than
  * its record list changed. */
-void state_topic_changed(struct ledger_state *state, struct state_topic *topic, bool told);
+void state_subject_changed(struct ledger_state *state, struct state_subject *subject_state,
+                           bool told);
 /* Called for keys of STORE_STATE with their values as of now. */
 typedef void state_visit(void *context, struct bytes key, struct bytes value);
 /* Visit the entries written since the last call or flush. A key may be visited several

@@ -16,57 +16,59 @@ struct entry {
     struct entry *next_changed, *next_told;
     size_t key_size;
     bool changed, told;
-    struct state_topic state; /* callers hold a pointer to it */
+    struct state_subject state; /* callers hold a pointer to it */
     uint8_t key[];
 };
 
-struct topics {
+struct subject_cache {
     struct arena *arena; /* of entries */
     size_t count;
     struct entry *changed, *told;
     struct entry *buckets[BUCKETS];
 };
 
-enum tally_err topics_open(struct topics **ret_topics)
+enum tally_err subject_cache_open(struct subject_cache **ret_cache)
 {
-    struct topics *topics = calloc(1, sizeof *topics);
+    struct subject_cache *subject_cache = calloc(1, sizeof *subject_cache);
 
-    if (topics == NULL || arena_open(0, &topics->arena) != TALLY_OK) {
-        free(topics);
+    if (subject_cache == NULL || arena_open(0, &subject_cache->arena) != TALLY_OK) {
+        free(subject_cache);
         return TALLY_E_NO_MEMORY;
     }
-    *ret_topics = topics;
+    *ret_cache = subject_cache;
     return TALLY_OK;
 }
 
-void topics_close(struct topics *topics)
+void subject_cache_close(struct subject_cache *subject_cache)
 {
-    if (topics == NULL) return;
-    arena_close(topics->arena);
-    free(topics);
+    if (subject_cache == NULL) return;
+    arena_close(subject_cache->arena);
+    free(subject_cache);
 }
 
 /* As the store has it; zeros when it does not. */
-static enum tally_err load(struct store *store, struct bytes key, struct state_topic *ret_topic,
-                           struct tally_diag *diag)
+static enum tally_err load(struct store *store, struct bytes key,
+                           struct state_subject *ret_subject_state, struct tally_diag *diag)
 {
     struct store_value value;
     enum tally_err err = store_get(store, STORE_STATE, key, &value, diag);
 
-    *ret_topic = (struct state_topic){0};
+    *ret_subject_state = (struct state_subject){0};
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
-    ret_topic->found = topic_decode(bytes_of(value.data, value.size), &ret_topic->topic);
+    ret_subject_state->found = subject_state_decode(bytes_of(value.data, value.size),
+                                                    &ret_subject_state->subject_state);
     store_value_free(&value);
-    if (ret_topic->found) return TALLY_OK;
+    if (ret_subject_state->found) return TALLY_OK;
     tally_diag_set(diag, "the stored state of a subject cannot be decoded");
     return TALLY_E_CORRUPT;
 }
 
-enum tally_err topics_find(struct topics *topics, struct store *store, struct bytes key,
-                           uint64_t hash, struct state_topic **ret_topic,
-                           struct tally_diag *diag)
+enum tally_err subject_cache_find(struct subject_cache *subject_cache, struct store *store,
+                                  struct bytes key, uint64_t hash,
+                                  struct state_subject **ret_subject_state,
+                                  struct tally_diag *diag)
 {
-    struct entry **bucket = &topics->buckets[hash % BUCKETS];
+    struct entry **bucket = &subject_cache->buckets[hash % BUCKETS];
     struct entry *entry = *bucket;
     enum tally_err err;
 
@@ -75,7 +77,7 @@ enum tally_err topics_find(struct topics *topics, struct store *store, struct by
         entry = entry->next;
     }
     if (entry == NULL) {
-        entry = arena_alloc(topics->arena, sizeof *entry + key.size);
+        entry = arena_alloc(subject_cache->arena, sizeof *entry + key.size);
         if (entry == NULL) return TALLY_E_NO_MEMORY;
         err = load(store, key, &entry->state, diag);
         if (err != TALLY_OK) return err;
@@ -85,62 +87,65 @@ enum tally_err topics_find(struct topics *topics, struct store *store, struct by
         memcpy(entry->key, key.data, key.size);
         entry->next = *bucket;
         *bucket = entry;
-        topics->count++;
+        subject_cache->count++;
     }
-    *ret_topic = &entry->state;
+    *ret_subject_state = &entry->state;
     return TALLY_OK;
 }
 
-void topics_changed(struct topics *topics, struct state_topic *topic, bool told)
+void subject_cache_changed(struct subject_cache *subject_cache,
+                           struct state_subject *subject_state, bool told)
 {
     struct entry *entry =
-        (struct entry *)(void *)((uint8_t *)topic - offsetof(struct entry, state));
+        (struct entry *)(void *)((uint8_t *)subject_state - offsetof(struct entry, state));
 
-    topic->found = true;
+    subject_state->found = true;
     if (told && !entry->told) {
         entry->told = true;
-        entry->next_told = topics->told;
-        topics->told = entry;
+        entry->next_told = subject_cache->told;
+        subject_cache->told = entry;
     }
     if (entry->changed) return;
     entry->changed = true;
-    entry->next_changed = topics->changed;
-    topics->changed = entry;
+    entry->next_changed = subject_cache->changed;
+    subject_cache->changed = entry;
 }
 
-void topics_told(struct topics *topics, state_visit *visit, void *context)
+void subject_cache_told(struct subject_cache *subject_cache, state_visit *visit, void *context)
 {
-    for (struct entry *entry = topics->told; entry != NULL; entry = entry->next_told) {
-        uint8_t value[TOPIC_SIZE_MAX];
+    for (struct entry *entry = subject_cache->told; entry != NULL; entry = entry->next_told) {
+        uint8_t value[SUBJECT_STATE_SIZE_MAX];
 
         visit(context, bytes_of(entry->key, entry->key_size),
-              bytes_of(value, topic_encode(&entry->state.topic, value)));
+              bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
         entry->told = false;
     }
-    topics->told = NULL;
+    subject_cache->told = NULL;
 }
 
-enum tally_err topics_put(struct topics *topics, struct ledger_state *state)
+enum tally_err subject_cache_put(struct subject_cache *subject_cache,
+                                 struct ledger_state *state)
 {
-    for (const struct entry *entry = topics->changed; entry != NULL;
+    for (const struct entry *entry = subject_cache->changed; entry != NULL;
          entry = entry->next_changed) {
-        uint8_t value[TOPIC_SIZE_MAX];
-        const enum tally_err err =
-            state_add(state, STORE_STATE, bytes_of(entry->key, entry->key_size),
-                      bytes_of(value, topic_encode(&entry->state.topic, value)));
+        uint8_t value[SUBJECT_STATE_SIZE_MAX];
+        const enum tally_err err = state_add(
+            state, STORE_STATE, bytes_of(entry->key, entry->key_size),
+            bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
 
         if (err != TALLY_OK) return err;
     }
     return TALLY_OK;
 }
 
-void topics_flushed(struct topics *topics)
+void subject_cache_flushed(struct subject_cache *subject_cache)
 {
-    for (struct entry *entry = topics->changed; entry != NULL; entry = entry->next_changed)
+    for (struct entry *entry = subject_cache->changed; entry != NULL;
+         entry = entry->next_changed)
         entry->changed = entry->told = false;
-    topics->changed = topics->told = NULL;
-    if (topics->count <= KEPT_MAX) return;
-    memset(topics->buckets, 0, sizeof topics->buckets);
-    arena_reset(topics->arena, 0);
-    topics->count = 0;
+    subject_cache->changed = subject_cache->told = NULL;
+    if (subject_cache->count <= KEPT_MAX) return;
+    memset(subject_cache->buckets, 0, sizeof subject_cache->buckets);
+    arena_reset(subject_cache->arena, 0);
+    subject_cache->count = 0;
 }

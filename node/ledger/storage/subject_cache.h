@@ -13,24 +13,27 @@
 #include "ledger/storage/state.h"
 #include "store/store.h"
 
-struct topics;
+struct subject_cache;
 
-TALLY_NODISCARD enum tally_err topics_open(struct topics **ret_topics);
-void topics_close(struct topics *topics); /* NULL is accepted */
+TALLY_NODISCARD enum tally_err subject_cache_open(struct subject_cache **ret_cache);
+void subject_cache_close(struct subject_cache *subject_cache); /* NULL is accepted */
 
 /* The topic of this key, whose hash is `hash`; read from the store when it is not here. Errors:
  * TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err topics_find(struct topics *topics, struct store *store,
-                                           struct bytes key, uint64_t hash,
-                                           struct state_topic **ret_topic,
-                                           struct tally_diag *diag);
-void topics_changed(struct topics *topics, struct state_topic *topic, bool told);
+TALLY_NODISCARD enum tally_err subject_cache_find(struct subject_cache *subject_cache,
+                                                  struct store *store, struct bytes key,
+                                                  uint64_t hash,
+                                                  struct state_subject **ret_subject_state,
+                                                  struct tally_diag *diag);
+void subject_cache_changed(struct subject_cache *subject_cache,
+                           struct state_subject *subject_state, bool told);
 /* Like state_written(), for topics that changed with `told` set. */
-void topics_told(struct topics *topics, state_visit *visit, void *context);
+void subject_cache_told(struct subject_cache *subject_cache, state_visit *visit, void *context);
 /* Write the changed topics with state_add(). Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err topics_put(struct topics *topics, struct ledger_state *state);
+TALLY_NODISCARD enum tally_err subject_cache_put(struct subject_cache *subject_cache,
+                                                 struct ledger_state *state);
 /* Call this after a flush. It invalidates pointers to topics, and empties the cache if it has
  * grown large. */
-void topics_flushed(struct topics *topics);
+void subject_cache_flushed(struct subject_cache *subject_cache);
 
 #endif

@@ -46,7 +46,7 @@ struct check {
     struct store *store;
     struct ledger *ledger;
     struct ledger_identity identity;
-    struct witness_data witness;
+    struct safety_file_data safety_file;
     struct node_keys keys;
     struct signer *signers;
     size_t signers_count;
@@ -90,10 +90,11 @@ static enum tally_err check_files(struct check *check)
     if (err == TALLY_OK) err = check_marker(check);
     if (err == TALLY_OK) err = run_path(check->data, "witness", path, check->diag);
     if (err == TALLY_OK) {
-        err = witness_read(path, &check->witness, &check->checked->witness_copies, check->diag);
+        err = safety_file_read(path, &check->safety_file, &check->checked->safety_file_copies,
+                               check->diag);
         if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT;
     }
-    if (err == TALLY_OK && check->witness.incarnation != check->keys.incarnation) {
+    if (err == TALLY_OK && check->safety_file.incarnation != check->keys.incarnation) {
         tally_diag_set(check->diag, "safety file %s belongs to a different node", path);
         err = TALLY_E_MISMATCH;
     }
@@ -113,7 +114,7 @@ static enum tally_err check_open(struct check *check)
     }
     if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT; /* node.key says that it was there */
     if (err != TALLY_OK) return err;
-    if (hash_equal(&check->identity.ledger_id, &check->witness.ledger_id)) return TALLY_OK;
+    if (hash_equal(&check->identity.ledger_id, &check->safety_file.ledger_id)) return TALLY_OK;
     tally_diag_set(check->diag,
                    "the database and the safety file (`witness`) belong to different ledgers");
     return TALLY_E_WRONG_LEDGER;
@@ -338,8 +339,8 @@ static enum tally_err check_checkpoint(struct check *check, struct bytes note)
 
     if (members == NULL || trust == NULL || found == NULL) return TALLY_E_NO_MEMORY;
     if (note.size == 0) return TALLY_OK;
-    err = publish_config_load(&check->identity, &check->keys, check->witness.node_id, members,
-                              check->diag);
+    err = publish_config_load(&check->identity, &check->keys, check->safety_file.node_id,
+                              members, check->diag);
     if (err == TALLY_OK) {
         err = trust_parse(members->trust_text, strlen(members->trust_text), trust, check->diag);
     }
@@ -361,14 +362,14 @@ static enum tally_err check_signed(struct check *check)
     struct store_block *blocks = NULL;
     struct store_value checkpoint = {0};
     struct node_start start;
-    enum tally_err err = job_start(check->store, check->ledger, &check->witness, check->kept,
-                                   &start, &blocks, &checkpoint, check->diag);
+    enum tally_err err = job_start(check->store, check->ledger, &check->safety_file,
+                                   check->kept, &start, &blocks, &checkpoint, check->diag);
 
     if (err != TALLY_OK) return err;
     check->checked->lost_to = start.lost.index;
-    check->checked->signed_size = check->witness.signed_size;
-    err = check_root(check, "this node signed", check->witness.signed_size,
-                     &check->witness.signed_root);
+    check->checked->signed_size = check->safety_file.signed_size;
+    err = check_root(check, "this node signed", check->safety_file.signed_size,
+                     &check->safety_file.signed_root);
     if (err == TALLY_OK) err = check_checkpoint(check, start.checkpoint);
     free(blocks);
     store_value_free(&checkpoint);

@@ -59,12 +59,12 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
     return err;
 }
 
-static enum tally_err restore_blocks(struct run *run, const struct witness_log *said,
+static enum tally_err restore_blocks(struct run *run, const struct safety_file_log *said,
                                      struct tally_diag *diag)
 {
     size_t count = 0;
     const enum tally_err err =
-        job_restore(run->store, said, witness_carried(run->witness), &count, diag);
+        job_restore(run->store, said, safety_file_carried(run->safety_file), &count, diag);
 
     if (err == TALLY_OK && count > 0)
         run_log(run, RUN_LOG_INFO, "blocks_restored", "blocks=%zu last=%llu", count,
@@ -77,7 +77,7 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
                                    struct ledger_identity *ret_identity,
                                    struct tally_diag *diag)
 {
-    const struct witness_data witness = witness_data(run->witness);
+    const struct safety_file_data safety_file = safety_file_data(run->safety_file);
     struct store_value checkpoint = {0};
     struct store_block *blocks = NULL;
     struct node_start start;
@@ -91,7 +91,7 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
     }
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* there was one: a key is here */
     if (err == TALLY_OK && !run->read_only) run_space_spare(run);
-    if (err == TALLY_OK && !run->read_only) err = restore_blocks(run, &witness.log, diag);
+    if (err == TALLY_OK && !run->read_only) err = restore_blocks(run, &safety_file.log, diag);
     if (err == TALLY_OK && !run->read_only) err = ledger_renew(run->store, &renewed, diag);
     if (renewed)
         run_log(run, RUN_LOG_INFO, "state_renewed",
@@ -102,8 +102,8 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
     if (err == TALLY_OK && !run->read_only) err = apply_committed(run, diag);
     if (err == TALLY_OK) err = ledger_read_identity(run->store, arena, ret_identity, diag);
     if (err == TALLY_OK) {
-        err = job_start(run->store, run->ledger, &witness, arena, &start, &blocks, &checkpoint,
-                        diag);
+        err = job_start(run->store, run->ledger, &safety_file, arena, &start, &blocks,
+                        &checkpoint, diag);
     }
     free(blocks);
     store_value_free(&checkpoint);
@@ -138,12 +138,12 @@ static enum tally_err open_database(struct run *run, struct arena *arena,
 
 /* A missing safety file cannot be repaired, because the node's votes and cosignatures are
  * unknown. */
-static enum tally_err open_witness(struct run *run, struct tally_diag *diag)
+static enum tally_err open_safety_file(struct run *run, struct tally_diag *diag)
 {
     char path[4096];
     enum tally_err err = run_path(run->config->data, "witness", path, diag);
 
-    if (err == TALLY_OK) err = witness_open(path, &run->witness, diag);
+    if (err == TALLY_OK) err = safety_file_open(path, &run->safety_file, diag);
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
         tally_diag_set(diag,
                        "safety file %s or its journal is missing or damaged, so this node's "
@@ -152,9 +152,9 @@ static enum tally_err open_witness(struct run *run, struct tally_diag *diag)
                        path);
         return TALLY_E_CORRUPT;
     }
-    if (err == TALLY_OK && witness_repaired(run->witness) > 0) {
+    if (err == TALLY_OK && safety_file_repaired(run->safety_file) > 0) {
         run_log(run, RUN_LOG_WARNING, "witness_repaired", "copies=%u",
-                witness_repaired(run->witness));
+                safety_file_repaired(run->safety_file));
     }
     return err;
 }
@@ -163,7 +163,7 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
 {
     char path[4096];
     struct ledger_identity identity;
-    struct witness_data data = {0};
+    struct safety_file_data data = {0};
     enum tally_err err = run_path(run->config->data, "node.key", path, diag);
 
     if (err == TALLY_OK) err = keyfile_node_load(path, &run->keys, diag);
@@ -172,11 +172,11 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
                        run->config->data);
     }
     if (err == TALLY_OK) err = run_halt_check(run->config->data, diag);
-    if (err == TALLY_OK) err = open_witness(run, diag);
+    if (err == TALLY_OK) err = open_safety_file(run, diag);
     if (err == TALLY_OK) err = run_space_begin(run, diag);
     if (err == TALLY_OK) err = open_database(run, arena, &identity, diag);
     if (err == TALLY_OK) {
-        data = witness_data(run->witness);
+        data = safety_file_data(run->safety_file);
         err = publish_config_load(&identity, &run->keys, data.node_id, &run->publish, diag);
     }
     if (err != TALLY_OK) return err;
@@ -193,5 +193,5 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
     }
     if (run->read_only || ledger_level(run->ledger) < LEVEL_STANDING) return TALLY_OK;
     err = run_path(run->config->data, "witness", path, diag);
-    return err == TALLY_OK ? witness_use_journal(run->witness, path, diag) : err;
+    return err == TALLY_OK ? safety_file_use_journal(run->safety_file, path, diag) : err;
 }

@@ -93,16 +93,16 @@ static enum tally_err make_store(const char *data, struct bytes genesis,
     return err;
 }
 
-static enum tally_err make_witness(const char *data, const struct publish_config *publish,
-                                   const struct node_keys *keys, struct tally_diag *diag)
+static enum tally_err make_safety_file(const char *data, const struct publish_config *publish,
+                                       const struct node_keys *keys, struct tally_diag *diag)
 {
-    const struct witness_data witness = {.ledger_id = publish->ledger_id,
-                                         .node_id = publish->self,
-                                         .incarnation = keys->incarnation};
+    const struct safety_file_data safety_file = {.ledger_id = publish->ledger_id,
+                                                 .node_id = publish->self,
+                                                 .incarnation = keys->incarnation};
     char path[4096];
     enum tally_err err = run_path(data, "witness", path, diag);
 
-    return err == TALLY_OK ? witness_create(path, &witness, diag) : err;
+    return err == TALLY_OK ? safety_file_create(path, &safety_file, diag) : err;
 }
 
 /* The key goes last: a directory with a key is a finished one. Moved, also across file systems.
@@ -147,7 +147,7 @@ enum tally_err run_init(const char *data, struct bytes genesis, const char *key_
     }
     if (err == TALLY_OK) err = run_ballast_init(data, diag);
     if (err == TALLY_OK) err = make_store(data, genesis, diag);
-    if (err == TALLY_OK) err = make_witness(data, &publish, &keys, diag);
+    if (err == TALLY_OK) err = make_safety_file(data, &publish, &keys, diag);
     if (err == TALLY_OK) err = move_key(data, key_path, diag);
     keyfile_node_wipe(&keys);
     return err;

@@ -18,7 +18,7 @@
 #include "run/run_internal.h"
 
 enum {
-    ASIDE_MAX = 3, /* damaged databases that are kept: then a person has to look */
+    RENAMED_MAX = 3, /* damaged databases that are kept: then a person has to look */
     GENESIS_SIZE_MAX = LIMIT_BLOCK_SIZE + 4096,
 };
 
@@ -65,32 +65,33 @@ static enum tally_err remove_unfinished(const char *path, struct tally_diag *dia
 
 /* db -> db.damaged-N, unless that was done before a crash; *ret_aside is the newest of them, ""
  * when there is none. */
-static enum tally_err set_aside(const char *data, char ret_aside[4096], struct tally_diag *diag)
+static enum tally_err rename_database(const char *data, char ret_renamed[4096],
+                                      struct tally_diag *diag)
 {
     char db[4096], path[4096], name[32];
     enum tally_err err = run_path(data, "db", db, diag);
     int number = 1;
 
-    ret_aside[0] = '\0';
+    ret_renamed[0] = '\0';
     for (; err == TALLY_OK; number++) {
         (void)snprintf(name, sizeof name, "db.damaged-%d", number);
         err = run_path(data, name, path, diag);
         if (err != TALLY_OK || !exists(path)) break;
-        strcpy(ret_aside, path);
+        strcpy(ret_renamed, path);
     }
     if (err != TALLY_OK || !exists(db)) return err;
-    if (number > ASIDE_MAX) {
+    if (number > RENAMED_MAX) {
         tally_diag_set(diag,
                        "%s already contains %d damaged databases (db.damaged-N); check the "
                        "disk, then remove them (see docs/operations/troubleshooting.md)",
-                       data, ASIDE_MAX);
+                       data, RENAMED_MAX);
         return TALLY_E_CORRUPT;
     }
     if (rename(db, path) != 0) {
         tally_diag_set(diag, "cannot rename the damaged database %s: %s", db, strerror(errno));
         return TALLY_E_IO;
     }
-    strcpy(ret_aside, path);
+    strcpy(ret_renamed, path);
     return file_sync_directory(path, diag);
 }
 
@@ -137,7 +138,7 @@ static enum tally_err begin(const char *data, const struct tally_hash *ledger_id
 }
 
 static enum tally_err make(const char *data, const struct tally_hash *ledger_id,
-                           const char *aside, uint64_t *ret_last, struct tally_diag *diag)
+                           const char *renamed, uint64_t *ret_last, struct tally_diag *diag)
 {
     struct store *store = NULL, *damaged = NULL;
     char db[4096], unfinished[4096];
@@ -147,7 +148,7 @@ static enum tally_err make(const char *data, const struct tally_hash *ledger_id,
     if (err == TALLY_OK) err = remove_unfinished(unfinished, diag);
     if (err == TALLY_OK) err = store_rocksdb_create(unfinished, diag);
     if (err == TALLY_OK) err = store_rocksdb_open(unfinished, &store, diag);
-    if (aside[0] != '\0' && store_rocksdb_open_remains(aside, &damaged, NULL) != TALLY_OK) {
+    if (renamed[0] != '\0' && store_rocksdb_open_remains(renamed, &damaged, NULL) != TALLY_OK) {
         damaged = NULL;
     }
     if (err == TALLY_OK) err = begin(data, ledger_id, damaged, store, diag);
@@ -165,15 +166,15 @@ static enum tally_err make(const char *data, const struct tally_hash *ledger_id,
 enum tally_err run_rebuild(struct run *run, const char *why, struct tally_diag *diag)
 {
     const char *data = run->config->data;
-    char aside[4096], marker[4096];
-    const struct witness_data witness = witness_data(run->witness);
+    char renamed[4096], marker[4096];
+    const struct safety_file_data safety_file = safety_file_data(run->safety_file);
     uint64_t last = 0;
     enum tally_err err;
 
     run_log(run, RUN_LOG_ERROR, "database_damaged", "why=\"%s\"", why);
     err = run_space_for_copy(data, "db", diag);
-    if (err == TALLY_OK) err = set_aside(data, aside, diag);
-    if (err == TALLY_OK) err = make(data, &witness.ledger_id, aside, &last, diag);
+    if (err == TALLY_OK) err = rename_database(data, renamed, diag);
+    if (err == TALLY_OK) err = make(data, &safety_file.ledger_id, renamed, &last, diag);
     if (err == TALLY_OK) err = run_path(data, marker_name, marker, diag);
     if (err != TALLY_OK) return err;
     (void)unlink(marker);
@@ -181,6 +182,6 @@ enum tally_err run_rebuild(struct run *run, const char *why, struct tally_diag *
     run_log(
         run, RUN_LOG_WARNING, "database_rebuilt",
         "aside=\"%s\" blocks=%llu rest=\"any later blocks are fetched from the other members\"",
-        aside, (unsigned long long)last);
+        renamed, (unsigned long long)last);
     return err;
 }

@@ -47,10 +47,11 @@ static bool goes_on(void *context)
 enum outcome { STOPPED, BROKEN_OFF, WHOLE };
 
 /* Have a damaged block put right, and those like it behind it: *ret_last is the last. */
-static bool mend(struct run *run, uint64_t from, const char *why, uint64_t *ret_last)
+static bool repair(struct run *run, uint64_t from, const char *why, uint64_t *ret_last)
 {
     struct tally_diag diag = {{0}};
-    const enum tally_err err = job_mend(run->store, from, run_ask_block, run, ret_last, &diag);
+    const enum tally_err err =
+        job_repair(run->store, from, run_ask_block, run, ret_last, &diag);
 
     atomic_store(&run->scrubbed.hurry, true);
     if (err == TALLY_OK) {
@@ -85,7 +86,7 @@ static enum tally_err check_chain(const struct store_block *blocks, size_t count
 }
 
 /* The blocks that are applied: frame, place, predecessor. */
-static enum outcome scrub_blocks(struct run *run, uint64_t *ret_size, uint64_t *ret_mended)
+static enum outcome scrub_blocks(struct run *run, uint64_t *ret_size, uint64_t *ret_repaired)
 {
     const uint64_t last = atomic_load(&run->applied);
     struct tally_hash previous = {0}; /* zeros: not known */
@@ -105,9 +106,9 @@ static enum outcome scrub_blocks(struct run *run, uint64_t *ret_size, uint64_t *
                 continue;
             }
             const uint64_t first = from;
-            if (!mend(run, first, diag.text, &from)) outcome = BROKEN_OFF;
+            if (!repair(run, first, diag.text, &from)) outcome = BROKEN_OFF;
             from++;
-            *ret_mended += from - first;
+            *ret_repaired += from - first;
             previous = (struct tally_hash){0};
             at_once = READ_BLOCKS;
             if (!run_rest(run, 0)) return STOPPED;
@@ -130,14 +131,14 @@ static enum outcome scrub_blocks(struct run *run, uint64_t *ret_size, uint64_t *
 static enum outcome blocks_first(struct run *run, enum tally_err err,
                                  const struct tally_diag *diag)
 {
-    uint64_t size = 0, mended = 0;
+    uint64_t size = 0, repaired = 0;
 
     if (err != TALLY_E_CORRUPT) {
         check(run, err, diag);
         return BROKEN_OFF; /* no memory */
     }
-    const enum outcome outcome = scrub_blocks(run, &size, &mended);
-    if (outcome == WHOLE && mended == 0) check(run, err, diag);
+    const enum outcome outcome = scrub_blocks(run, &size, &repaired);
+    if (outcome == WHOLE && repaired == 0) check(run, err, diag);
     return outcome == WHOLE ? BROKEN_OFF : outcome;
 }
 
@@ -175,15 +176,15 @@ static void check_tables(struct run *run)
 static enum outcome pass(struct run *run, struct arena *arena)
 {
     const uint64_t began_ms = clock_monotonic_ms();
-    uint64_t size = 0, mended = 0, records = 0, keys = 0;
+    uint64_t size = 0, repaired = 0, records = 0, keys = 0;
     struct tally_diag diag = {{0}};
     enum outcome outcome;
     enum tally_err err;
 
     run->scrubbed.rested_us = clock_monotonic_us();
     store_forget(run->store); /* what is in memory says nothing about the disk */
-    outcome = scrub_blocks(run, &size, &mended);
-    if (outcome == WHOLE && mended > 0) check_tables(run);
+    outcome = scrub_blocks(run, &size, &repaired);
+    if (outcome == WHOLE && repaired > 0) check_tables(run);
     if (outcome == WHOLE) outcome = scrub_records(run, arena, &records);
     atomic_store(&run->scrubbed.hurry, false);
     if (outcome != WHOLE) return outcome;

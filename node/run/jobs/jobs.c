@@ -24,7 +24,7 @@ static bool faultless(const struct body *body)
 }
 
 static bool verify_events(const struct tally_hash *ledger_id, struct buffer *block,
-                          struct shelf *shelf, struct tally_diag *diag)
+                          struct batch_cache *batch_cache, struct tally_diag *diag)
 {
     struct arena *arena = NULL;
     struct body body = {0};
@@ -39,12 +39,12 @@ static bool verify_events(const struct tally_hash *ledger_id, struct buffer *blo
         arena_close(arena);
         return false;
     }
-    shelf_put(shelf, body.parts, body.parts_count, arena, block);
+    batch_cache_put(batch_cache, body.parts, body.parts_count, arena, block);
     return true;
 }
 
 bool job_verify(const struct tally_hash *ledger_id, const struct node_action *verify,
-                struct shelf *shelf, struct tally_diag *diag)
+                struct batch_cache *batch_cache, struct tally_diag *diag)
 {
     const struct bytes block = buffer_bytes(verify->verify.block);
     struct block_header header;
@@ -69,7 +69,7 @@ bool job_verify(const struct tally_hash *ledger_id, const struct node_action *ve
     case BLOCK_EVENTS:
         break;
     }
-    return verify_events(ledger_id, verify->verify.block, shelf, diag);
+    return verify_events(ledger_id, verify->verify.block, batch_cache, diag);
 }
 
 static struct bytes copy_bytes(uint8_t *room, size_t *at, struct bytes from)
@@ -292,8 +292,9 @@ static enum tally_err ask_ledger(struct store *store, const struct batch *batch,
 }
 
 enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_id,
-                           struct buffer *batch, struct shelf *shelf, struct arena *arena,
-                           struct job_ingress *ret_ingress, struct tally_diag *diag)
+                           struct buffer *batch, struct batch_cache *batch_cache,
+                           struct arena *arena, struct job_ingress *ret_ingress,
+                           struct tally_diag *diag)
 {
     struct arena *own = NULL;
     enum tally_err err = arena_open(0, &own);
@@ -304,7 +305,7 @@ enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_
     part->events_count = part->batch.events_count;
     if (err == TALLY_OK) err = ask_ledger(store, &part->batch, arena, ret_ingress, diag);
     if (err == TALLY_OK && !ret_ingress->known && ret_ingress->refused == TALLY_OK)
-        shelf_put(shelf, part, 1, own, batch);
+        batch_cache_put(batch_cache, part, 1, own, batch);
     else
         arena_close(own);
     return err;
@@ -367,7 +368,7 @@ enum tally_err job_receipt(struct store *store, uint64_t index, struct bytes che
     return make_receipt(store, index, checkpoint, &nothing, arena, leaf, ret_proof, diag);
 }
 
-enum tally_err job_prove_check(struct store *store, struct map *map,
+enum tally_err job_prove_check(struct store *store, struct state_tree *state_tree,
                                const struct tally_question *question, struct bytes checkpoint,
                                uint64_t now_ms, struct arena *arena,
                                struct tally_answer *ret_answer, struct tally_diag *diag)
@@ -379,17 +380,18 @@ enum tally_err job_prove_check(struct store *store, struct map *map,
     enum tally_err err = checkpoint_size(checkpoint, &size, diag);
 
     if (err == TALLY_OK)
-        err = ledger_prove_check(store, map, arena, question, size, now_ms, ret_answer, &shown,
-                                 diag);
+        err = ledger_prove_check(store, state_tree, arena, question, size, now_ms, ret_answer,
+                                 &shown, diag);
     if (err == TALLY_OK)
         err = make_receipt(store, size - 1, checkpoint, &shown, arena, &leaf, &proof, diag);
     ret_answer->check.proof = (struct tally_bytes){proof.data, proof.size};
     return err;
 }
 
-enum tally_err job_prove_subject(struct store *store, struct map *map, const char *subject,
-                                 struct bytes checkpoint, struct arena *arena,
-                                 struct bytes *ret_proof, struct tally_diag *diag)
+enum tally_err job_prove_subject(struct store *store, struct state_tree *state_tree,
+                                 const char *subject, struct bytes checkpoint,
+                                 struct arena *arena, struct bytes *ret_proof,
+                                 struct tally_diag *diag)
 {
     struct proof_extra shown = {.shown_count = 0};
     struct ledger_leaf leaf = {.block = 0};
@@ -397,7 +399,7 @@ enum tally_err job_prove_subject(struct store *store, struct map *map, const cha
     enum tally_err err = checkpoint_size(checkpoint, &size, diag);
 
     if (err == TALLY_OK)
-        err = ledger_prove_subject(store, map, arena, subject, size, &shown, diag);
+        err = ledger_prove_subject(store, state_tree, arena, subject, size, &shown, diag);
     return err == TALLY_OK ? make_receipt(store, size - 1, checkpoint, &shown, arena, &leaf,
                                           ret_proof, diag)
                            : err;

@@ -22,7 +22,7 @@
 /* VERIFY: check the leader's signature, the body hash and all signatures in the block. If they
  * are valid, add its batches to the decoded-batch cache. */
 bool job_verify(const struct tally_hash *ledger_id, const struct node_action *verify,
-                struct shelf *shelf, struct tally_diag *diag);
+                struct batch_cache *batch_cache, struct tally_diag *diag);
 
 /* WRITE: store the blocks and hard state in one batch. The batch is synced unless `carried` is
  * set, which means that the safety file's journal will hold the blocks. The caller updates the
@@ -74,8 +74,9 @@ struct job_ingress {
  * ledger_ingress that newer state could resolve is returned in `refused` instead. */
 TALLY_NODISCARD enum tally_err job_ingress(struct store *store,
                                            const struct tally_hash *ledger_id,
-                                           struct buffer *batch, struct shelf *shelf,
-                                           struct arena *arena, struct job_ingress *ret_ingress,
+                                           struct buffer *batch,
+                                           struct batch_cache *batch_cache, struct arena *arena,
+                                           struct job_ingress *ret_ingress,
                                            struct tally_diag *diag);
 
 /* The proof file of a record under a published checkpoint that covers it.
@@ -87,15 +88,14 @@ TALLY_NODISCARD enum tally_err job_receipt(struct store *store, uint64_t index,
                                            struct tally_diag *diag);
 /* The answer to a check as of a published checkpoint, with its proof file. Errors: as
  * ledger_prove_check(). */
-TALLY_NODISCARD enum tally_err job_prove_check(struct store *store, struct map *map,
-                                               const struct tally_question *question,
-                                               struct bytes checkpoint, uint64_t now_ms,
-                                               struct arena *arena,
-                                               struct tally_answer *ret_answer,
-                                               struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err
+job_prove_check(struct store *store, struct state_tree *state_tree,
+                const struct tally_question *question, struct bytes checkpoint, uint64_t now_ms,
+                struct arena *arena, struct tally_answer *ret_answer, struct tally_diag *diag);
 /* How many records are about a subject, as of a published checkpoint: the proof file. Errors:
  * as ledger_prove_subject(). */
-TALLY_NODISCARD enum tally_err job_prove_subject(struct store *store, struct map *map,
+TALLY_NODISCARD enum tally_err job_prove_subject(struct store *store,
+                                                 struct state_tree *state_tree,
                                                  const char *subject, struct bytes checkpoint,
                                                  struct arena *arena, struct bytes *ret_proof,
                                                  struct tally_diag *diag);
@@ -108,14 +108,15 @@ TALLY_NODISCARD enum tally_err job_growth(struct store *store, uint64_t since,
 /* Compute what the safety file must record before a WRITE starts (a truncation may remove the
  * block that it names) and after the write is durable. While the log is rolled back, the file
  * keeps the more up-to-date of the old and new ends, by Raft's voting order. */
-struct witness_log job_witness_before(const struct witness_log *old,
-                                      const struct node_action *write);
-struct witness_log job_witness_after(const struct witness_log *old,
-                                     const struct node_action *write);
-bool job_witness_same(const struct witness_log *a, const struct witness_log *b);
+struct safety_file_log job_safety_file_before(const struct safety_file_log *old,
+                                              const struct node_action *write);
+struct safety_file_log job_safety_file_after(const struct safety_file_log *old,
+                                             const struct node_action *write);
+bool job_safety_file_same(const struct safety_file_log *a, const struct safety_file_log *b);
 /* Return true if the WRITE only extends the recorded log, so that the journal may hold its
  * blocks. */
-bool job_witness_may_carry(const struct witness_log *old, const struct node_action *write);
+bool job_safety_file_may_carry(const struct safety_file_log *old,
+                               const struct node_action *write);
 
 /* Request block `index` with this hash from other members. Returns an untrusted copy, or NULL
  * if no member has it. */
@@ -125,26 +126,27 @@ bool job_block_is(struct bytes block, const struct tally_hash *hash);
 /* Repair a block that store_read() reports as damaged, and any consecutive damaged blocks after
  * it, up to *ret_last. Copies are verified against the hash chain from the next intact block.
  * Errors: TALLY_E_NOT_FOUND (no member has the block, or no intact block follows yet), and
- * those of store_read and store_mend. */
-TALLY_NODISCARD enum tally_err job_mend(struct store *store, uint64_t index, job_ask *ask,
-                                        void *context, uint64_t *ret_last,
-                                        struct tally_diag *diag);
+ * those of store_read and store_repair. */
+TALLY_NODISCARD enum tally_err job_repair(struct store *store, uint64_t index, job_ask *ask,
+                                          void *context, uint64_t *ret_last,
+                                          struct tally_diag *diag);
 
 /* At startup, restore blocks from the journal that a power failure removed from the log. Only
  * blocks on the hash chain to the one in the safety file are used. If they do not extend the
  * log, it is left unchanged. Errors: as store_append. */
-TALLY_NODISCARD enum tally_err job_restore(struct store *store, const struct witness_log *said,
-                                           struct witness_blocks carried, size_t *ret_restored,
-                                           struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err job_restore(struct store *store,
+                                           const struct safety_file_log *said,
+                                           struct safety_file_blocks carried,
+                                           size_t *ret_restored, struct tally_diag *diag);
 
 /* Return the newer of the hard states in the database and the safety file. The database may
  * have been rolled back. */
-struct store_hard_state job_hard_state(struct store *store, const struct witness_log *said);
+struct store_hard_state job_hard_state(struct store *store, const struct safety_file_log *said);
 /* Read the input of node_open() from the store and the safety file. The Configs live in
  * `arena`, and the caller frees *ret_blocks and *ret_checkpoint. Errors: TALLY_E_CORRUPT,
  * TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err job_start(struct store *store, const struct ledger *ledger,
-                                         const struct witness_data *witness,
+                                         const struct safety_file_data *safety_file,
                                          struct arena *arena, struct node_start *ret_start,
                                          struct store_block **ret_blocks,
                                          struct store_value *ret_checkpoint,
@@ -160,7 +162,7 @@ TALLY_NODISCARD enum tally_err job_checkpoint(struct store *store,
  * many records. This runs before a process first cosigns, because the database may have been
  * replaced. Errors: TALLY_E_SPLIT_VIEW (it is not a prefix), TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err job_signed_before(struct store *store,
-                                                 const struct witness_data *witness,
+                                                 const struct safety_file_data *safety_file,
                                                  struct tally_diag *diag);
 /* Copy the readable, correctly chained prefix of a damaged store's log, and its hard state,
  * into a store that has only the genesis block. Nothing is copied if the log does not follow

@@ -27,8 +27,8 @@ bool job_block_is(struct bytes block, const struct tally_hash *want)
     return hash_equal(&hash, &header.body_hash);
 }
 
-static enum tally_err mend_one(struct store *store, uint64_t index, job_ask *ask, void *context,
-                               struct tally_diag *diag)
+static enum tally_err repair_one(struct store *store, uint64_t index, job_ask *ask,
+                                 void *context, struct tally_diag *diag)
 {
     struct tally_hash hash;
     enum tally_err err = previous_of(store, index + 1, &hash, diag);
@@ -37,7 +37,7 @@ static enum tally_err mend_one(struct store *store, uint64_t index, job_ask *ask
     struct buffer *found = ask(context, index, &hash);
     if (found != NULL && job_block_is(buffer_bytes(found), &hash)) {
         const struct store_block block = {index, buffer_bytes(found)};
-        err = store_mend(store, &block, diag);
+        err = store_repair(store, &block, diag);
     } else {
         tally_diag_set(diag, "no other member supplied a valid copy of block %llu",
                        (unsigned long long)index);
@@ -47,8 +47,8 @@ static enum tally_err mend_one(struct store *store, uint64_t index, job_ask *ask
     return err;
 }
 
-enum tally_err job_mend(struct store *store, uint64_t index, job_ask *ask, void *context,
-                        uint64_t *ret_last, struct tally_diag *diag)
+enum tally_err job_repair(struct store *store, uint64_t index, job_ask *ask, void *context,
+                          uint64_t *ret_last, struct tally_diag *diag)
 {
     struct tally_hash hash;
     uint64_t last = index;
@@ -56,7 +56,7 @@ enum tally_err job_mend(struct store *store, uint64_t index, job_ask *ask, void 
 
     while ((err = previous_of(store, last + 1, &hash, diag)) == TALLY_E_CORRUPT) last++;
     for (uint64_t at = last; at >= index && err == TALLY_OK; at--)
-        err = mend_one(store, at, ask, context, diag);
+        err = repair_one(store, at, ask, context, diag);
     *ret_last = last;
     return err;
 }

@@ -14,7 +14,7 @@ struct chained {
 
 /* The block of hash `wanted` and those before it, newest first, as far as they are carried. A
  * hash is that of the header: of two with the same one, the older was refused and truncated. */
-static size_t find_chain(struct witness_blocks carried, struct tally_hash wanted,
+static size_t find_chain(struct safety_file_blocks carried, struct tally_hash wanted,
                          struct chained *ret_chain)
 {
     size_t count = 0;
@@ -56,8 +56,8 @@ static bool continues(struct store *store, const struct chained *chain, size_t c
            has(store, chain[count - 1].block.index - 1, &chain[count - 1].previous) == TALLY_OK;
 }
 
-enum tally_err job_restore(struct store *store, const struct witness_log *said,
-                           struct witness_blocks carried, size_t *ret_restored,
+enum tally_err job_restore(struct store *store, const struct safety_file_log *said,
+                           struct safety_file_blocks carried, size_t *ret_restored,
                            struct tally_diag *diag)
 {
     struct chained *chain = calloc(carried.count + 1, sizeof *chain);
@@ -72,7 +72,7 @@ enum tally_err job_restore(struct store *store, const struct witness_log *said,
 
         if (has(store, block->index, &chain[count - 1].hash) == TALLY_OK) continue;
         err = block->index > store_last(store) ? store_append(store, &append, diag)
-                                               : store_mend(store, block, diag);
+                                               : store_repair(store, block, diag);
         ++*ret_restored;
     }
     free(chain);

@@ -10,11 +10,11 @@
 /* What one look at the log reads. */
 enum { SCAN_BLOCKS = 256, SCAN_SIZE = 8 * LIMIT_BLOCK_SIZE };
 
-struct witness_log job_witness_before(const struct witness_log *old,
-                                      const struct node_action *write)
+struct safety_file_log job_safety_file_before(const struct safety_file_log *old,
+                                              const struct node_action *write)
 {
     const struct node_log_end *kept = &write->write.kept;
-    struct witness_log next = *old;
+    struct safety_file_log next = *old;
 
     if (kept->index == 0 || write->write.lost || old->last_index <= kept->index) return next;
     next.last_index = kept->index;
@@ -23,11 +23,11 @@ struct witness_log job_witness_before(const struct witness_log *old,
     return next;
 }
 
-struct witness_log job_witness_after(const struct witness_log *old,
-                                     const struct node_action *write)
+struct safety_file_log job_safety_file_after(const struct safety_file_log *old,
+                                             const struct node_action *write)
 {
     const struct node_log_end *end = &write->write.end;
-    struct witness_log next = *old;
+    struct safety_file_log next = *old;
 
     next.term = write->write.hard_state.term;
     next.vote = write->write.hard_state.vote;
@@ -41,13 +41,14 @@ struct witness_log job_witness_after(const struct witness_log *old,
     return next;
 }
 
-bool job_witness_same(const struct witness_log *a, const struct witness_log *b)
+bool job_safety_file_same(const struct safety_file_log *a, const struct safety_file_log *b)
 {
     return a->term == b->term && a->vote == b->vote && a->last_index == b->last_index &&
            a->last_term == b->last_term && hash_equal(&a->last_hash, &b->last_hash);
 }
 
-bool job_witness_may_carry(const struct witness_log *old, const struct node_action *write)
+bool job_safety_file_may_carry(const struct safety_file_log *old,
+                               const struct node_action *write)
 {
     return write->write.blocks_count > 0 && write->write.first == old->last_index + 1 &&
            write->write.truncate_from == 0 && !write->write.lost &&
@@ -57,7 +58,7 @@ bool job_witness_may_carry(const struct witness_log *old, const struct node_acti
 
 /* Check that the log contains the block that the safety file names. A longer log is fine,
  * because the safety file is written after it. */
-static enum tally_err find_lost(struct store *store, const struct witness_log *said,
+static enum tally_err find_lost(struct store *store, const struct safety_file_log *said,
                                 struct raft_lost *ret_lost, struct tally_diag *diag)
 {
     struct block_header header;
@@ -78,7 +79,7 @@ static enum tally_err find_lost(struct store *store, const struct witness_log *s
     return TALLY_OK;
 }
 
-struct store_hard_state job_hard_state(struct store *store, const struct witness_log *said)
+struct store_hard_state job_hard_state(struct store *store, const struct safety_file_log *said)
 {
     struct store_hard_state stored = store_hard_state(store);
 
@@ -143,14 +144,14 @@ static enum tally_err find_configs(struct store *store, uint64_t applied, struct
 }
 
 enum tally_err job_start(struct store *store, const struct ledger *ledger,
-                         const struct witness_data *witness, struct arena *arena,
+                         const struct safety_file_data *safety_file, struct arena *arena,
                          struct node_start *ret_start, struct store_block **ret_blocks,
                          struct store_value *ret_checkpoint, struct tally_diag *diag)
 {
     const uint64_t last = store_last(store);
     struct node_start start = {
-        .hard_state = job_hard_state(store, &witness->log),
-        .signed_size = witness->signed_size,
+        .hard_state = job_hard_state(store, &safety_file->log),
+        .signed_size = safety_file->signed_size,
         .applied = ledger_applied(ledger),
         .size = ledger_size(ledger),
         .boundary = ledger_boundary(ledger),
@@ -166,7 +167,7 @@ enum tally_err job_start(struct store *store, const struct ledger *ledger,
                        (unsigned long long)start.applied, (unsigned long long)last);
         return TALLY_E_CORRUPT;
     }
-    err = find_lost(store, &witness->log, &start.lost, diag);
+    err = find_lost(store, &safety_file->log, &start.lost, diag);
     if (err == TALLY_OK) err = find_configs(store, start.applied, arena, &start, diag);
     if (err == TALLY_OK) err = ledger_read_former(store, arena, &start.former, diag);
     if (err == TALLY_E_NOT_FOUND) err = TALLY_OK;
@@ -191,19 +192,20 @@ enum tally_err job_start(struct store *store, const struct ledger *ledger,
     return TALLY_OK;
 }
 
-enum tally_err job_signed_before(struct store *store, const struct witness_data *witness,
+enum tally_err job_signed_before(struct store *store,
+                                 const struct safety_file_data *safety_file,
                                  struct tally_diag *diag)
 {
     struct tally_hash root;
     enum tally_err err;
 
-    if (witness->signed_size == 0) return TALLY_OK;
-    err = ledger_read_root(store, witness->signed_size, &root, diag);
-    if (err != TALLY_OK || hash_equal(&root, &witness->signed_root)) return err;
+    if (safety_file->signed_size == 0) return TALLY_OK;
+    err = ledger_read_root(store, safety_file->signed_size, &root, diag);
+    if (err != TALLY_OK || hash_equal(&root, &safety_file->signed_root)) return err;
     tally_diag_set(diag,
                    "the Merkle root of the first %llu records differs from the root that this "
                    "node cosigned earlier",
-                   (unsigned long long)witness->signed_size);
+                   (unsigned long long)safety_file->signed_size);
     return TALLY_E_SPLIT_VIEW;
 }
 

@@ -13,7 +13,7 @@
 
 enum { LOOK_MS = 100, STATUS_GOOD = 200, STATUS_NO_PAGE = 404, STATUS_NOT_NOW = 503 };
 
-struct run_watch {
+struct run_monitor {
     struct page_net *net;
     pthread_mutex_t lock;
     struct watch now; /* under the lock; changed by the loop alone */
@@ -22,7 +22,7 @@ struct run_watch {
 
 void run_count_sync(struct run *run, uint64_t us)
 {
-    atomic_fetch_add(&run->counted.syncs[watch_sync_place(us)], 1);
+    atomic_fetch_add(&run->counted.syncs[monitor_sync_place(us)], 1);
     atomic_fetch_add(&run->counted.syncs_us, us);
 }
 
@@ -32,10 +32,10 @@ void run_count_events(struct run *run, const struct ledger_block_result *result)
         const struct ledger_event_result *event = &result->events[i];
 
         if (event->outcome == LEDGER_VOID)
-            atomic_fetch_add(&run->counted.verdicts[WATCH_VOID], 1);
+            atomic_fetch_add(&run->counted.verdicts[MONITOR_VOID], 1);
         else if (event->outcome == LEDGER_RECORDED)
-            atomic_fetch_add(&run->counted.verdicts[event->allowed ? WATCH_ALLOW : WATCH_DENY],
-                             1);
+            atomic_fetch_add(
+                &run->counted.verdicts[event->allowed ? MONITOR_ALLOW : MONITOR_DENY], 1);
     }
 }
 
@@ -57,16 +57,16 @@ static uint64_t age_s(uint64_t since_ms, uint64_t now_ms)
     return since_ms < now_ms ? (now_ms - since_ms) / 1000 : 0;
 }
 
-static void gather(struct run *run, const struct watch *watch, struct watch_figures *figures)
+static void gather(struct run *run, const struct watch *watch, struct monitor_values *metrics)
 {
-    struct queue *const queues[WATCH_QUEUES] = {
-        [WATCH_LOOP] = run->inbox,      [WATCH_WRITES] = run->writes,
-        [WATCH_APPLIES] = run->applies, [WATCH_CHECKS] = run->works,
-        [WATCH_ASKS] = run->asks,       [WATCH_READS] = run->reads};
+    struct queue *const queues[MONITOR_QUEUES] = {
+        [MONITOR_LOOP] = run->inbox,      [MONITOR_WRITES] = run->writes,
+        [MONITOR_APPLIES] = run->applies, [MONITOR_CHECKS] = run->works,
+        [MONITOR_ASKS] = run->asks,       [MONITOR_READS] = run->reads};
     const uint64_t now_ms = clock_wall_ms(), scrubbed_ms = atomic_load(&run->scrubbed.ended_ms);
     const uint64_t started_ms = run->watch->started_ms;
 
-    *figures = (struct watch_figures){
+    *metrics = (struct monitor_values){
         .syncs_us = atomic_load(&run->counted.syncs_us),
         .requests = client_net_held(run->clients),
         .checkpoint_age_s = age_s(watch->published_wall_ms, now_ms),
@@ -76,19 +76,19 @@ static void gather(struct run *run, const struct watch *watch, struct watch_figu
         .started_s = started_ms / 1000,
     };
     for (uint32_t i = 0; i < watch->status.members_count; i++)
-        figures->reachable[i] = serve_reachable(run, watch->status.members[i].id);
-    for (size_t i = 0; i <= WATCH_SYNC_BOUNDS; i++)
-        figures->syncs[i] = atomic_load(&run->counted.syncs[i]);
-    for (size_t i = 0; i < WATCH_VERDICTS; i++)
-        figures->verdicts[i] = atomic_load(&run->counted.verdicts[i]);
-    for (size_t i = 0; i < WATCH_QUEUES; i++) figures->queues[i] = queue_count(queues[i]);
-    if (disk_available(run->config->data, &figures->free_size, NULL) != TALLY_OK)
-        figures->free_size = 0;
+        metrics->reachable[i] = serve_reachable(run, watch->status.members[i].id);
+    for (size_t i = 0; i <= MONITOR_SYNC_BOUNDS; i++)
+        metrics->syncs[i] = atomic_load(&run->counted.syncs[i]);
+    for (size_t i = 0; i < MONITOR_VERDICTS; i++)
+        metrics->verdicts[i] = atomic_load(&run->counted.verdicts[i]);
+    for (size_t i = 0; i < MONITOR_QUEUES; i++) metrics->queues[i] = queue_count(queues[i]);
+    if (disk_available(run->config->data, &metrics->free_size, NULL) != TALLY_OK)
+        metrics->free_size = 0;
 }
 
 static unsigned ready(const struct watch *watch, uint64_t now_ms, struct text *to)
 {
-    if (watch_ready(watch, now_ms, to)) return STATUS_GOOD;
+    if (monitor_ready(watch, now_ms, to)) return STATUS_GOOD;
     if (watch->status.trouble != TALLY_TROUBLE_NONE)
         text_put(to, "%s\n", serve_trouble(watch->status.trouble));
     return STATUS_NOT_NOW;
@@ -99,41 +99,41 @@ static unsigned on_page(void *context, const char *path, struct text *page)
 {
     struct run *run = context;
     const uint64_t now_ms = clock_monotonic_ms();
-    struct watch_figures figures;
+    struct monitor_values metrics;
     struct watch watch;
 
     pthread_mutex_lock(&run->watch->lock);
     watch = run->watch->now;
     pthread_mutex_unlock(&run->watch->lock);
     if (strcmp(path, "/livez") == 0)
-        return watch_lives(&watch, now_ms, page) ? STATUS_GOOD : STATUS_NOT_NOW;
+        return monitor_lives(&watch, now_ms, page) ? STATUS_GOOD : STATUS_NOT_NOW;
     if (strcmp(path, "/readyz") == 0) return ready(&watch, now_ms, page);
     if (strcmp(path, "/metrics") != 0) {
         text_put(page, "not found; the available paths are /metrics, /livez and /readyz\n");
         return STATUS_NO_PAGE;
     }
-    gather(run, &watch, &figures);
-    watch_metrics(&watch, &figures, page);
+    gather(run, &watch, &metrics);
+    monitor_metrics(&watch, &metrics, page);
     return STATUS_GOOD;
 }
 
-void run_watch_look(struct run *run, uint64_t now_ms)
+void run_monitor_look(struct run *run, uint64_t now_ms)
 {
-    struct run_watch *watch = run->watch;
+    struct run_monitor *watch = run->watch;
     struct node_status status;
 
     if (watch == NULL || now_ms < watch->now.looked_ms + LOOK_MS) return;
     node_status(run->node, now_ms, &status);
     pthread_mutex_lock(&watch->lock);
-    watch_look(&watch->now, &status, now_ms, clock_wall_ms());
+    monitor_look(&watch->now, &status, now_ms, clock_wall_ms());
     pthread_mutex_unlock(&watch->lock);
 }
 
-void run_watch_open(struct run *run)
+void run_monitor_open(struct run *run)
 {
     const char *address = run->config->watch;
     struct tally_diag diag = {{0}};
-    struct run_watch *watch;
+    struct run_monitor *watch;
     enum tally_err err;
 
     if (address == NULL) return;
@@ -142,7 +142,7 @@ void run_watch_open(struct run *run)
     (void)pthread_mutex_init(&watch->lock, NULL);
     watch->started_ms = clock_wall_ms() - (clock_monotonic_ms() - run->started_ms);
     run->watch = watch;
-    run_watch_look(run, clock_monotonic_ms());
+    run_monitor_look(run, clock_monotonic_ms());
     /* The checkpoint that was there at the start is as old as the newest record, or older. */
     watch->now.published_wall_ms = atomic_load(&run->time_ms);
     err = page_net_open(address, on_page, run, &watch->net, &diag);
@@ -152,12 +152,12 @@ void run_watch_open(struct run *run)
     }
     run_log(run, RUN_LOG_WARNING, "watch_failed", "error=%s why=\"%s\"", tally_err_name(err),
             diag.text);
-    run_watch_close(run);
+    run_monitor_close(run);
 }
 
-void run_watch_close(struct run *run)
+void run_monitor_close(struct run *run)
 {
-    struct run_watch *watch = run->watch;
+    struct run_monitor *watch = run->watch;
 
     if (watch == NULL) return;
     page_net_close(watch->net);

@@ -1,7 +1,7 @@
 #include "run/monitor/monitor.h"
 
-void watch_look(struct watch *watch, const struct node_status *status, uint64_t now_ms,
-                uint64_t wall_ms)
+void monitor_look(struct watch *watch, const struct node_status *status, uint64_t now_ms,
+                  uint64_t wall_ms)
 {
     if (status->published > watch->status.published) watch->published_wall_ms = wall_ms;
     watch->status = *status;
@@ -13,7 +13,7 @@ void watch_look(struct watch *watch, const struct node_status *status, uint64_t 
         watch->leader_changes++;
     }
     if (watch->caught_ms == 0 && status->role != RAFT_LEADER &&
-        now_ms < watch->led_since_ms + WATCH_SETTLE_MS)
+        now_ms < watch->led_since_ms + MONITOR_SETTLE_MS)
         return;
     /* A leader that is busy is always a little ahead: what counts is that we get there. */
     if (watch->goal == 0) watch->goal = status->leader_size;
@@ -22,9 +22,9 @@ void watch_look(struct watch *watch, const struct node_status *status, uint64_t 
     watch->goal = status->leader_size;
 }
 
-bool watch_lives(const struct watch *watch, uint64_t now_ms, struct text *to)
+bool monitor_lives(const struct watch *watch, uint64_t now_ms, struct text *to)
 {
-    const bool lives = now_ms < watch->looked_ms + WATCH_DEAD_MS;
+    const bool lives = now_ms < watch->looked_ms + MONITOR_DEAD_MS;
 
     if (lives)
         text_put(to, "the node is alive\n");
@@ -34,11 +34,11 @@ bool watch_lives(const struct watch *watch, uint64_t now_ms, struct text *to)
     return lives;
 }
 
-bool watch_ready(const struct watch *watch, uint64_t now_ms, struct text *to)
+bool monitor_ready(const struct watch *watch, uint64_t now_ms, struct text *to)
 {
     const struct node_status *status = &watch->status;
 
-    if (now_ms >= watch->looked_ms + WATCH_DEAD_MS) return watch_lives(watch, now_ms, to);
+    if (now_ms >= watch->looked_ms + MONITOR_DEAD_MS) return monitor_lives(watch, now_ms, to);
     if (status->leader == RAFT_NOBODY) {
         text_put(to, "the node has no leader\n");
         return false;
@@ -52,7 +52,7 @@ bool watch_ready(const struct watch *watch, uint64_t now_ms, struct text *to)
                      "leader has\n");
         return false;
     }
-    if (watch->caught_ms == 0 || now_ms >= watch->caught_ms + WATCH_BEHIND_MS) {
+    if (watch->caught_ms == 0 || now_ms >= watch->caught_ms + MONITOR_BEHIND_MS) {
         text_put(to,
                  "the node is behind: it has %llu records and the leader has at least %llu\n",
                  (unsigned long long)status->size, (unsigned long long)watch->goal);
@@ -62,11 +62,11 @@ bool watch_ready(const struct watch *watch, uint64_t now_ms, struct text *to)
     return true;
 }
 
-size_t watch_sync_place(uint64_t us)
+size_t monitor_sync_place(uint64_t us)
 {
     size_t place = 0;
 
-    while (place < WATCH_SYNC_BOUNDS && us > UINT64_C(1000) << place) place++;
+    while (place < MONITOR_SYNC_BOUNDS && us > UINT64_C(1000) << place) place++;
     return place;
 }
 
@@ -97,29 +97,29 @@ static void put_labelled(struct text *to, const char *name, const char *label,
     text_put(to, "\"} %llu\n", (unsigned long long)value);
 }
 
-static void put_syncs(struct text *to, const struct watch_figures *figures)
+static void put_syncs(struct text *to, const struct monitor_values *metrics)
 {
     static const char name[] = "tally_disk_wal_fsync_duration_seconds";
     uint64_t count = 0;
 
     put_head(to, name, "histogram",
              "Time taken to write blocks to disk, including the sync, in seconds.");
-    for (size_t i = 0; i < WATCH_SYNC_BOUNDS; i++) {
-        count += figures->syncs[i];
+    for (size_t i = 0; i < MONITOR_SYNC_BOUNDS; i++) {
+        count += metrics->syncs[i];
         text_put(to, "%s_bucket{le=\"%u.%03u\"} %llu\n", name, (1U << i) / 1000,
                  (1U << i) % 1000, (unsigned long long)count);
     }
-    count += figures->syncs[WATCH_SYNC_BOUNDS];
+    count += metrics->syncs[MONITOR_SYNC_BOUNDS];
     text_put(to, "%s_bucket{le=\"+Inf\"} %llu\n", name, (unsigned long long)count);
     text_put(to, "%s_sum %llu.%06llu\n%s_count %llu\n", name,
-             (unsigned long long)figures->syncs_us / 1000000,
-             (unsigned long long)figures->syncs_us % 1000000, name, (unsigned long long)count);
+             (unsigned long long)metrics->syncs_us / 1000000,
+             (unsigned long long)metrics->syncs_us % 1000000, name, (unsigned long long)count);
 }
 
 static void put_ledger(struct text *to, const struct watch *watch,
-                       const struct watch_figures *figures)
+                       const struct monitor_values *metrics)
 {
-    static const char *const verdicts[WATCH_VERDICTS] = {"allow", "deny", "void"};
+    static const char *const verdicts[MONITOR_VERDICTS] = {"allow", "deny", "void"};
     static const char events[] = "tally_server_events_total";
     const struct node_status *status = &watch->status;
 
@@ -140,21 +140,21 @@ static void put_ledger(struct text *to, const struct watch *watch,
             "available.");
     put_head(to, events, "counter",
              "Number of events that this node has applied since it started, by verdict.");
-    for (size_t i = 0; i < WATCH_VERDICTS; i++)
-        put_labelled(to, events, "verdict", verdicts[i], figures->verdicts[i]);
-    put_one(to, "tally_server_checkpoint_age_seconds", "gauge", figures->checkpoint_age_s,
+    for (size_t i = 0; i < MONITOR_VERDICTS; i++)
+        put_labelled(to, events, "verdict", verdicts[i], metrics->verdicts[i]);
+    put_one(to, "tally_server_checkpoint_age_seconds", "gauge", metrics->checkpoint_age_s,
             "Seconds since the newest checkpoint was published. It grows while the ledger is "
             "idle.");
-    put_one(to, "tally_server_scrub_age_seconds", "gauge", figures->scrub_age_s,
+    put_one(to, "tally_server_scrub_age_seconds", "gauge", metrics->scrub_age_s,
             "Seconds since the last successful scrub (a check of all stored data), or since "
             "startup if none has finished.");
 }
 
 static void put_machine(struct text *to, const struct watch *watch,
-                        const struct watch_figures *figures)
+                        const struct monitor_values *metrics)
 {
-    static const char *const queues[WATCH_QUEUES] = {"loop",   "writes", "applies",
-                                                     "checks", "asks",   "reads"};
+    static const char *const queues[MONITOR_QUEUES] = {"loop",   "writes", "applies",
+                                                       "checks", "asks",   "reads"};
     static const char reachable[] = "tally_network_member_reachable";
     static const char waiting[] = "tally_server_queue_length";
 
@@ -162,29 +162,29 @@ static void put_machine(struct text *to, const struct watch *watch,
              "1 if the member is this node or is reachable from it, otherwise 0.");
     for (uint32_t i = 0; i < watch->status.members_count; i++)
         put_labelled(to, reachable, "member", watch->status.members[i].name,
-                     figures->reachable[i]);
-    put_one(to, "tally_server_requests_in_work", "gauge", figures->requests,
+                     metrics->reachable[i]);
+    put_one(to, "tally_server_requests_in_work", "gauge", metrics->requests,
             "Number of client requests that have not been answered yet.");
     put_head(to, waiting, "gauge", "Number of items waiting in each internal work queue.");
-    for (size_t i = 0; i < WATCH_QUEUES; i++)
-        put_labelled(to, waiting, "queue", queues[i], figures->queues[i]);
-    put_one(to, "tally_disk_free_bytes", "gauge", figures->free_size,
+    for (size_t i = 0; i < MONITOR_QUEUES; i++)
+        put_labelled(to, waiting, "queue", queues[i], metrics->queues[i]);
+    put_one(to, "tally_disk_free_bytes", "gauge", metrics->free_size,
             "Bytes available to unprivileged users on the file system of the data directory.");
-    if (figures->certificate_end_s > 0)
+    if (metrics->certificate_end_s > 0)
         put_one(to, "tally_network_certificate_expiry_timestamp_seconds", "gauge",
-                figures->certificate_end_s,
+                metrics->certificate_end_s,
                 "Earliest expiry time of the configured certificates, in seconds since the "
                 "Unix epoch.");
-    put_one(to, "process_start_time_seconds", "gauge", figures->started_s,
+    put_one(to, "process_start_time_seconds", "gauge", metrics->started_s,
             "Start time of the process, in seconds since the Unix epoch.");
-    put_one(to, "process_resident_memory_bytes", "gauge", figures->memory_size,
+    put_one(to, "process_resident_memory_bytes", "gauge", metrics->memory_size,
             "Resident memory of the process, in bytes.");
 }
 
-void watch_metrics(const struct watch *watch, const struct watch_figures *figures,
-                   struct text *to)
+void monitor_metrics(const struct watch *watch, const struct monitor_values *metrics,
+                     struct text *to)
 {
-    put_ledger(to, watch, figures);
-    put_syncs(to, figures);
-    put_machine(to, watch, figures);
+    put_ledger(to, watch, metrics);
+    put_syncs(to, metrics);
+    put_machine(to, watch, metrics);
 }

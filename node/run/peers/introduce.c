@@ -13,7 +13,7 @@
 
 enum {
     INTRODUCE_MS = 2000,
-    BELIEVED_MS = 5 * INTRODUCE_MS, /* that long after the last word of it */
+    TRUSTED_MS = 5 * INTRODUCE_MS, /* that long after the last word of it */
 };
 
 /* Tell all others of it. */
@@ -78,7 +78,7 @@ static bool is_listed(const struct run *run, uint32_t id)
 
 /* Introductions are trusted from members in our log and from those that the configuration file
  * names. */
-static bool is_believed(const struct run *run, uint32_t id)
+static bool is_trusted(const struct run *run, uint32_t id)
 {
     for (uint32_t i = 0; i < run->guests_count; i++)
         if (run->guests[i].who.member == id && run->guests[i].until_ms == UINT64_MAX)
@@ -150,7 +150,7 @@ static void welcome(struct run *run, uint32_t from, const struct peer_introducti
 
 void run_introduced(struct run *run, uint32_t from, const struct peer_introduction *who)
 {
-    if (is_believed(run, from)) welcome(run, from, who, clock_monotonic_ms() + BELIEVED_MS);
+    if (is_trusted(run, from)) welcome(run, from, who, clock_monotonic_ms() + TRUSTED_MS);
 }
 
 /* Those whom follow.c found. */

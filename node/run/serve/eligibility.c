@@ -23,14 +23,14 @@ static enum tally_err answer(struct store *store, const struct served_request *r
     }
 }
 
-void serve_present(struct run *run, struct served_request *request)
+void serve_eligibility(struct run *run, struct served_request *request)
 {
     struct rpc_response response = {.kind = request->rpc.kind};
     struct tally_diag diag = {{0}};
     enum tally_err err;
 
     if (response.kind == RPC_CHECK && request->rpc.question.check.proof) {
-        serve_prove_present(run, request);
+        serve_prove_status_proof(run, request);
         return;
     }
     err = answer(run->store, request, &response, &diag);

@@ -82,7 +82,7 @@ void serve_prove_answer(struct run *run, struct served_request *request,
 /* ---- answers about the present ---- */
 
 enum {
-    PROVE_PRESENT_MS = 5000,
+    PROVE_STATUS_PROOF_MS = 5000,
     YOUNG_MS = 60 * 1000, /* an idle ledger cosigns again for a proof once it is so old */
 };
 
@@ -92,10 +92,10 @@ static void wait_for_newer(struct run *run, struct served_request *request, uint
     const uint64_t now_ms = clock_wall_ms();
 
     serve_wait_young(run, request, NODE_WAIT_PROOF, index, 0,
-                     now_ms > age_ms ? now_ms - age_ms : 0, PROVE_PRESENT_MS);
+                     now_ms > age_ms ? now_ms - age_ms : 0, PROVE_STATUS_PROOF_MS);
 }
 
-void serve_prove_present(struct run *run, struct served_request *request)
+void serve_prove_status_proof(struct run *run, struct served_request *request)
 {
     struct tally_diag diag = {{0}};
     uint32_t level = 0;
@@ -116,31 +116,31 @@ void serve_prove_present(struct run *run, struct served_request *request)
         serve_error(run, request, err, &diag);
 }
 
-static enum tally_err prove_present(struct run *run, struct served_request *request,
-                                    struct bytes checkpoint, struct rpc_response *response,
-                                    struct tally_diag *diag)
+static enum tally_err prove_status_proof(struct run *run, struct served_request *request,
+                                         struct bytes checkpoint, struct rpc_response *response,
+                                         struct tally_diag *diag)
 {
-    struct map *map = ledger_map(run->ledger);
+    struct state_tree *state_tree = ledger_state_tree(run->ledger);
     struct bytes proof = {0};
     enum tally_err err;
 
     if (request->rpc.kind == RPC_CHECK)
-        return job_prove_check(run->store, map, &request->rpc.question, checkpoint,
+        return job_prove_check(run->store, state_tree, &request->rpc.question, checkpoint,
                                clock_wall_ms(), request->arena, &response->answer, diag);
-    err = job_prove_subject(run->store, map, request->rpc.subject, checkpoint, request->arena,
-                            &proof, diag);
+    err = job_prove_subject(run->store, state_tree, request->rpc.subject, checkpoint,
+                            request->arena, &proof, diag);
     if (err == TALLY_OK) err = serve_find_subject(run, request, response, diag);
     response->subject.proof = serve_lend(proof);
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err; /* that is proven, too */
 }
 
-void serve_prove_present_answer(struct run *run, struct served_request *request,
-                                struct bytes checkpoint)
+void serve_prove_status_proof_answer(struct run *run, struct served_request *request,
+                                     struct bytes checkpoint)
 {
     struct rpc_response response = {.kind = request->rpc.kind};
     struct tally_diag diag = {{0}};
     uint64_t size = 0;
-    enum tally_err err = prove_present(run, request, checkpoint, &response, &diag);
+    enum tally_err err = prove_status_proof(run, request, checkpoint, &response, &diag);
 
     if (err == TALLY_E_BUSY) err = ledger_read_size(run->store, &size, &diag);
     if (err != TALLY_OK)

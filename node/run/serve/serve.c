@@ -134,7 +134,7 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
     struct job_ingress ingress;
     struct inbox *inbox;
     enum tally_err err =
-        job_ingress(run->store, &run->publish.ledger_id, batch, ledger_shelf(run->ledger),
+        job_ingress(run->store, &run->publish.ledger_id, batch, ledger_batch_cache(run->ledger),
                     request->arena, &ingress, &diag);
 
     if (err == TALLY_OK && append->ack == TALLY_ACK_PROOF &&
@@ -340,7 +340,7 @@ void serve_wait_answer(struct run *run, const struct node_action *action)
             "the record is not yet covered by a published checkpoint with enough cosignatures");
         serve_error(run, request, err, &diag);
     } else if (request->rpc.kind == RPC_CHECK || request->rpc.kind == RPC_SUBJECT) {
-        serve_prove_present_answer(run, request, buffer_bytes(checkpoint));
+        serve_prove_status_proof_answer(run, request, buffer_bytes(checkpoint));
     } else if (request->rpc.kind == RPC_APPEND) {
         answer_append(run, request, request->known, request->events_count,
                       buffer_bytes(checkpoint));
@@ -392,7 +392,7 @@ static void serve_subject(struct run *run, struct served_request *request)
     enum tally_err err;
 
     if (request->rpc.proof) {
-        serve_prove_present(run, request);
+        serve_prove_status_proof(run, request);
         return;
     }
     err = serve_find_subject(run, request, &response, &diag);
@@ -436,7 +436,7 @@ static void dispatch(struct run *run, struct served_request *request)
     case RPC_LIVE:
     case RPC_SERVING:
     case RPC_APPROVALS:
-        serve_present(run, request);
+        serve_eligibility(run, request);
         return;
     case RPC_ASK:
         serve_ask(run, request);

@@ -13,7 +13,7 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
                       uint64_t lost, bool read_only)
 {
     struct lone_node *lone = ret_lone;
-    const struct witness_data witness = {.signed_size = signed_size};
+    const struct safety_file_data safety_file = {.signed_size = signed_size};
     struct ledger_identity identity;
     struct store_block *blocks = NULL;
     struct store_value checkpoint = {0};
@@ -35,7 +35,7 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
     }
     if (err == TALLY_OK) err = ledger_open(lone->store, &lone->ledger, NULL);
     if (err == TALLY_OK) {
-        err = job_start(lone->store, lone->ledger, &witness, lone->fixture.arena, &start,
+        err = job_start(lone->store, lone->ledger, &safety_file, lone->fixture.arena, &start,
                         &blocks, &checkpoint, NULL);
     }
     ASSERT(err == TALLY_OK);

@@ -47,13 +47,13 @@ void echo_close(struct echo *echo)
 
 /* ---- one that asks ---- */
 
-static void set_up(struct asker *asker, bool up)
+static void set_up(struct requester *requester, bool up)
 {
-    pthread_mutex_lock(&asker->lock);
-    asker->up = up;
-    if (!up) asker->losses++;
-    pthread_cond_signal(&asker->changed);
-    pthread_mutex_unlock(&asker->lock);
+    pthread_mutex_lock(&requester->lock);
+    requester->up = up;
+    if (!up) requester->losses++;
+    pthread_cond_signal(&requester->changed);
+    pthread_mutex_unlock(&requester->lock);
 }
 
 static void on_up(void *context, struct link *link)
@@ -65,16 +65,16 @@ static void on_up(void *context, struct link *link)
 static void on_message(void *context, struct link *link, uint32_t number,
                        struct buffer *message)
 {
-    struct asker *asker = context;
+    struct requester *requester = context;
 
     (void)link;
-    pthread_mutex_lock(&asker->lock);
-    if (number == asker->number && asker->answer == NULL)
-        asker->answer = message;
+    pthread_mutex_lock(&requester->lock);
+    if (number == requester->number && requester->answer == NULL)
+        requester->answer = message;
     else
         buffer_release(message); /* its question was given up */
-    pthread_cond_signal(&asker->changed);
-    pthread_mutex_unlock(&asker->lock);
+    pthread_cond_signal(&requester->changed);
+    pthread_mutex_unlock(&requester->lock);
 }
 
 static void on_down(void *context, struct link *link, const char *why)
@@ -83,8 +83,8 @@ static void on_down(void *context, struct link *link, const char *why)
     set_up(context, false);
 }
 
-void asker_open(struct asker *asker, const char *url, const struct wire_tls *tls,
-                size_t message_max)
+void requester_open(struct requester *requester, const char *url, const struct wire_tls *tls,
+                    size_t message_max)
 {
     static const struct link_events events = {on_up, on_message, NULL, on_down};
     struct dialer_config config = {.url = url,
@@ -92,61 +92,61 @@ void asker_open(struct asker *asker, const char *url, const struct wire_tls *tls
                                    .patience_ms = WIRE_ENDS_MS,
                                    .patience_ms_max = WIRE_ENDS_MS,
                                    .events = &events,
-                                   .context = asker};
+                                   .context = requester};
     struct tally_diag diag = {""};
 
     if (tls != NULL) config.tls = *tls;
-    *asker = (struct asker){.lock = PTHREAD_MUTEX_INITIALIZER};
-    clock_condition_init(&asker->changed);
-    ck_assert_msg(dialer_open(&config, &asker->dialer, &diag) == TALLY_OK, "%s", diag.text);
+    *requester = (struct requester){.lock = PTHREAD_MUTEX_INITIALIZER};
+    clock_condition_init(&requester->changed);
+    ck_assert_msg(dialer_open(&config, &requester->dialer, &diag) == TALLY_OK, "%s", diag.text);
 }
 
-void asker_close(struct asker *asker)
+void requester_close(struct requester *requester)
 {
-    dialer_close(asker->dialer);
-    buffer_release(asker->answer);
+    dialer_close(requester->dialer);
+    buffer_release(requester->answer);
 }
 
-bool asker_up(struct asker *asker, uint64_t ms)
+bool requester_up(struct requester *requester, uint64_t ms)
 {
     const struct timespec until = clock_deadline(ms);
 
-    pthread_mutex_lock(&asker->lock);
-    while (!asker->up)
-        if (pthread_cond_timedwait(&asker->changed, &asker->lock, &until) != 0) break;
-    const bool up = asker->up;
-    pthread_mutex_unlock(&asker->lock);
+    pthread_mutex_lock(&requester->lock);
+    while (!requester->up)
+        if (pthread_cond_timedwait(&requester->changed, &requester->lock, &until) != 0) break;
+    const bool up = requester->up;
+    pthread_mutex_unlock(&requester->lock);
     return up;
 }
 
-bool asker_was_hung_up_on(struct asker *asker)
+bool requester_was_hung_up_on(struct requester *requester)
 {
     const struct timespec until = clock_deadline(WIRE_ENDS_MS);
 
-    pthread_mutex_lock(&asker->lock);
-    while (asker->losses == 0)
-        if (pthread_cond_timedwait(&asker->changed, &asker->lock, &until) != 0) break;
-    const bool ended = asker->losses > 0;
-    pthread_mutex_unlock(&asker->lock);
+    pthread_mutex_lock(&requester->lock);
+    while (requester->losses == 0)
+        if (pthread_cond_timedwait(&requester->changed, &requester->lock, &until) != 0) break;
+    const bool ended = requester->losses > 0;
+    pthread_mutex_unlock(&requester->lock);
     return ended;
 }
 
-struct buffer *asker_ask(struct asker *asker, struct bytes message)
+struct buffer *requester_ask(struct requester *requester, struct bytes message)
 {
     const struct timespec until = clock_deadline(WIRE_ENDS_MS);
 
-    pthread_mutex_lock(&asker->lock);
-    const uint32_t number = ++asker->number;
-    const unsigned losses = asker->losses;
-    buffer_release(asker->answer); /* a late one */
-    asker->answer = NULL;
-    pthread_mutex_unlock(&asker->lock);
-    if (!dialer_send(asker->dialer, number, message, 0)) return NULL;
-    pthread_mutex_lock(&asker->lock);
-    while (asker->answer == NULL && asker->losses == losses)
-        if (pthread_cond_timedwait(&asker->changed, &asker->lock, &until) != 0) break;
-    struct buffer *answer = asker->answer;
-    asker->answer = NULL;
-    pthread_mutex_unlock(&asker->lock);
+    pthread_mutex_lock(&requester->lock);
+    const uint32_t number = ++requester->number;
+    const unsigned losses = requester->losses;
+    buffer_release(requester->answer); /* a late one */
+    requester->answer = NULL;
+    pthread_mutex_unlock(&requester->lock);
+    if (!dialer_send(requester->dialer, number, message, 0)) return NULL;
+    pthread_mutex_lock(&requester->lock);
+    while (requester->answer == NULL && requester->losses == losses)
+        if (pthread_cond_timedwait(&requester->changed, &requester->lock, &until) != 0) break;
+    struct buffer *answer = requester->answer;
+    requester->answer = NULL;
+    pthread_mutex_unlock(&requester->lock);
     return answer;
 }

@@ -21,7 +21,7 @@ void echo_open(struct echo *echo, const char *url, const struct wire_tls *tls,
                size_t message_max);
 void echo_close(struct echo *echo);
 
-struct asker {
+struct requester {
     struct dialer *dialer;
     pthread_mutex_t lock; /* of all below */
     pthread_cond_t changed;
@@ -31,14 +31,14 @@ struct asker {
     bool up;
 };
 
-void asker_open(struct asker *asker, const char *url, const struct wire_tls *tls,
-                size_t message_max);
-void asker_close(struct asker *asker);
+void requester_open(struct requester *requester, const char *url, const struct wire_tls *tls,
+                    size_t message_max);
+void requester_close(struct requester *requester);
 /* Is it connected, by now or within `ms`? */
-bool asker_up(struct asker *asker, uint64_t ms);
+bool requester_up(struct requester *requester, uint64_t ms);
 /* Has a link of it ended, by now or within WIRE_ENDS_MS? */
-bool asker_was_hung_up_on(struct asker *asker);
+bool requester_was_hung_up_on(struct requester *requester);
 /* The answer, to be released; NULL: none came in WIRE_ENDS_MS, or the link ended. */
-struct buffer *asker_ask(struct asker *asker, struct bytes message);
+struct buffer *requester_ask(struct requester *requester, struct bytes message);
 
 #endif

@@ -27,7 +27,7 @@ static void must(enum tally_err err, const struct tally_diag *diag)
 }
 
 /* A store that knows nothing but the first `last` blocks, and applied them. */
-static struct store *store_anew(struct store *from, uint64_t last)
+static struct store *store_again(struct store *from, uint64_t last)
 {
     struct tally_diag diag = {{0}};
     struct ledger_block_result result;
@@ -88,16 +88,16 @@ static int compare(const char *data)
     static const char *const names[] = {"records", "nodes", "state", "index"};
     struct tally_diag diag = {{0}};
     struct ledger *ledger = NULL;
-    struct store *kept = NULL, *anew;
+    struct store *kept = NULL, *again;
     char path[4096];
     int status = EXIT_SUCCESS;
 
     (void)snprintf(path, sizeof path, "%s/db", data);
     must(store_rocksdb_open_read_only(path, &kept, &diag), &diag);
     must(ledger_open(kept, &ledger, &diag), &diag);
-    anew = store_anew(kept, ledger_applied(ledger));
+    again = store_again(kept, ledger_applied(ledger));
     for (enum store_family family = STORE_RECORDS; family < STORE_META; family++) {
-        if (has_all_of(kept, anew, family) && has_all_of(anew, kept, family)) continue;
+        if (has_all_of(kept, again, family) && has_all_of(again, kept, family)) continue;
         (void)printf("%s: its %s are not those of its blocks\n", data, names[family]);
         status = EXIT_FAILURE;
     }
@@ -106,7 +106,7 @@ static int compare(const char *data)
                      ledger_applied(ledger));
     ledger_close(ledger);
     store_close(kept);
-    store_close(anew);
+    store_close(again);
     return status;
 }
 

@@ -41,9 +41,9 @@ static const uint8_t network[LAST_BYTE] = {198, 18, 0};
 
 struct world {
     size_t places;
-    int tun[WEATHER_PLACES_MAX];
-    pid_t holder[WEATHER_PLACES_MAX];
-    struct weather_sky *sky;
+    int tun[FAULTS_PLACES_MAX];
+    pid_t holder[FAULTS_PLACES_MAX];
+    struct faults_sky *sky;
     char line[LINE_MAX_SIZE];
     size_t line_size;
 };
@@ -184,7 +184,7 @@ static void world_close(struct world *world)
         (void)kill(world->holder[i], SIGKILL);
         (void)waitpid(world->holder[i], NULL, 0);
     }
-    weather_sky_free(world->sky);
+    faults_sky_free(world->sky);
 }
 
 /* ---- packets ------------------------------------------------------------------------- */
@@ -209,7 +209,7 @@ static void deliver(void *context, size_t to, const uint8_t *data, size_t size)
 static void receive(struct world *world, size_t from)
 {
     enum { BURST = 64 };
-    uint8_t data[WEATHER_PACKET_MAX];
+    uint8_t data[FAULTS_PACKET_MAX];
 
     for (int i = 0; i < BURST; i++) {
         const ssize_t size = read(world->tun[from], data, sizeof data);
@@ -219,13 +219,13 @@ static void receive(struct world *world, size_t from)
         if (size < IPV4_HEADER || data[0] >> 4 != 4 || memcmp(to, network, sizeof network) != 0)
             continue;
         if (to[LAST_BYTE] == 0 || to[LAST_BYTE] > world->places) continue;
-        weather_send(world->sky, from, (size_t)to[LAST_BYTE] - 1, data, (size_t)size, now_ns());
+        faults_send(world->sky, from, (size_t)to[LAST_BYTE] - 1, data, (size_t)size, now_ns());
     }
 }
 
 /* ---- commands ------------------------------------------------------------------------ */
 
-static double *field(struct weather_rule *rule, const char *name)
+static double *field(struct faults_rule *rule, const char *name)
 {
     if (strcmp(name, "delay") == 0) return &rule->delay_ms;
     if (strcmp(name, "jitter") == 0) return &rule->jitter_ms;
@@ -251,7 +251,7 @@ static bool places_of(const struct world *world, const char *word, size_t *first
 }
 
 /* The settings of `words` for one link. False: a word makes no sense. */
-static bool link_set(struct weather_rule *rule, const char *words)
+static bool link_set(struct faults_rule *rule, const char *words)
 {
     char copy[LINE_MAX_SIZE];
     char *state = NULL;
@@ -281,7 +281,7 @@ static bool command_link(struct world *world, char **state)
         return false;
     for (; from < from_end; from++)
         for (size_t to = to_first; to < to_end; to++)
-            if (!link_set(weather_rule(world->sky, from, to), *state)) return false;
+            if (!link_set(faults_rule(world->sky, from, to), *state)) return false;
     return true;
 }
 
@@ -289,14 +289,14 @@ static void command(struct world *world, char *line)
 {
     char *state = NULL;
     const char *name = strtok_r(line, " ", &state);
-    const struct weather_counts counts = weather_counts(world->sky);
+    const struct faults_counts counts = faults_counts(world->sky);
 
     if (name != NULL && strcmp(name, "link") == 0) {
         puts(command_link(world, &state) ? "ok" : "error: link FROM TO key=number ...");
     } else if (name != NULL && strcmp(name, "clear") == 0) {
         for (size_t i = 0; i < world->places; i++)
             for (size_t j = 0; j < world->places; j++)
-                *weather_rule(world->sky, i, j) = (struct weather_rule){0};
+                *faults_rule(world->sky, i, j) = (struct faults_rule){0};
         puts("ok");
     } else if (name != NULL && strcmp(name, "stats") == 0) {
         printf(
@@ -332,14 +332,14 @@ static bool commands(struct world *world)
 
 static void run(struct world *world)
 {
-    struct pollfd polled[WEATHER_PLACES_MAX + 1];
+    struct pollfd polled[FAULTS_PLACES_MAX + 1];
     const size_t input = world->places;
 
     for (size_t i = 0; i < world->places; i++)
         polled[i] = (struct pollfd){.fd = world->tun[i], .events = POLLIN};
     polled[input] = (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
     for (;;) {
-        const uint64_t next = weather_arrivals(world->sky, now_ns(), deliver, world);
+        const uint64_t next = faults_arrivals(world->sky, now_ns(), deliver, world);
         const struct timespec wait = {.tv_sec = (time_t)(next / 1000000000U),
                                       .tv_nsec = (long)(next % 1000000000U)};
 
@@ -358,13 +358,13 @@ int main(int argc, char **argv)
     struct world world = {0};
 
     if (argc != 3 || (world.places = strtoul(argv[1], NULL, 10)) < 1 ||
-        world.places > WEATHER_PLACES_MAX) {
+        world.places > FAULTS_PLACES_MAX) {
         (void)fprintf(stderr, "usage: weather PLACES SEED (1 to %d places)\n",
-                      WEATHER_PLACES_MAX);
+                      FAULTS_PLACES_MAX);
         return 64;
     }
     memset(world.tun, -1, sizeof world.tun);
-    world.sky = weather_sky_new(world.places, strtoull(argv[2], NULL, 10));
+    world.sky = faults_sky_new(world.places, strtoull(argv[2], NULL, 10));
     bool good = world.sky != NULL;
     for (size_t i = 0; good && i < world.places; i++) good = place_open(&world, i);
     if (!good) {

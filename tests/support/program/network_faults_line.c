@@ -13,21 +13,21 @@ struct packet {
     uint8_t data[];
 };
 
-struct weather_sky {
+struct faults_sky {
     size_t places;
     uint64_t random, sent;
-    struct weather_rule rules[WEATHER_PLACES_MAX][WEATHER_PLACES_MAX];
-    double free_ns[WEATHER_PLACES_MAX][WEATHER_PLACES_MAX]; /* when a slow link is idle again */
+    struct faults_rule rules[FAULTS_PLACES_MAX][FAULTS_PLACES_MAX];
+    double free_ns[FAULTS_PLACES_MAX][FAULTS_PLACES_MAX]; /* when a slow link is idle again */
     struct packet **heap;
     size_t heap_count, heap_size;
-    struct weather_counts counts;
+    struct faults_counts counts;
 };
 
-struct weather_sky *weather_sky_new(size_t places, uint64_t seed)
+struct faults_sky *faults_sky_new(size_t places, uint64_t seed)
 {
-    struct weather_sky *sky = NULL;
+    struct faults_sky *sky = NULL;
 
-    if (places > WEATHER_PLACES_MAX) return NULL;
+    if (places > FAULTS_PLACES_MAX) return NULL;
     sky = calloc(1, sizeof *sky);
     if (sky == NULL) return NULL;
     sky->places = places;
@@ -35,7 +35,7 @@ struct weather_sky *weather_sky_new(size_t places, uint64_t seed)
     return sky;
 }
 
-void weather_sky_free(struct weather_sky *sky)
+void faults_sky_free(struct faults_sky *sky)
 {
     if (sky == NULL) return;
     for (size_t i = 0; i < sky->heap_count; i++) free(sky->heap[i]);
@@ -43,18 +43,18 @@ void weather_sky_free(struct weather_sky *sky)
     free(sky);
 }
 
-struct weather_rule *weather_rule(struct weather_sky *sky, size_t from, size_t to)
+struct faults_rule *faults_rule(struct faults_sky *sky, size_t from, size_t to)
 {
     return &sky->rules[from][to];
 }
 
-struct weather_counts weather_counts(const struct weather_sky *sky)
+struct faults_counts faults_counts(const struct faults_sky *sky)
 {
     return sky->counts;
 }
 
 /* SplitMix64, as a number from 0 to below 1. */
-static double draw(struct weather_sky *sky)
+static double draw(struct faults_sky *sky)
 {
     uint64_t z = sky->random += 0x9e3779b97f4a7c15U;
 
@@ -77,7 +77,7 @@ static void swap(struct packet **a, struct packet **b)
     *b = other;
 }
 
-static bool heap_add(struct weather_sky *sky, struct packet *packet)
+static bool heap_add(struct faults_sky *sky, struct packet *packet)
 {
     struct packet **heap = sky->heap;
 
@@ -95,7 +95,7 @@ static bool heap_add(struct weather_sky *sky, struct packet *packet)
     return true;
 }
 
-static struct packet *heap_take(struct weather_sky *sky)
+static struct packet *heap_take(struct faults_sky *sky)
 {
     struct packet **heap = sky->heap;
     struct packet *first = heap[0];
@@ -114,10 +114,10 @@ static struct packet *heap_take(struct weather_sky *sky)
 }
 
 /* One copy sets out. False: no memory. */
-static bool set_out(struct weather_sky *sky, size_t from, size_t to, const uint8_t *data,
+static bool set_out(struct faults_sky *sky, size_t from, size_t to, const uint8_t *data,
                     size_t size, double due_ns)
 {
-    const struct weather_rule *rule = &sky->rules[from][to];
+    const struct faults_rule *rule = &sky->rules[from][to];
     struct packet *packet = malloc(sizeof *packet + size);
 
     if (packet == NULL) return false;
@@ -133,10 +133,10 @@ static bool set_out(struct weather_sky *sky, size_t from, size_t to, const uint8
     return false;
 }
 
-void weather_send(struct weather_sky *sky, size_t from, size_t to, const uint8_t *data,
-                  size_t size, uint64_t now_ns)
+void faults_send(struct faults_sky *sky, size_t from, size_t to, const uint8_t *data,
+                 size_t size, uint64_t now_ns)
 {
-    const struct weather_rule *rule = &sky->rules[from][to];
+    const struct faults_rule *rule = &sky->rules[from][to];
     double *free_ns = &sky->free_ns[from][to];
     double due_ns = (double)now_ns;
 
@@ -166,8 +166,8 @@ void weather_send(struct weather_sky *sky, size_t from, size_t to, const uint8_t
         sky->counts.doubled++;
 }
 
-uint64_t weather_arrivals(struct weather_sky *sky, uint64_t now_ns, weather_deliver *deliver,
-                          void *context)
+uint64_t faults_arrivals(struct faults_sky *sky, uint64_t now_ns, faults_deliver *deliver,
+                         void *context)
 {
     while (sky->heap_count > 0 && sky->heap[0]->due_ns <= now_ns) {
         struct packet *packet = heap_take(sky);

@@ -11,10 +11,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { WEATHER_PLACES_MAX = 16, WEATHER_PACKET_MAX = 2048 };
+enum { FAULTS_PLACES_MAX = 16, FAULTS_PACKET_MAX = 2048 };
 
 /* What a link does to packets. All zero: they arrive at once. */
-struct weather_rule {
+struct faults_rule {
     double delay_ms;  /* each packet */
     double jitter_ms; /* up to so much more, drawn for each packet: they may overtake */
     double loss;      /* chance, 0 to 1 */
@@ -23,37 +23,37 @@ struct weather_rule {
     double cut;       /* not 0: nothing arrives */
 };
 
-struct weather_counts {
+struct faults_counts {
     uint64_t packets, delivered, lost, doubled, cut, crowded;
 };
 
-struct weather_sky;
+struct faults_sky;
 
 /* Hands over a packet that has arrived at `to`, a place of the sky. */
-typedef void weather_deliver(void *context, size_t to, const uint8_t *data, size_t size);
+typedef void faults_deliver(void *context, size_t to, const uint8_t *data, size_t size);
 
-/* A sky over places 0 to `places`-1 (at most WEATHER_PLACES_MAX), all links clear; NULL: no
- * memory. Ends with weather_sky_free. */
-struct weather_sky *weather_sky_new(size_t places, uint64_t seed);
+/* A sky over places 0 to `places`-1 (at most FAULTS_PLACES_MAX), all links clear; NULL: no
+ * memory. Ends with faults_sky_free. */
+struct faults_sky *faults_sky_new(size_t places, uint64_t seed);
 
 /* Also forgets the packets in flight. NULL is allowed. */
-void weather_sky_free(struct weather_sky *sky);
+void faults_sky_free(struct faults_sky *sky);
 
 /* The rule of the link, to be read and changed; both are places of the sky. */
-struct weather_rule *weather_rule(struct weather_sky *sky, size_t from, size_t to);
+struct faults_rule *faults_rule(struct faults_sky *sky, size_t from, size_t to);
 
 /* A packet sets out at `now_ns`. One that finds no memory is lost. `size` is at most
- * WEATHER_PACKET_MAX. */
-void weather_send(struct weather_sky *sky, size_t from, size_t to, const uint8_t *data,
-                  size_t size, uint64_t now_ns);
+ * FAULTS_PACKET_MAX. */
+void faults_send(struct faults_sky *sky, size_t from, size_t to, const uint8_t *data,
+                 size_t size, uint64_t now_ns);
 
 /* Hands over all that has arrived by `now_ns`, in the order of arrival. Returns the nanoseconds
  * until the next arrival, UINT64_MAX when nothing is in flight. A packet in flight on a link
  * that was cut meanwhile is not handed over. */
-uint64_t weather_arrivals(struct weather_sky *sky, uint64_t now_ns, weather_deliver *deliver,
-                          void *context);
+uint64_t faults_arrivals(struct faults_sky *sky, uint64_t now_ns, faults_deliver *deliver,
+                         void *context);
 
 /* What became of all packets up to now. */
-struct weather_counts weather_counts(const struct weather_sky *sky);
+struct faults_counts faults_counts(const struct faults_sky *sky);
 
 #endif

@@ -162,7 +162,7 @@ START_TEST(named_with_a_positional_proof)
 END_TEST
 
 /* A list that is not that of the record names nothing, and is never needed. */
-START_TEST(list_not_believed)
+START_TEST(list_not_trusted)
 {
     must(REGISTER);
     const struct bytes list = cli_run_read("r.files");
@@ -345,7 +345,7 @@ int main(void)
     tcase_add_checked_fixture(differences, begin, end);
     tcase_add_test(differences, named);
     tcase_add_test(differences, named_with_a_positional_proof);
-    tcase_add_test(differences, list_not_believed);
+    tcase_add_test(differences, list_not_trusted);
     tcase_add_test(differences, other_bytes);
     suite_add_tcase(suite, differences);
     tcase_add_checked_fixture(faults, begin, end);

@@ -346,20 +346,21 @@ START_TEST(oversize_and_garbage)
 {
     struct fake_node node = {.script = {FAKE_ANSWER}, .script_count = 1};
     uint8_t *bytes = calloc(1, LIMIT_REQUEST_SIZE + 1);
-    struct asker raw;
+    struct requester raw;
 
     fake_node_open(&node, 1, 7700, NULL);
     struct tally_client *client = client_open(node.url, NULL, 0);
-    asker_open(&raw, node.url, NULL, LIMIT_RESPONSE_SIZE);
-    ck_assert(asker_up(&raw, WIRE_ENDS_MS));
+    requester_open(&raw, node.url, NULL, LIMIT_RESPONSE_SIZE);
+    ck_assert(requester_up(&raw, WIRE_ENDS_MS));
 
-    ck_assert_ptr_null(asker_ask(&raw, bytes_of(bytes, LIMIT_REQUEST_SIZE + 1)));
-    ck_assert(asker_was_hung_up_on(&raw));
+    ck_assert_ptr_null(requester_ask(&raw, bytes_of(bytes, LIMIT_REQUEST_SIZE + 1)));
+    ck_assert(requester_was_hung_up_on(&raw));
     ck_assert_uint_eq(atomic_load(&node.requests), 0);
     ck_assert_int_eq(append(client, NULL), TALLY_OK);
 
-    ck_assert(asker_up(&raw, WIRE_ENDS_MS));
-    struct buffer *message = asker_ask(&raw, bytes_of(bytes, LIMIT_REQUEST_SIZE)); /* zeros */
+    ck_assert(requester_up(&raw, WIRE_ENDS_MS));
+    struct buffer *message =
+        requester_ask(&raw, bytes_of(bytes, LIMIT_REQUEST_SIZE)); /* zeros */
     ck_assert_ptr_nonnull(message);
     struct rpc_response response;
     struct arena *arena = NULL;
@@ -370,7 +371,7 @@ START_TEST(oversize_and_garbage)
     arena_close(arena);
     buffer_release(message);
     ck_assert_int_eq(append(client, NULL), TALLY_OK);
-    asker_close(&raw);
+    requester_close(&raw);
     free(bytes);
     tally_client_close(client);
     fake_node_close(&node);

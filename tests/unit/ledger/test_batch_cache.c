@@ -5,13 +5,13 @@
 #include "support/ledger/ledger_run.h"
 
 static struct ledger_run run;
-static struct shelf *shelf;
+static struct batch_cache *batch_cache;
 
 static void setup(void)
 {
     ledger_run_open(&run);
     ledger_run_version(&run, NULL, NULL);
-    shelf = ledger_shelf(run.ledger);
+    batch_cache = ledger_batch_cache(run.ledger);
 }
 
 static void teardown(void)
@@ -40,7 +40,7 @@ static void put(struct bytes batch, size_t size)
         batch_check(buffer_bytes(copy), &run.fixture.ledger_id, arena, &part->batch, NULL),
         TALLY_OK);
     part->events_count = part->batch.events_count;
-    shelf_put(shelf, part, 1, arena, copy);
+    batch_cache_put(batch_cache, part, 1, arena, copy);
     buffer_release(copy);
 }
 
@@ -62,7 +62,7 @@ START_TEST(some_of_a_block_are_there)
             batch_check(batches[i], &run.fixture.ledger_id, run.fixture.arena, &batch, NULL),
             TALLY_OK);
         ck_assert_mem_eq(&run.result.events[i].event_hash, &batch.events[0].hash, 32);
-        ck_assert_ptr_null(shelf_find(shelf, batches[i])); /* it was taken */
+        ck_assert_ptr_null(batch_cache_find(batch_cache, batches[i])); /* it was taken */
     }
     ledger_run_audit(&run);
 }
@@ -76,11 +76,11 @@ START_TEST(every_byte_counts)
     put(batch, 0);
     for (size_t i = 0; i < batch.size; i++) {
         other->data[i] ^= 1;
-        ck_assert_ptr_null(shelf_find(shelf, buffer_bytes(other)));
+        ck_assert_ptr_null(batch_cache_find(batch_cache, buffer_bytes(other)));
         other->data[i] ^= 1;
-        ck_assert_ptr_null(shelf_find(shelf, bytes_of(other->data, i)));
+        ck_assert_ptr_null(batch_cache_find(batch_cache, bytes_of(other->data, i)));
     }
-    ck_assert_ptr_nonnull(shelf_find(shelf, buffer_bytes(other)));
+    ck_assert_ptr_nonnull(batch_cache_find(batch_cache, buffer_bytes(other)));
     buffer_release(other);
 }
 END_TEST
@@ -92,12 +92,13 @@ START_TEST(the_oldest_go_but_for_one_in_use)
 
     put(used, 0);
     put(old, 0);
-    const struct body_part *part = shelf_find(shelf, used);
-    for (int i = 0; i < (_i == 0 ? SHELF_PLACES : 4); i++) put(later, _i * SHELF_SIZE / 4);
-    ck_assert_ptr_null(shelf_find(shelf, old));
-    ck_assert_ptr_nonnull(shelf_find(shelf, later));
-    put(old, SHELF_SIZE);
-    ck_assert_ptr_null(shelf_find(shelf, old));
+    const struct body_part *part = batch_cache_find(batch_cache, used);
+    for (int i = 0; i < (_i == 0 ? BATCH_CACHE_PLACES : 4); i++)
+        put(later, _i * BATCH_CACHE_SIZE / 4);
+    ck_assert_ptr_null(batch_cache_find(batch_cache, old));
+    ck_assert_ptr_nonnull(batch_cache_find(batch_cache, later));
+    put(old, BATCH_CACHE_SIZE);
+    ck_assert_ptr_null(batch_cache_find(batch_cache, old));
     ck_assert(bytes_equal(part->batch.bytes, used));
 }
 END_TEST

@@ -21,14 +21,15 @@ static enum tally_err read_twice(const struct entries *entries, const struct app
 {
     struct reading *reading = context;
     const uint32_t call = reading->calls++;
-    struct topic topic;
+    struct subject_state subject_state;
     char model[32];
     bool found;
 
     (void)applied;
     (void)snprintf(model, sizeof model, "model/m%u", (unsigned)call);
-    ck_assert_int_eq(topic_find(entries, model, strlen(model), &found, &topic), TALLY_OK);
-    reading->before = topic.registered;
+    ck_assert_int_eq(subject_state_find(entries, model, strlen(model), &found, &subject_state),
+                     TALLY_OK);
+    reading->before = subject_state.registered;
     if (call < reading->disturbed) {
         const struct fixture_spec spec = {.type = EVENT_MODEL_CREATED,
                                           .who = FIXTURE_AUTHOR,
@@ -37,8 +38,9 @@ static enum tally_err read_twice(const struct entries *entries, const struct app
         ck_assert(ledger_run_event(&run, &spec, NULL)->allowed);
         ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
     }
-    ck_assert_int_eq(topic_find(entries, model, strlen(model), &found, &topic), TALLY_OK);
-    reading->after = topic.registered;
+    ck_assert_int_eq(subject_state_find(entries, model, strlen(model), &found, &subject_state),
+                     TALLY_OK);
+    reading->after = subject_state.registered;
     /* An error that comes from a torn state must not count either. */
     return reading->before == reading->after ? TALLY_OK : TALLY_E_CORRUPT;
 }

@@ -45,7 +45,7 @@ static void teardown(void)
     folder_remove(folder);
 }
 
-static void read_map(void)
+static void read_state_tree(void)
 {
     ledger_run_restart(&run);
     ck_assert_int_eq(ledger_wait(run.ledger, NULL), TALLY_OK);
@@ -68,12 +68,12 @@ START_TEST(goes_on_where_it_ended)
 END_TEST
 
 /* Once it has read its map it has a file, and goes on at once, however it ends. */
-START_TEST(map_in_a_file)
+START_TEST(state_tree_in_a_file)
 {
     struct fixture_spec spec = {.type = EVENT_MODEL_CREATED, .who = FIXTURE_AUTHOR};
     char subject[32];
 
-    read_map();
+    read_state_tree();
     for (unsigned i = 0; i < 6; i++) {
         ledger_run_restart(&run);
         ck_assert(!ledger_is_reading(run.ledger));
@@ -99,7 +99,7 @@ START_TEST(damaged_file)
     struct tally_diag diag;
     size_t size = 0;
 
-    read_map();
+    read_state_tree();
     snprintf(path, sizeof path, "%s.map", store_path(run.store));
     ck_assert_int_eq(file_read(path, SIZE_MAX, &data, &size, NULL), TALLY_OK);
     memset(data + 16, 0, size - 16 - END); /* a start looks at the rest */
@@ -142,7 +142,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, goes_on_where_it_ended, 0, 2);
     tcase_add_test(tcase, damage_is_found);
-    tcase_add_test(tcase, map_in_a_file);
+    tcase_add_test(tcase, state_tree_in_a_file);
     tcase_add_test(tcase, damaged_file);
     suite_add_tcase(suite, tcase);
     return check_main(suite);

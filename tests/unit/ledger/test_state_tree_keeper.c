@@ -18,8 +18,8 @@ enum { PLACES = 3000, MANY = KEEPER_DUE / 3 };
 static char folder[64], database[80], path[96];
 static struct store *store;
 static struct ledger_state *state;
-static struct map_keeper *keeper;
-static struct map *map, *reference;
+static struct state_tree_keeper *keeper;
+static struct state_tree *state_tree, *reference;
 static uint64_t turn;
 static atomic_int lacking; /* bytes of free space */
 
@@ -35,25 +35,26 @@ static void flush(void)
 {
     ck_assert_int_eq(keeper_flush(keeper, state), TALLY_OK);
     ck_assert_int_eq(state_flush(state, NULL), TALLY_OK);
-    keeper_flushed(keeper, map);
+    keeper_flushed(keeper, state_tree);
 }
 
 /* Neighbours, so that most of the file stays as it is; many of them several times. */
 static void change(size_t count)
 {
-    static struct map_leaf leaves[KEEPER_DUE], copy[KEEPER_DUE];
+    static struct state_tree_leaf leaves[KEEPER_DUE], copy[KEEPER_DUE];
 
     turn++;
     for (size_t i = 0; i < count; i++) {
         const uint64_t place = (turn * 97 + i % 300) % PLACES;
 
         leaves[i] =
-            (struct map_leaf){.place = {{(uint8_t)(place >> 4), (uint8_t)(place << 4)}}};
+            (struct state_tree_leaf){.place = {{(uint8_t)(place >> 4), (uint8_t)(place << 4)}}};
         hash_sha256(&turn, sizeof turn, &leaves[i].value);
         copy[i] = leaves[i];
     }
     ck_assert_int_eq(keeper_note(keeper, state, leaves, count), TALLY_OK);
-    ck_assert(map_put(map, leaves, count) && map_put(reference, copy, count));
+    ck_assert(state_tree_put(state_tree, leaves, count) &&
+              state_tree_put(reference, copy, count));
     flush();
 }
 
@@ -87,10 +88,10 @@ static void start_again(void)
     struct tally_hash root;
 
     keeper_close(keeper);
-    map_close(map);
+    state_tree_close(state_tree);
     keeper = keeper_open(store);
     map_root(reference, &root);
-    ck_assert_int_eq(keeper_restore(keeper, &root, &map, NULL), TALLY_OK);
+    ck_assert_int_eq(keeper_restore(keeper, &root, &state_tree, NULL), TALLY_OK);
 }
 
 static off_t file_size(void)
@@ -110,18 +111,18 @@ static void setup(void)
     store->path = database;
     ck_assert_int_eq(state_open(store, &state), TALLY_OK);
     keeper = keeper_open(store);
-    map = map_open();
-    reference = map_open();
+    state_tree = state_tree_open();
+    reference = state_tree_open();
     for (int i = 0; i < 40; i++) change(300);
-    keeper_renew(keeper, map);
+    keeper_renew(keeper, state_tree);
     flush();
 }
 
 static void teardown(void)
 {
     keeper_close(keeper);
-    map_close(map);
-    map_close(reference);
+    state_tree_close(state_tree);
+    state_tree_close(reference);
     state_close(state);
     store_close(store);
     folder_remove(folder);
@@ -135,7 +136,7 @@ START_TEST(ends_anywhere)
         change(i % 2 == 0 ? MANY : 1);
         if (i % 9 == 0) until_saved();
         if (i % _i == 0) start_again();
-        ck_assert_ptr_nonnull(map);
+        ck_assert_ptr_nonnull(state_tree);
     }
     until_saved();
     ck_assert_int_lt(file_size(), 4 * whole);
@@ -148,25 +149,25 @@ START_TEST(half_a_save)
         change(10);
         ck_assert_int_eq(truncate(path, file_size() + 1000), 0);
         start_again();
-        ck_assert_ptr_nonnull(map);
+        ck_assert_ptr_nonnull(state_tree);
         until_saved();
     }
 }
 END_TEST
 
 /* The store does not know of it yet. */
-START_TEST(file_was_written_anew)
+START_TEST(file_was_written_again)
 {
     until_saved();
     change(10);
     change(MANY);
-    keeper_renew(keeper, map);
+    keeper_renew(keeper, state_tree);
     start_again();
-    ck_assert_ptr_nonnull(map);
+    ck_assert_ptr_nonnull(state_tree);
     flush();
     ck_assert_int_eq(truncate(path, file_size() + 1000), 0); /* now it does */
     start_again();
-    ck_assert_ptr_nonnull(map);
+    ck_assert_ptr_nonnull(state_tree);
 }
 END_TEST
 
@@ -177,7 +178,7 @@ START_TEST(older_file_is_not_taken)
     until_saved();
     ck_assert_int_eq(truncate(path, size), 0);
     start_again();
-    ck_assert_ptr_null(map);
+    ck_assert_ptr_null(state_tree);
 }
 END_TEST
 
@@ -188,7 +189,7 @@ START_TEST(little_space)
     lacking = 1;
     for (int i = 0; i < 8; i++) change(MANY);
     start_again();
-    ck_assert_ptr_nonnull(map);
+    ck_assert_ptr_nonnull(state_tree);
     ck_assert_int_eq(file_size(), size);
     lacking = 0;
     until_saved();
@@ -203,7 +204,7 @@ START_TEST(space_ends_while_it_is_written)
     char begun[128];
 
     lacking = 1;
-    keeper_renew(keeper, map);
+    keeper_renew(keeper, state_tree);
     ck_assert(keeper_failed(keeper, &why));
     ck_assert_ptr_nonnull(strstr(why.text, "because disk space is low"));
     snprintf(begun, sizeof begun, "%s.new", path);
@@ -236,7 +237,7 @@ START_TEST(no_second_file)
     }
     ck_assert_int_lt(file_size(), 3 * whole);
     start_again();
-    ck_assert_ptr_nonnull(map);
+    ck_assert_ptr_nonnull(state_tree);
     ck_assert_int_eq(rmdir(in_the_way), 0);
     until_saved();
     ck_assert_int_eq(file_size(), whole);
@@ -259,7 +260,7 @@ START_TEST(file_cannot_be_written)
     change(KEEPER_DUE);
     change(1);
     start_again();
-    ck_assert_ptr_nonnull(map);
+    ck_assert_ptr_nonnull(state_tree);
 }
 END_TEST
 
@@ -272,7 +273,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, ends_anywhere, 3, 6);
     tcase_add_test(tcase, half_a_save);
-    tcase_add_test(tcase, file_was_written_anew);
+    tcase_add_test(tcase, file_was_written_again);
     tcase_add_test(tcase, older_file_is_not_taken);
     tcase_add_test(tcase, little_space);
     tcase_add_test(tcase, space_ends_while_it_is_written);

@@ -440,7 +440,7 @@ static void hear(void *context, const char *reason)
 }
 
 /* Goal: TLS believes a member for its key, and no longer than it is a member. */
-START_TEST(a_member_is_believed_for_its_key)
+START_TEST(a_member_is_trusted_for_its_key)
 {
     struct peer_net_peer back = {.id = B, .incarnation = 1000 + B, .url = b.url};
     const uint64_t deadline = now_ms() + DEADLINE_MS;
@@ -487,7 +487,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, a_handshake_that_hangs_is_given_up);
     tcase_add_test(tc, a_better_address_counts);
     tcase_add_test(tc, configuration_that_cannot_work);
-    tcase_add_test(tc, a_member_is_believed_for_its_key);
+    tcase_add_test(tc, a_member_is_trusted_for_its_key);
     suite_add_tcase(suite, tc);
     return suite;
 }

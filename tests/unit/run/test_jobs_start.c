@@ -13,7 +13,7 @@
 START_TEST(every_config_that_is_not_applied)
 {
     enum { CONFIGS = 300 };
-    const struct witness_data witness = {0};
+    const struct safety_file_data safety_file = {0};
     struct store_value checkpoint = {0};
     struct store_block *blocks = NULL;
     struct tally_diag diag = {""};
@@ -29,8 +29,8 @@ START_TEST(every_config_that_is_not_applied)
 
         fixture_store_block(run.store, &run.chain, block);
     }
-    const enum tally_err err =
-        job_start(run.store, run.ledger, &witness, arena, &start, &blocks, &checkpoint, &diag);
+    const enum tally_err err = job_start(run.store, run.ledger, &safety_file, arena, &start,
+                                         &blocks, &checkpoint, &diag);
     ck_assert_msg(err == TALLY_OK, "%s: %s", tally_err_text(err), diag.text);
     ck_assert_uint_eq(start.configs_count, CONFIGS);
     for (uint32_t i = 0; i < CONFIGS; i++) {
@@ -77,7 +77,7 @@ START_TEST(a_removed_leaders_last_block)
                                      .heartbeat_ms = 20,
                                      .future_ms = 5000,
                                      .cache_size = NODE_CACHE_SIZE};
-    const struct witness_data witness = {0};
+    const struct safety_file_data safety_file = {0};
     struct node_actions actions = {0};
     struct store_value checkpoint = {0};
     struct store_block *blocks = NULL;
@@ -101,7 +101,7 @@ START_TEST(a_removed_leaders_last_block)
                      TALLY_OK);
     ck_assert_int_eq(publish_config_load(&identity, &run.fixture.members[0], 9, &publish, NULL),
                      TALLY_OK);
-    ck_assert_int_eq(job_start(run.store, run.ledger, &witness, run.fixture.arena, &start,
+    ck_assert_int_eq(job_start(run.store, run.ledger, &safety_file, run.fixture.arena, &start,
                                &blocks, &checkpoint, NULL),
                      TALLY_OK);
     ck_assert_int_eq(node_open(&setup, &start, 0, 1, &node, NULL), TALLY_OK);
@@ -145,8 +145,8 @@ static const struct {
 START_TEST(carried_blocks_come_back)
 {
     struct bytes blocks[128] = {{0}}, items[8];
-    struct witness_blocks carried = {.items = items};
-    struct witness_log said = {0};
+    struct safety_file_blocks carried = {.items = items};
+    struct safety_file_log said = {0};
     struct block_header header;
     struct ledger_run run;
     size_t count = 0;

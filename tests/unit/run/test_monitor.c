@@ -24,7 +24,7 @@ static void setup(void)
 static void look(void)
 {
     now_ms += LOOK_MS;
-    watch_look(&watch, &status, now_ms, now_ms);
+    monitor_look(&watch, &status, now_ms, now_ms);
 }
 
 static void look_for(uint64_t ms)
@@ -37,14 +37,14 @@ static const char *why(void)
 {
     struct text text = text_begin(room, sizeof room);
 
-    return watch_ready(&watch, now_ms, &text) ? "" : room;
+    return monitor_ready(&watch, now_ms, &text) ? "" : room;
 }
 
-static const char *metrics(const struct watch_figures *figures)
+static const char *metrics(const struct monitor_values *values)
 {
     struct text text = text_begin(room, sizeof room);
 
-    watch_metrics(&watch, figures, &text);
+    monitor_metrics(&watch, values, &text);
     ck_assert_uint_lt(text.at, sizeof room - 1);
     return room;
 }
@@ -62,13 +62,13 @@ static double value(const char *text, const char *series)
 
 START_TEST(every_name_is_explained_before_its_values)
 {
-    const struct watch_figures figures = {.certificate_end_s = 5};
+    const struct monitor_values values = {.certificate_end_s = 5};
     char name[128] = "", *rest = NULL;
     unsigned names = 0;
 
     status.members_count = 1;
     look();
-    (void)metrics(&figures);
+    (void)metrics(&values);
     for (char *line = strtok_r(room, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
         if (strncmp(line, "# HELP ", 7) == 0) {
@@ -88,13 +88,13 @@ END_TEST
 
 START_TEST(names_of_members_are_escaped)
 {
-    const struct watch_figures figures = {.reachable = {true, false}};
+    const struct monitor_values values = {.reachable = {true, false}};
 
     status.members_count = 2;
     strcpy(status.members[0].name, "a\"b\\c\nd");
     strcpy(status.members[1].name, "n2");
     look();
-    const char *text = metrics(&figures);
+    const char *text = metrics(&values);
     ck_assert_double_eq(
         value(text, "tally_network_member_reachable{member=\"a\\\"b\\\\c\\nd\"}"), 1);
     ck_assert_double_eq(value(text, "tally_network_member_reachable{member=\"n2\"}"), 0);
@@ -105,12 +105,12 @@ END_TEST
 START_TEST(a_histogram_adds_up)
 {
     static const uint64_t took_us[] = {0, 1000, 1001, 2000, 5000, 8192000, 8192001, 90000000};
-    struct watch_figures figures = {.syncs_us = 106396002};
+    struct monitor_values values = {.syncs_us = 106396002};
 
     for (size_t i = 0; i < sizeof took_us / sizeof took_us[0]; i++)
-        figures.syncs[watch_sync_place(took_us[i])]++;
+        values.syncs[monitor_sync_place(took_us[i])]++;
     look();
-    const char *text = metrics(&figures);
+    const char *text = metrics(&values);
 #define SYNC "tally_disk_wal_fsync_duration_seconds"
     ck_assert_double_eq(value(text, SYNC "_bucket{le=\"0.001\"}"), 2);
     ck_assert_double_eq(value(text, SYNC "_bucket{le=\"0.002\"}"), 4);
@@ -125,14 +125,14 @@ END_TEST
 
 START_TEST(the_largest_page_fits)
 {
-    struct watch_figures figures = {.syncs_us = UINT64_MAX, .certificate_end_s = UINT64_MAX};
+    struct monitor_values values = {.syncs_us = UINT64_MAX, .certificate_end_s = UINT64_MAX};
 
-    memset(figures.syncs, 0x7f, sizeof figures.syncs);
+    memset(values.syncs, 0x7f, sizeof values.syncs);
     status.members_count = LIMIT_MEMBERS;
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
         memset(status.members[i].name, '"', LIMIT_NAME_SIZE);
     look();
-    ck_assert_ptr_nonnull(strstr(metrics(&figures), "\nprocess_resident_memory_bytes 0\n"));
+    ck_assert_ptr_nonnull(strstr(metrics(&values), "\nprocess_resident_memory_bytes 0\n"));
 }
 END_TEST
 
@@ -146,10 +146,10 @@ START_TEST(who_starts_is_not_ready_before_it_has_what_the_leader_has)
     ck_assert_str_eq(why(), "the node is still loading the ledger's state\n");
     status.trouble = TALLY_TROUBLE_NONE;
     status.leader_size = 500;
-    look_for(WATCH_SETTLE_MS + LOOK_MS);
+    look_for(MONITOR_SETTLE_MS + LOOK_MS);
     ck_assert_ptr_nonnull(strstr(why(), "it has 10 records and the leader has at least 500"));
     status.size = 499;
-    look_for(WATCH_BEHIND_MS);
+    look_for(MONITOR_BEHIND_MS);
     ck_assert_str_ne(why(), "");
     status.size = 500;
     look();
@@ -163,10 +163,10 @@ START_TEST(who_follows_a_busy_leader_is_ready)
         status.size = 100 * (uint64_t)i;
         status.leader_size = status.size + 100; /* never the same */
         look();
-        if (i * LOOK_MS > WATCH_SETTLE_MS + LOOK_MS) ck_assert_str_eq(why(), "");
+        if (i * LOOK_MS > MONITOR_SETTLE_MS + LOOK_MS) ck_assert_str_eq(why(), "");
     }
     status.leader_size += 100; /* and now it hangs */
-    look_for(WATCH_BEHIND_MS + LOOK_MS);
+    look_for(MONITOR_BEHIND_MS + LOOK_MS);
     ck_assert_ptr_nonnull(strstr(why(), "behind"));
 }
 END_TEST
@@ -193,11 +193,11 @@ START_TEST(a_loop_that_hangs_is_seen)
 
     status.role = RAFT_LEADER;
     look();
-    ck_assert(watch_lives(&watch, now_ms + WATCH_DEAD_MS - 1, &text));
+    ck_assert(monitor_lives(&watch, now_ms + MONITOR_DEAD_MS - 1, &text));
     text = text_begin(room, sizeof room);
-    ck_assert(!watch_lives(&watch, now_ms + WATCH_DEAD_MS, &text));
+    ck_assert(!monitor_lives(&watch, now_ms + MONITOR_DEAD_MS, &text));
     ck_assert_str_eq(room, "the node's event loop has not responded for 5 s\n");
-    now_ms += WATCH_DEAD_MS;
+    now_ms += MONITOR_DEAD_MS;
     ck_assert_str_eq(why(), "the node's event loop has not responded for 5 s\n");
 }
 END_TEST

@@ -32,10 +32,10 @@ static uint64_t draw(uint64_t below)
 }
 
 /* Leaf `number` with a value of its own for each turn; many places begin alike. */
-static struct map_leaf leaf_of(uint64_t number, uint64_t turn)
+static struct state_tree_leaf leaf_of(uint64_t number, uint64_t turn)
 {
     const uint64_t value[2] = {number, turn}, group = number / 5;
-    struct map_leaf leaf;
+    struct state_tree_leaf leaf;
     struct tally_hash head;
 
     hash_sha256(&number, sizeof number, &leaf.place);
@@ -49,7 +49,7 @@ static struct map_leaf leaf_of(uint64_t number, uint64_t turn)
 
 struct list {
     size_t count;
-    struct map_leaf leaves[LEAVES_MAX]; /* ascending */
+    struct state_tree_leaf leaves[LEAVES_MAX]; /* ascending */
 };
 
 static int compare(const void *a, const void *b)
@@ -57,7 +57,7 @@ static int compare(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct tally_hash));
 }
 
-static void list_put(struct list *list, const struct map_leaf *leaf)
+static void list_put(struct list *list, const struct state_tree_leaf *leaf)
 {
     size_t at = 0;
 
@@ -69,7 +69,7 @@ static void list_put(struct list *list, const struct map_leaf *leaf)
     list->leaves[at] = *leaf;
 }
 
-static void list_root(const struct map_leaf *leaves, size_t count, uint32_t depth,
+static void list_root(const struct state_tree_leaf *leaves, size_t count, uint32_t depth,
                       struct tally_hash *ret_hash)
 {
     uint8_t input[65] = {0x02};
@@ -90,23 +90,23 @@ static void list_root(const struct map_leaf *leaves, size_t count, uint32_t dept
     hash_sha256(input, sizeof input, ret_hash);
 }
 
-static void check_root(const struct map *map, const struct list *list)
+static void check_root(const struct state_tree *state_tree, const struct list *list)
 {
     struct tally_hash root, expected;
 
-    map_root(map, &root);
+    map_root(state_tree, &root);
     list_root(list->leaves, list->count, 0, &expected);
     ck_assert_mem_eq(&root, &expected, sizeof root);
 }
 
 /* Some places, some of them empty, as the list has them. */
-static size_t ask(const struct list *list, uint64_t range, struct map_leaf *ret_leaves)
+static size_t ask(const struct list *list, uint64_t range, struct state_tree_leaf *ret_leaves)
 {
     size_t count = 1 + (size_t)draw(ASKED_MAX), kept = 0;
 
     for (size_t i = 0; i < count; i++) {
-        struct map_leaf *leaf = &ret_leaves[i];
-        const struct map_leaf *found;
+        struct state_tree_leaf *leaf = &ret_leaves[i];
+        const struct state_tree_leaf *found;
 
         *leaf = leaf_of(draw(range), 0);
         if (draw(4) == 0) leaf->place.bytes[draw(32)] ^= (uint8_t)(1u << draw(8));
@@ -120,47 +120,48 @@ static size_t ask(const struct list *list, uint64_t range, struct map_leaf *ret_
     return kept + 1;
 }
 
-static void check_proof(struct map *map, uint64_t number, const struct list *list,
+static void check_proof(struct state_tree *state_tree, uint64_t number, const struct list *list,
                         uint64_t range)
 {
-    struct map_leaf leaves[ASKED_MAX];
+    struct state_tree_leaf leaves[ASKED_MAX];
     const size_t count = ask(list, range, leaves), one = (size_t)draw(count);
     uint8_t room[PROOF_MAX];
     struct bytes_writer writer = bytes_writer(room, sizeof room);
     struct tally_hash root;
 
     list_root(list->leaves, list->count, 0, &root);
-    ck_assert_int_eq(map_prove(map, number, leaves, count, &writer), TALLY_OK);
+    ck_assert_int_eq(state_tree_prove(state_tree, number, leaves, count, &writer), TALLY_OK);
     const struct bytes proof = bytes_of(room, writer.at);
 
-    ck_assert(map_verify(&root, leaves, count, proof));
+    ck_assert(state_tree_verify(&root, leaves, count, proof));
     /* With one thing changed. */
     room[draw(proof.size)] ^= (uint8_t)(1u << draw(8));
-    ck_assert(!map_verify(&root, leaves, count, proof));
+    ck_assert(!state_tree_verify(&root, leaves, count, proof));
     writer = bytes_writer(room, sizeof room);
-    ck_assert_int_eq(map_prove(map, number, leaves, count, &writer), TALLY_OK);
-    ck_assert(!map_verify(&root, leaves, count, bytes_of(room, proof.size - 1)));
+    ck_assert_int_eq(state_tree_prove(state_tree, number, leaves, count, &writer), TALLY_OK);
+    ck_assert(!state_tree_verify(&root, leaves, count, bytes_of(room, proof.size - 1)));
     room[proof.size] = 0;
-    ck_assert(!map_verify(&root, leaves, count, bytes_of(room, proof.size + 1)));
+    ck_assert(!state_tree_verify(&root, leaves, count, bytes_of(room, proof.size + 1)));
     if (count > 1 && !hash_is_zero(&leaves[count - 1].value))
-        ck_assert(!map_verify(&root, leaves, count - 1, proof));
+        ck_assert(!state_tree_verify(&root, leaves, count - 1, proof));
     if (hash_is_zero(&leaves[one].value))
         leaves[one].value = leaves[one].place;
     else if (draw(2) == 0)
         leaves[one].value = (struct tally_hash){{0}};
     else
         leaves[one].value.bytes[draw(32)] ^= 1;
-    ck_assert(!map_verify(&root, leaves, count, proof));
+    ck_assert(!state_tree_verify(&root, leaves, count, proof));
     writer = bytes_writer(room, sizeof room);
-    ck_assert_int_eq(map_prove(map, number, leaves, count, &writer), TALLY_E_MISMATCH);
+    ck_assert_int_eq(state_tree_prove(state_tree, number, leaves, count, &writer),
+                     TALLY_E_MISMATCH);
 }
 
 /* One of 40, by its number. */
 START_TEST(histories)
 {
     static struct list list, old;
-    static struct map_leaf changes[300];
-    struct map *map = map_open();
+    static struct state_tree_leaf changes[300];
+    struct state_tree *state_tree = state_tree_open();
 
     seed = (uint64_t)_i * 1000003;
     const uint64_t range = 1 + draw(draw(2) == 0 ? 12 : LEAVES_MAX - 1);
@@ -171,14 +172,14 @@ START_TEST(histories)
 
         for (size_t i = 0; i < count; i++) changes[i] = leaf_of(draw(range), turn);
         for (size_t i = 0; i < count; i++) list_put(&list, &changes[i]);
-        ck_assert(map_put(map, changes, count));
-        check_root(map, &list);
-        map_keep(map, turn);
-        check_proof(map, turn, &list, range);
-        if (turn > 1) check_proof(map, turn - 1, &old, range);
+        ck_assert(state_tree_put(state_tree, changes, count));
+        check_root(state_tree, &list);
+        state_tree_keep(state_tree, turn);
+        check_proof(state_tree, turn, &list, range);
+        if (turn > 1) check_proof(state_tree, turn - 1, &old, range);
         old = list;
     }
-    map_close(map);
+    state_tree_close(state_tree);
 }
 END_TEST
 
@@ -197,29 +198,29 @@ static void folder_close(void)
     folder_remove(folder);
 }
 
-static enum tally_err save(struct map *map)
+static enum tally_err save(struct state_tree *state_tree)
 {
-    return map_save(map, path, NULL, NULL, &(uint64_t){0}, NULL);
+    return state_tree_save(state_tree, path, NULL, NULL, &(uint64_t){0}, NULL);
 }
 
 /* The map of another process. */
-static struct map *saved(struct map *map)
+static struct state_tree *saved(struct state_tree *state_tree)
 {
-    struct map *loaded = map_open();
+    struct state_tree *loaded = state_tree_open();
 
-    ck_assert_int_eq(save(map), TALLY_OK);
-    map_close(map);
-    ck_assert(map_load(loaded, path, &(uint64_t){MAP_FILE_END}));
+    ck_assert_int_eq(save(state_tree), TALLY_OK);
+    state_tree_close(state_tree);
+    ck_assert(state_tree_load(loaded, path, &(uint64_t){STATE_TREE_FILE_END}));
     return loaded;
 }
 
-static struct map *map_open_with(uint64_t number)
+static struct state_tree *state_tree_open_with(uint64_t number)
 {
-    struct map_leaf leaf = leaf_of(number, 1);
-    struct map *map = map_open();
+    struct state_tree_leaf leaf = leaf_of(number, 1);
+    struct state_tree *state_tree = state_tree_open();
 
-    ck_assert(map_put(map, &leaf, 1));
-    return map;
+    ck_assert(state_tree_put(state_tree, &leaf, 1));
+    return state_tree;
 }
 
 static uint64_t file_size(void)
@@ -233,8 +234,8 @@ static uint64_t file_size(void)
 START_TEST(goes_on)
 {
     static struct list list, old;
-    static struct map_leaf changes[300];
-    struct map *map = map_open();
+    static struct state_tree_leaf changes[300];
+    struct state_tree *state_tree = state_tree_open();
     uint64_t size = 0, grew = 0, shrank = 0;
 
     seed = (uint64_t)_i * 1000003;
@@ -244,25 +245,25 @@ START_TEST(goes_on)
 
         for (size_t i = 0; i < count; i++) changes[i] = leaf_of(draw(LEAVES_MAX), turn);
         for (size_t i = 0; i < count; i++) list_put(&list, &changes[i]);
-        ck_assert(map_put(map, changes, count));
-        check_root(map, &list);
-        map_keep(map, turn);
+        ck_assert(state_tree_put(state_tree, changes, count));
+        check_root(state_tree, &list);
+        state_tree_keep(state_tree, turn);
         if (turn % 3 == 1) {
-            map = saved(map);
+            state_tree = saved(state_tree);
             grew += file_size() > size;
             shrank += file_size() < size;
             size = file_size();
-            map_keep(map, turn);
+            state_tree_keep(state_tree, turn);
         } else {
-            ck_assert_int_eq(save(map), TALLY_OK); /* and it goes on */
-            check_proof(map, turn - 1, &old, LEAVES_MAX);
+            ck_assert_int_eq(save(state_tree), TALLY_OK); /* and it goes on */
+            check_proof(state_tree, turn - 1, &old, LEAVES_MAX);
         }
-        check_proof(map, turn, &list, LEAVES_MAX);
+        check_proof(state_tree, turn, &list, LEAVES_MAX);
         old = list;
     }
     ck_assert_uint_gt(grew, 5); /* what is new was added */
     ck_assert_uint_gt(shrank, 0);
-    map_close(map);
+    state_tree_close(state_tree);
 }
 END_TEST
 
@@ -270,40 +271,40 @@ END_TEST
 START_TEST(damaged_file)
 {
     enum { LEAVES = 400, FLIPS = 100 };
-    static struct map_leaf leaves[LEAVES];
-    struct map *map = map_open();
+    static struct state_tree_leaf leaves[LEAVES];
+    struct state_tree *state_tree = state_tree_open();
     struct tally_hash root, next_root, other;
     uint32_t refused = 0, noticed = 0;
     uint8_t room[PROOF_MAX];
 
     for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 1);
-    ck_assert(map_put(map, leaves, LEAVES));
-    map_root(map, &root);
-    ck_assert_int_eq(save(map), TALLY_OK);
+    ck_assert(state_tree_put(state_tree, leaves, LEAVES));
+    map_root(state_tree, &root);
+    ck_assert_int_eq(save(state_tree), TALLY_OK);
     for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 2);
-    ck_assert(map_put(map, leaves, LEAVES));
-    map_root(map, &next_root);
-    map_close(map);
+    ck_assert(state_tree_put(state_tree, leaves, LEAVES));
+    map_root(state_tree, &next_root);
+    state_tree_close(state_tree);
     for (uint32_t flip = 0; flip < FLIPS; flip++) {
         const uint64_t size = file_size(), from_end = draw(draw(2) == 0 ? 100 : size);
         const long at = (long)(size - 1 - from_end);
         const int bit = 1 << draw(8);
-        struct map_leaf leaf = leaf_of(draw(LEAVES), 1);
+        struct state_tree_leaf leaf = leaf_of(draw(LEAVES), 1);
         struct bytes_writer writer = bytes_writer(room, sizeof room);
 
         folder_flip(path, at, bit);
-        map = map_open();
-        if (map_load(map, path, &(uint64_t){MAP_FILE_END})) {
-            map_keep(map, 1);
-            const enum tally_err err = map_prove(map, 1, &leaf, 1, &writer);
+        state_tree = state_tree_open();
+        if (state_tree_load(state_tree, path, &(uint64_t){STATE_TREE_FILE_END})) {
+            state_tree_keep(state_tree, 1);
+            const enum tally_err err = state_tree_prove(state_tree, 1, &leaf, 1, &writer);
 
-            ck_assert(
-                err == TALLY_E_NOT_FOUND ||
-                (err == TALLY_OK && map_verify(&root, &leaf, 1, bytes_of(room, writer.at))));
-            ck_assert(map_put(map, NULL, 0) == (err == TALLY_OK));
+            ck_assert(err == TALLY_E_NOT_FOUND ||
+                      (err == TALLY_OK &&
+                       state_tree_verify(&root, &leaf, 1, bytes_of(room, writer.at))));
+            ck_assert(state_tree_put(state_tree, NULL, 0) == (err == TALLY_OK));
             for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 2);
-            if (map_put(map, leaves, LEAVES)) {
-                map_root(map, &other);
+            if (state_tree_put(state_tree, leaves, LEAVES)) {
+                map_root(state_tree, &other);
                 ck_assert_mem_eq(&other, &next_root, sizeof other);
             } else {
                 noticed++;
@@ -311,7 +312,7 @@ START_TEST(damaged_file)
         } else {
             refused++;
         }
-        map_close(map);
+        state_tree_close(state_tree);
         folder_flip(path, at, bit);
     }
     ck_assert_uint_gt(refused, 0);
@@ -323,16 +324,16 @@ END_TEST
 START_TEST(file_with_a_hole)
 {
     enum { LEAVES = 400, HOLE = 1024 };
-    static struct map_leaf leaves[LEAVES];
-    struct map *map = map_open();
+    static struct state_tree_leaf leaves[LEAVES];
+    struct state_tree *state_tree = state_tree_open();
     uint32_t noticed = 0;
     uint8_t *whole = NULL;
     size_t size = 0;
 
     for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 1);
-    ck_assert(map_put(map, leaves, LEAVES));
-    ck_assert_int_eq(save(map), TALLY_OK);
-    map_close(map);
+    ck_assert(state_tree_put(state_tree, leaves, LEAVES));
+    ck_assert_int_eq(save(state_tree), TALLY_OK);
+    state_tree_close(state_tree);
     ck_assert_int_eq(file_read(path, SIZE_MAX, &whole, &size, NULL), TALLY_OK);
     for (size_t at = 0; at + 2 * HOLE < size; at += HOLE / 2) {
         uint8_t *holed = malloc(size);
@@ -341,11 +342,11 @@ START_TEST(file_with_a_hole)
         memset(holed + at, at % HOLE == 0 ? 0 : 0xff, HOLE);
         ck_assert_int_eq(file_write(path, bytes_of(holed, size), 0600, NULL), TALLY_OK);
         free(holed);
-        map = map_open();
-        ck_assert(map_load(map, path, &(uint64_t){MAP_FILE_END}));
+        state_tree = state_tree_open();
+        ck_assert(state_tree_load(state_tree, path, &(uint64_t){STATE_TREE_FILE_END}));
         for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 2);
-        noticed += !map_put(map, leaves, LEAVES);
-        map_close(map);
+        noticed += !state_tree_put(state_tree, leaves, LEAVES);
+        state_tree_close(state_tree);
     }
     ck_assert_uint_gt(noticed, 10);
     free(whole);
@@ -355,7 +356,8 @@ END_TEST
 /* The older one stays. */
 START_TEST(no_place_to_save)
 {
-    struct map *map = saved(map_open_with(1)), *next = map_open_with(2);
+    struct state_tree *state_tree = saved(state_tree_open_with(1)),
+                      *next = state_tree_open_with(2);
     char in_the_way[128];
 
     snprintf(in_the_way, sizeof in_the_way, "%s.new", path);
@@ -363,16 +365,16 @@ START_TEST(no_place_to_save)
     ck_assert_int_eq(save(next), TALLY_E_IO);
     ck_assert_uint_gt(file_size(), 0);
     ck_assert_int_eq(rmdir(in_the_way), 0);
-    map_close(map);
-    map_close(next);
+    state_tree_close(state_tree);
+    state_tree_close(next);
 }
 END_TEST
 
 START_TEST(known_answer)
 {
     static const char names[] = "abc", values[] = "123";
-    struct map *map = map_open();
-    struct map_leaf leaves[3];
+    struct state_tree *state_tree = state_tree_open();
+    struct state_tree_leaf leaves[3];
     char hex[2 * TALLY_HASH_BYTES + 1];
     struct tally_hash root;
 
@@ -380,33 +382,34 @@ START_TEST(known_answer)
         hash_sha256(&names[i], 1, &leaves[i].place);
         hash_sha256(&values[i], 1, &leaves[i].value);
     }
-    ck_assert(map_put(map, leaves, 3));
-    map_root(map, &root);
+    ck_assert(state_tree_put(state_tree, leaves, 3));
+    map_root(state_tree, &root);
     bytes_hex(root.bytes, sizeof root.bytes, hex);
     ck_assert_str_eq(hex, "911b9f48e2cf2848076fedf8d7fab4fdbf01f877e80e797f1674e89a2433b946");
-    map_close(map);
+    state_tree_close(state_tree);
 }
 END_TEST
 
 START_TEST(versions_end)
 {
-    struct map *map = map_open();
-    struct map_leaf leaf = leaf_of(1, 1);
+    struct state_tree *state_tree = state_tree_open();
+    struct state_tree_leaf leaf = leaf_of(1, 1);
     uint8_t room[256];
 
-    for (uint64_t number = 1; number <= MAP_KEPT + 1; number++) map_keep(map, number);
-    for (uint64_t number = 1; number <= MAP_KEPT + 2; number++) {
+    for (uint64_t number = 1; number <= STATE_TREE_KEPT + 1; number++)
+        state_tree_keep(state_tree, number);
+    for (uint64_t number = 1; number <= STATE_TREE_KEPT + 2; number++) {
         struct bytes_writer writer = bytes_writer(room, sizeof room);
-        const bool kept = number > 1 && number <= MAP_KEPT + 1;
+        const bool kept = number > 1 && number <= STATE_TREE_KEPT + 1;
 
         leaf.value = (struct tally_hash){{0}};
-        ck_assert_int_eq(map_prove(map, number, &leaf, 1, &writer),
+        ck_assert_int_eq(state_tree_prove(state_tree, number, &leaf, 1, &writer),
                          kept ? TALLY_OK : TALLY_E_NOT_FOUND);
     }
     struct bytes_writer none = bytes_writer(room, 0);
 
-    ck_assert_int_eq(map_prove(map, 2, &leaf, 1, &none), TALLY_E_TOO_LARGE);
-    map_close(map);
+    ck_assert_int_eq(state_tree_prove(state_tree, 2, &leaf, 1, &none), TALLY_E_TOO_LARGE);
+    state_tree_close(state_tree);
 }
 END_TEST
 
@@ -415,7 +418,7 @@ END_TEST
 enum { ENTRIES = 500, TURNS = 100 };
 
 struct reading {
-    struct map *map;
+    struct state_tree *state_tree;
     struct tally_hash roots[TURNS + 1];
     atomic_uint_least64_t newest;
     uint64_t proofs;
@@ -428,13 +431,15 @@ static void *read_on(void *context)
 
     for (uint64_t i = 0; atomic_load(&reading->newest) < TURNS; i++) {
         const uint64_t turn = atomic_load(&reading->newest);
-        struct map_leaf leaf = leaf_of(i % ENTRIES, turn);
+        struct state_tree_leaf leaf = leaf_of(i % ENTRIES, turn);
         struct bytes_writer writer = bytes_writer(room, sizeof room);
-        const enum tally_err err = map_prove(reading->map, turn, &leaf, 1, &writer);
+        const enum tally_err err =
+            state_tree_prove(reading->state_tree, turn, &leaf, 1, &writer);
 
         if (err == TALLY_E_NOT_FOUND) continue; /* it took too long */
         ck_assert_int_eq(err, TALLY_OK);
-        ck_assert(map_verify(&reading->roots[turn], &leaf, 1, bytes_of(room, writer.at)));
+        ck_assert(
+            state_tree_verify(&reading->roots[turn], &leaf, 1, bytes_of(room, writer.at)));
         reading->proofs++;
     }
     return NULL;
@@ -443,21 +448,21 @@ static void *read_on(void *context)
 START_TEST(threads)
 {
     static struct reading reading;
-    static struct map_leaf leaves[ENTRIES];
+    static struct state_tree_leaf leaves[ENTRIES];
     pthread_t thread;
 
-    reading.map = map_open();
+    reading.state_tree = state_tree_open();
     for (uint64_t turn = 1; turn <= TURNS; turn++) {
         for (uint64_t i = 0; i < ENTRIES; i++) leaves[i] = leaf_of(i, turn);
-        ck_assert(map_put(reading.map, leaves, ENTRIES));
-        map_root(reading.map, &reading.roots[turn]);
-        map_keep(reading.map, turn);
+        ck_assert(state_tree_put(reading.state_tree, leaves, ENTRIES));
+        map_root(reading.state_tree, &reading.roots[turn]);
+        state_tree_keep(reading.state_tree, turn);
         atomic_store(&reading.newest, turn);
         if (turn == 1) ck_assert_int_eq(pthread_create(&thread, NULL, read_on, &reading), 0);
     }
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
     ck_assert_uint_gt(reading.proofs, 0);
-    map_close(reading.map);
+    state_tree_close(reading.state_tree);
 }
 END_TEST
 

@@ -98,7 +98,7 @@ START_TEST(peers_that_vanish)
     const struct wire_tls *tls = _i == 0 ? NULL : &server;
     const char *scheme = _i == 0 ? "tcp://" : "tls+tcp://";
     static const uint8_t message[MESSAGE_SIZE];
-    struct asker askers[ASKERS];
+    struct requester askers[ASKERS];
     struct cutter cutters[ASKERS];
     char url[64], backend[64];
     struct echo echo;
@@ -109,13 +109,13 @@ START_TEST(peers_that_vanish)
     for (unsigned i = 0; i < ASKERS; i++) {
         endpoints_url(scheme, 2, 7000 + 100 * (unsigned)_i + i, url, sizeof url);
         cutter_open(&cutters[i], url, backend, i);
-        asker_open(&askers[i], url, tls, MESSAGE_SIZE);
+        requester_open(&askers[i], url, tls, MESSAGE_SIZE);
     }
     while (atomic_load(&ended) < CONNECTIONS)
         for (unsigned i = 0; i < ASKERS; i++)
-            buffer_release(asker_ask(&askers[i], bytes_of(message, sizeof message)));
+            buffer_release(requester_ask(&askers[i], bytes_of(message, sizeof message)));
     for (unsigned i = 0; i < ASKERS; i++) {
-        asker_close(&askers[i]);
+        requester_close(&askers[i]);
         cutter_close(&cutters[i]);
     }
     echo_close(&echo);
@@ -147,7 +147,7 @@ START_TEST(connected_to_nobody)
     enum { GREETINGS = 400 };
     char trouble[DIALER_TROUBLE_SIZE], url[64];
     const uint64_t until_ms = clock_monotonic_ms() + WIRE_ENDS_MS;
-    struct asker askers[ASKERS];
+    struct requester askers[ASKERS];
     pthread_t threads[ASKERS];
     int listeners[ASKERS];
 
@@ -160,7 +160,7 @@ START_TEST(connected_to_nobody)
                          0);
         ck_assert_int_eq(listen(listeners[i], 16), 0);
         ck_assert_int_eq(pthread_create(&threads[i], NULL, greet_and_end, &listeners[i]), 0);
-        asker_open(&askers[i], url, NULL, MESSAGE_SIZE);
+        requester_open(&askers[i], url, NULL, MESSAGE_SIZE);
     }
     while (atomic_load(&ended) < GREETINGS) (void)sched_yield();
     for (unsigned i = 0; i < ASKERS; i++) {
@@ -174,7 +174,7 @@ START_TEST(connected_to_nobody)
             dialer_trouble(askers[i].dialer, trouble);
         } while (strcmp(trouble, "no connection: nothing is listening at that address") != 0);
         ck_assert(!dialer_ready(askers[i].dialer, SIZE_MAX));
-        asker_close(&askers[i]);
+        requester_close(&askers[i]);
     }
 }
 END_TEST
@@ -185,7 +185,7 @@ START_TEST(message_too_large)
 {
     static const uint8_t answer[] = {0, 'S', 'P', 0, 0, 0x31, 0, 0, 0, 0, 0, 0, 18, 0, 0, 0};
     uint8_t greeting[8];
-    struct asker asker;
+    struct requester requester;
     char url[64];
 
     endpoints_url("tcp://", 4, 7000, url, sizeof url);
@@ -193,7 +193,7 @@ START_TEST(message_too_large)
     const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     ck_assert_int_eq(bind(listener, (const struct sockaddr *)&address, sizeof address), 0);
     ck_assert_int_eq(listen(listener, 16), 0);
-    asker_open(&asker, url, NULL, 1 << 20);
+    requester_open(&requester, url, NULL, 1 << 20);
 
     const int dialer = accept(listener, NULL, NULL);
     struct pollfd over = {.fd = dialer, .events = POLLIN};
@@ -203,7 +203,7 @@ START_TEST(message_too_large)
     ck_assert_int_le(recv(dialer, greeting, 1, 0), 0);
     (void)close(dialer);
     (void)close(listener);
-    asker_close(&asker);
+    requester_close(&requester);
 }
 END_TEST
 
@@ -214,7 +214,7 @@ START_TEST(a_slow_reader)
     enum { MESSAGES = 40, SIZE = 1 << 20, HEAD = 12 };
     static const uint8_t greeting[] = {0, 'S', 'P', 0, 0, 0x31, 0, 0};
     uint8_t *bytes = calloc(1, SIZE), theirs[sizeof greeting];
-    struct asker asker;
+    struct requester requester;
     char url[64];
 
     endpoints_url("tcp://", 5, 7000, url, sizeof url);
@@ -222,17 +222,17 @@ START_TEST(a_slow_reader)
     const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     ck_assert_int_eq(bind(listener, (const struct sockaddr *)&address, sizeof address), 0);
     ck_assert_int_eq(listen(listener, 16), 0);
-    asker_open(&asker, url, NULL, 100);
+    requester_open(&requester, url, NULL, 100);
     const int reader = accept(listener, NULL, NULL);
     ck_assert_int_eq(recv(reader, theirs, sizeof theirs, MSG_WAITALL), sizeof theirs);
     ck_assert_int_eq(send(reader, greeting, sizeof greeting, MSG_NOSIGNAL), sizeof greeting);
-    ck_assert(asker_up(&asker, WIRE_ENDS_MS));
+    ck_assert(requester_up(&requester, WIRE_ENDS_MS));
 
     for (uint8_t i = 0; i < MESSAGES; i++) {
         memset(bytes, i, SIZE);
-        ck_assert(dialer_send(asker.dialer, i, bytes_of(bytes, SIZE), SIZE_MAX));
+        ck_assert(dialer_send(requester.dialer, i, bytes_of(bytes, SIZE), SIZE_MAX));
     }
-    ck_assert(!dialer_send(asker.dialer, 0, bytes_of(bytes, 1), SIZE));
+    ck_assert(!dialer_send(requester.dialer, 0, bytes_of(bytes, 1), SIZE));
     for (uint8_t i = 0; i < MESSAGES; i++) {
         uint8_t head[HEAD];
 
@@ -241,7 +241,7 @@ START_TEST(a_slow_reader)
         ck_assert_int_eq(recv(reader, bytes, SIZE, MSG_WAITALL), SIZE);
         ck_assert(bytes[0] == i && memcmp(bytes, bytes + 1, SIZE - 1) == 0);
     }
-    asker_close(&asker);
+    requester_close(&requester);
     (void)close(reader);
     (void)close(listener);
     free(bytes);

@@ -47,7 +47,7 @@ static void ask_by_link(void *context, size_t size)
     uint8_t *bytes = malloc(size + 1);
 
     fill(bytes, size);
-    struct buffer *answer = asker_ask(context, bytes_of(bytes, size));
+    struct buffer *answer = requester_ask(context, bytes_of(bytes, size));
     ck_assert_ptr_nonnull(answer);
     ck_assert_uint_eq(answer->size, size);
     must_be_filled(answer->data, size);
@@ -58,16 +58,16 @@ static void ask_by_link(void *context, size_t size)
 START_TEST(to_each_other)
 {
     const struct wire_tls server = {cert.cert, cert.key, NULL}, client = {.ca = cert.cert};
-    struct asker asker;
+    struct requester requester;
     struct echo echo;
     char url[64];
 
     endpoints_url(_i == 0 ? "tcp://" : "tls+tcp://", 1, PORT, url, sizeof url);
     echo_open(&echo, url, _i == 0 ? NULL : &server, SIZE_MAX_SENT);
-    asker_open(&asker, url, _i == 0 ? NULL : &client, SIZE_MAX_SENT);
-    ck_assert(asker_up(&asker, WIRE_ENDS_MS));
-    all_sizes(ask_by_link, &asker);
-    asker_close(&asker);
+    requester_open(&requester, url, _i == 0 ? NULL : &client, SIZE_MAX_SENT);
+    ck_assert(requester_up(&requester, WIRE_ENDS_MS));
+    all_sizes(ask_by_link, &requester);
+    requester_close(&requester);
     echo_close(&echo);
 }
 END_TEST
@@ -109,7 +109,7 @@ START_TEST(to_a_node_of_before)
 {
     const struct wire_tls client = {.ca = cert.cert};
     nng_tls_config *config = nng_config(true);
-    struct asker asker;
+    struct requester requester;
     nng_listener listener;
     nng_socket rep;
     pthread_t thread;
@@ -121,10 +121,10 @@ START_TEST(to_a_node_of_before)
     if (_i != 0) ck_assert(!nng_listener_set_ptr(listener, NNG_OPT_TLS_CONFIG, config));
     ck_assert_int_eq(nng_listener_start(listener, 0), 0);
     ck_assert_int_eq(pthread_create(&thread, NULL, echo_by_nng, &rep), 0);
-    asker_open(&asker, url, _i == 0 ? NULL : &client, SIZE_MAX_SENT);
-    ck_assert(asker_up(&asker, WIRE_ENDS_MS));
-    all_sizes(ask_by_link, &asker);
-    asker_close(&asker);
+    requester_open(&requester, url, _i == 0 ? NULL : &client, SIZE_MAX_SENT);
+    ck_assert(requester_up(&requester, WIRE_ENDS_MS));
+    all_sizes(ask_by_link, &requester);
+    requester_close(&requester);
     ck_assert_int_eq(nng_close(rep), 0);
     (void)pthread_join(thread, NULL);
     nng_tls_config_free(config);

@@ -18,14 +18,14 @@ static struct endpoints_files cert;
 static void must_be_served(const char *url)
 {
     const struct wire_tls tls = {.ca = cert.cert};
-    struct asker asker;
+    struct requester requester;
 
-    asker_open(&asker, url, wire_url_tls(url) ? &tls : NULL, 100);
-    ck_assert(asker_up(&asker, WIRE_ENDS_MS));
-    struct buffer *answer = asker_ask(&asker, bytes_of("hello", 5));
+    requester_open(&requester, url, wire_url_tls(url) ? &tls : NULL, 100);
+    ck_assert(requester_up(&requester, WIRE_ENDS_MS));
+    struct buffer *answer = requester_ask(&requester, bytes_of("hello", 5));
     ck_assert_ptr_nonnull(answer);
     buffer_release(answer);
-    asker_close(&asker);
+    requester_close(&requester);
 }
 
 /* Closed for writing and then reset: the first write meets EPIPE. */

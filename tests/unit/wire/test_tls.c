@@ -88,7 +88,7 @@ START_TEST(both_hear_why)
     struct wire_tls client = {NULL, NULL, refusals[_i].unknown ? cert.cert : shown.cert};
     char both[4096];
     struct heard heard = {.lock = PTHREAD_MUTEX_INITIALIZER};
-    struct asker asker;
+    struct requester requester;
     struct echo echo;
     char url[64];
 
@@ -105,10 +105,10 @@ START_TEST(both_hear_why)
     wire_tls_tell(hear, &heard);
     endpoints_url("tls+tcp://", (unsigned)_i + 10, PORT, url, sizeof url);
     echo_open(&echo, url, &server, MESSAGE_MAX);
-    asker_open(&asker, url, &client, MESSAGE_MAX);
+    requester_open(&requester, url, &client, MESSAGE_MAX);
     must_hear(&heard, refusals[_i].client);
     must_hear(&heard, refusals[_i].server);
-    asker_close(&asker);
+    requester_close(&requester);
     echo_close(&echo);
     wire_tls_tell(NULL, NULL);
 }
@@ -120,11 +120,12 @@ END_TEST
 static bool is_served(const char *url, const struct wire_tls *tls)
 {
     struct buffer *answer = NULL;
-    struct asker asker;
+    struct requester requester;
 
-    asker_open(&asker, url, tls, MESSAGE_MAX);
-    if (asker_up(&asker, 1200)) answer = asker_ask(&asker, bytes_of("hello", 5));
-    asker_close(&asker);
+    requester_open(&requester, url, tls, MESSAGE_MAX);
+    if (requester_up(&requester, 1200))
+        answer = requester_ask(&requester, bytes_of("hello", 5));
+    requester_close(&requester);
     buffer_release(answer);
     return answer != NULL;
 }
@@ -175,7 +176,7 @@ static bool is_heard(const char *url, const struct certificate *own, const char 
 
 /* Goal: who has a believed key needs no other certificate, and only as long as the key is
  * believed; both sides hear why another one is refused. */
-START_TEST(keys_are_believed)
+START_TEST(keys_are_trusted)
 {
     const struct wire_tls server = {parties[SERVER].text, parties[SERVER].key, keys[CLIENT]};
     struct heard heard = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -193,7 +194,7 @@ START_TEST(keys_are_believed)
     must_hear(&heard, "its certificate /CN=n1 has the key ");
     must_hear(&heard,
               "it rejected our certificate because it trusts neither the issuer nor the key");
-    listener_believe(echo.listener, strdup(keys[OTHER]));
+    listener_trust(echo.listener, strdup(keys[OTHER]));
     ck_assert(!is_heard(url, &parties[CLIENT], keys[SERVER]));
     ck_assert(is_heard(url, &parties[OTHER], keys[SERVER]));
     echo_close(&echo);
@@ -214,7 +215,7 @@ START_TEST(belief_is_tried_again)
     endpoints_url("tls+tcp://", 22, PORT, url, sizeof url);
     echo_open(&echo, url, &server, MESSAGE_MAX);
     ck_assert_int_eq(rename(own.key, away), 0);
-    listener_believe(echo.listener, strdup(keys[OTHER]));
+    listener_trust(echo.listener, strdup(keys[OTHER]));
     ck_assert_int_eq(rename(away, own.key), 0);
     while (!is_heard(url, &parties[OTHER], WIRE_ANYONE))
         ck_assert_uint_lt(clock_monotonic_ms(), until_ms);
@@ -271,7 +272,7 @@ int main(void)
     tcase_add_unchecked_fixture(all, prepare, NULL);
     tcase_add_loop_test(all, both_hear_why, 0, 3);
     tcase_add_test(all, renewed);
-    tcase_add_test(all, keys_are_believed);
+    tcase_add_test(all, keys_are_trusted);
     tcase_add_test(all, belief_is_tried_again);
     tcase_add_test(all, saved_in_another_way);
     suite_add_tcase(suite, all);

@@ -50,7 +50,7 @@ static enum tally_err check_signed(struct source *source, struct tally_diag *dia
 {
     const struct bytes note = source->checkpoint.note;
 
-    if (source->asked == SOURCE_BELIEVED)
+    if (source->asked == SOURCE_TRUSTED)
         return trust_check_checkpoint(source->trust, note.data, note.size, &source->found,
                                       diag);
     enum tally_err err =
@@ -142,7 +142,7 @@ static enum tally_err ask_checkpoint(struct source *source, struct tally_diag *d
     enum tally_err err = tally_client_status(source->client, &status, diag);
 
     if (err != TALLY_OK) return err;
-    if (source->asked != SOURCE_BELIEVED) note = ask_all_voters(source, status);
+    if (source->asked != SOURCE_TRUSTED) note = ask_all_voters(source, status);
     if (note.data == NULL)
         note = arena_copy(source->arena,
                           bytes_of(status->checkpoint.data, status->checkpoint.size));

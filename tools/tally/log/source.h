@@ -31,9 +31,9 @@
 
 /* How strictly the checkpoint is checked against the trust file. */
 enum source_trust {
-    SOURCE_BELIEVED, /* it must pass trust_check_checkpoint() */
-    SOURCE_LATER,    /* it must pass trust_check_later() */
-    SOURCE_ANY,      /* it must be of the same log, and not smaller than the saved one */
+    SOURCE_TRUSTED, /* it must pass trust_check_checkpoint() */
+    SOURCE_LATER,   /* it must pass trust_check_later() */
+    SOURCE_ANY,     /* it must be of the same log, and not smaller than the saved one */
 };
 
 struct source {

@@ -50,18 +50,19 @@ static enum tally_err keep_items(struct report *report, const struct served *ite
     return TALLY_OK;
 }
 
-static enum tally_err read_place(struct report *report, struct ledger_replay *replay, int map,
-                                 const char *key, struct report_place *ret_place)
+static enum tally_err read_place(struct report *report, struct ledger_replay *replay,
+                                 int state_tree, const char *key,
+                                 struct report_place *ret_place)
 {
     const struct entries *entries = replay_entries(replay, &report->refusal);
-    const json_t *names = json_object_get(report->maps[map], key);
+    const json_t *names = json_object_get(report->maps[state_tree], key);
     const char *environment = json_string_value(json_array_get(names, 0));
     struct endpoint endpoint;
     struct served target;
     enum tally_err err;
 
     *ret_place = (struct report_place){.endpoint = "", .alias = "", .environment = environment};
-    if (map == ENDPOINTS) {
+    if (state_tree == ENDPOINTS) {
         ret_place->endpoint = key;
         err = endpoint_get(entries, key, &endpoint);
         return err == TALLY_OK
@@ -81,24 +82,24 @@ static int compare_texts(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static enum tally_err visit_map(struct report *report, struct ledger_replay *replay, int map,
-                                report_place_visitor *visit)
+static enum tally_err visit_state_tree(struct report *report, struct ledger_replay *replay,
+                                       int state_tree, report_place_visitor *visit)
 {
     const char **keys =
-        arena_zalloc(report->arena, json_object_size(report->maps[map]), sizeof *keys);
+        arena_zalloc(report->arena, json_object_size(report->maps[state_tree]), sizeof *keys);
     enum tally_err err = TALLY_OK;
     const char *key;
     json_t *value;
     size_t count = 0;
 
     if (keys == NULL) return TALLY_E_NO_MEMORY;
-    json_object_foreach(report->maps[map], key, value) keys[count++] = key;
+    json_object_foreach(report->maps[state_tree], key, value) keys[count++] = key;
     qsort(keys, count, sizeof *keys, compare_texts);
     for (size_t i = 0; i < count && err == TALLY_OK; i++) {
         struct report_place place;
 
-        err = read_place(report, replay, map, keys[i], &place);
-        if (err == TALLY_OK && (map == ENDPOINTS || place.served.count > 0))
+        err = read_place(report, replay, state_tree, keys[i], &place);
+        if (err == TALLY_OK && (state_tree == ENDPOINTS || place.served.count > 0))
             err = visit(report, replay, &place);
     }
     return err;
@@ -107,9 +108,9 @@ static enum tally_err visit_map(struct report *report, struct ledger_replay *rep
 enum tally_err report_serving_visit(struct report *report, struct ledger_replay *replay,
                                     report_place_visitor *visit)
 {
-    const enum tally_err err = visit_map(report, replay, ENDPOINTS, visit);
+    const enum tally_err err = visit_state_tree(report, replay, ENDPOINTS, visit);
 
-    return err == TALLY_OK ? visit_map(report, replay, ALIASES, visit) : err;
+    return err == TALLY_OK ? visit_state_tree(report, replay, ALIASES, visit) : err;
 }
 
 enum tally_err report_serving_answer(struct report *report, struct ledger_replay *replay,

@@ -8,16 +8,17 @@ static enum tally_err look_at(const struct entries *entries,
                               const struct standing_question *question, const char *name,
                               struct version *ret_version)
 {
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
-    enum tally_err err = topic_find(entries, name, strlen(name), &found, &topic);
+    enum tally_err err =
+        subject_state_find(entries, name, strlen(name), &found, &subject_state);
 
     *ret_version = (struct version){.name = NULL};
-    if (err != TALLY_OK || !topic.registered ||
-        !hash_equal(&topic.manifest_root, &question->root))
+    if (err != TALLY_OK || !subject_state.registered ||
+        !hash_equal(&subject_state.manifest_root, &question->root))
         return err;
     ret_version->name = name;
-    ret_version->ended = topic.ended;
+    ret_version->ended = subject_state.ended;
     err = house_of(entries, name, &ret_version->house);
     return err == TALLY_OK
                ? stage_get(entries, name, question->environment, &ret_version->stage)

@@ -85,13 +85,13 @@ static enum tally_err gather_named(const struct entries *entries, const struct e
                                    struct facts *facts)
 {
     const char *named = event->bytes_changed.named;
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
     enum tally_err err;
 
     if (named == NULL || named[0] == '\0') return TALLY_OK;
-    err = topic_find(entries, named, strlen(named), &found, &topic);
-    facts->facts.mark.named_absent = !topic.registered;
+    err = subject_state_find(entries, named, strlen(named), &found, &subject_state);
+    facts->facts.mark.named_absent = !subject_state.registered;
     return err;
 }
 

@@ -79,14 +79,14 @@ static enum tally_err add_ref(struct claims *claims, const struct event_ref *ref
 static enum tally_err add_merged(struct claims *claims, const struct event_merged *source)
 {
     struct ancestor merged = {.root = source->manifest_root, .made = true};
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
-    enum tally_err err =
-        topic_find(claims->entries, source->version, strlen(source->version), &found, &topic);
+    enum tally_err err = subject_state_find(claims->entries, source->version,
+                                            strlen(source->version), &found, &subject_state);
 
     if (err == TALLY_OK) err = house_of(claims->entries, source->version, &merged.house);
     if (err != TALLY_OK) return err;
-    if (!topic.registered || !hash_equal(&topic.manifest_root, &merged.root))
+    if (!subject_state.registered || !hash_equal(&subject_state.manifest_root, &merged.root))
         claims->merged_other = true;
     return add_root(claims, &merged);
 }

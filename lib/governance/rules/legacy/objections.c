@@ -22,7 +22,7 @@ static enum tally_err has_failed(const struct entries *entries, const struct tal
 }
 
 /* Does this event's assertion still apply to the subject's artifact? */
-static enum tally_err speaks(const struct entries *entries, const struct topic *subject,
+static enum tally_err speaks(const struct entries *entries, const struct subject_state *subject,
                              const struct tally_hash *event, enum event_type type,
                              bool *ret_speaks)
 {

@@ -14,17 +14,17 @@ static enum tally_err gather_version(const struct entries *entries, struct bytes
                                      const struct tally_hash *transition, struct facts *facts)
 {
     struct decide_deploy *deploy = &facts->facts.deploy;
-    struct topic topic;
+    struct subject_state subject_state;
     bool found;
     enum tally_err err;
 
     facts->version = (const char *)arena_copy(entries->arena, version).data;
     if (facts->version == NULL) return TALLY_E_NO_MEMORY;
-    err = topic_find(entries, facts->version, version.size, &found, &topic);
+    err = subject_state_find(entries, facts->version, version.size, &found, &subject_state);
     if (err != TALLY_OK) return err;
-    deploy->version_known = topic.registered;
-    deploy->version_ended = topic.ended;
-    deploy->bytes_same = hash_equal(&topic.manifest_root, root);
+    deploy->version_known = subject_state.registered;
+    deploy->version_ended = subject_state.ended;
+    deploy->bytes_same = hash_equal(&subject_state.manifest_root, root);
     deploy->approved = environment.size == 0;
     if (environment.size == 0) return TALLY_OK;
     err = stage_get(entries, facts->version, environment, &facts->stage);

@@ -24,13 +24,13 @@ static enum tally_err choose_for_version(struct pack_work *work, struct ledger_r
                                             .version = version,
                                             .time_ms = report_now(work->report)};
     struct eligibility eligibility;
-    struct topic topic;
+    struct subject_state subject_state;
     bool found = false;
-    enum tally_err err = topic_find(replay_entries(replay, &work->diag), version,
-                                    strlen(version), &found, &topic);
+    enum tally_err err = subject_state_find(replay_entries(replay, &work->diag), version,
+                                            strlen(version), &found, &subject_state);
 
-    if (err != TALLY_OK || !topic.registered) return err;
-    question.root = topic.manifest_root;
+    if (err != TALLY_OK || !subject_state.registered) return err;
+    question.root = subject_state.manifest_root;
     err = replay_eligibility(replay, &question, &eligibility, &work->diag);
     return err == TALLY_OK ? choose_grounds(work, &eligibility) : err;
 }
