@@ -5,33 +5,33 @@
 
 enum { FIRST_SIZE = 1024 };
 
-void pile_put(struct pile *pile, const void *data, size_t size)
+void byte_buffer_put(struct byte_buffer *byte_buffer, const void *data, size_t size)
 {
-    if (pile->bad || size == 0) return;
-    if (size > pile->room - pile->size) {
-        size_t room = pile->room == 0 ? FIRST_SIZE : 2 * pile->room;
+    if (byte_buffer->bad || size == 0) return;
+    if (size > byte_buffer->room - byte_buffer->size) {
+        size_t room = byte_buffer->room == 0 ? FIRST_SIZE : 2 * byte_buffer->room;
 
-        while (room < pile->size + size) room *= 2;
-        uint8_t *more = realloc(pile->data, room);
+        while (room < byte_buffer->size + size) room *= 2;
+        uint8_t *more = realloc(byte_buffer->data, room);
         if (more == NULL) {
-            pile->bad = true;
+            byte_buffer->bad = true;
             return;
         }
-        pile->data = more;
-        pile->room = room;
+        byte_buffer->data = more;
+        byte_buffer->room = room;
     }
-    memcpy(pile->data + pile->size, data, size);
-    pile->size += size;
+    memcpy(byte_buffer->data + byte_buffer->size, data, size);
+    byte_buffer->size += size;
 }
 
-void pile_clear(struct pile *pile)
+void byte_buffer_clear(struct byte_buffer *byte_buffer)
 {
-    if (pile->room > PILE_KEEP_SIZE) pile_free(pile);
-    pile->size = 0;
+    if (byte_buffer->room > BYTE_BUFFER_KEEP_SIZE) byte_buffer_free(byte_buffer);
+    byte_buffer->size = 0;
 }
 
-void pile_free(struct pile *pile)
+void byte_buffer_free(struct byte_buffer *byte_buffer)
 {
-    free(pile->data);
-    *pile = (struct pile){0};
+    free(byte_buffer->data);
+    *byte_buffer = (struct byte_buffer){0};
 }

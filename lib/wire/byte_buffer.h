@@ -8,16 +8,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct pile {
+struct byte_buffer {
     uint8_t *data;
     size_t size, room;
     bool bad; /* an allocation failed, so the contents are invalid */
 };
 
-void pile_put(struct pile *pile, const void *data, size_t size);
-/* Empty the buffer, and release its memory if it is larger than PILE_KEEP_SIZE. */
-enum { PILE_KEEP_SIZE = 32 * 1024 };
-void pile_clear(struct pile *pile);
-void pile_free(struct pile *pile);
+void byte_buffer_put(struct byte_buffer *byte_buffer, const void *data, size_t size);
+/* Empty the buffer, and release its memory if it is larger than BYTE_BUFFER_KEEP_SIZE. */
+enum { BYTE_BUFFER_KEEP_SIZE = 32 * 1024 };
+void byte_buffer_clear(struct byte_buffer *byte_buffer);
+void byte_buffer_free(struct byte_buffer *byte_buffer);
 
 #endif

@@ -59,10 +59,11 @@ void link_flush(struct link *link)
             return;
         }
         if (link->left == link->leaving.size) {
-            pile_clear(&link->leaving); /* also when nothing follows: a link may rest long */
+            byte_buffer_clear(
+                &link->leaving); /* also when nothing follows: a link may rest long */
             link->left = 0;
             if (link->waiting.size == 0) return;
-            const struct pile empty = link->leaving;
+            const struct byte_buffer empty = link->leaving;
             link->leaving = link->waiting;
             link->waiting = empty;
         }
@@ -308,8 +309,8 @@ void link_release(struct link *link)
     nng_stream_free(link->stream);
     tls_session_close(link->tls);
     buffer_release(link->message);
-    pile_free(&link->waiting);
-    pile_free(&link->leaving);
+    byte_buffer_free(&link->waiting);
+    byte_buffer_free(&link->leaving);
     (void)pthread_mutex_destroy(&link->lock);
     free(link);
 }

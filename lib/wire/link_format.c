@@ -16,7 +16,7 @@ enum {
 static void put(struct link *link, const uint8_t *data, size_t size)
 {
     if (link->tls == NULL)
-        pile_put(&link->waiting, data, size);
+        byte_buffer_put(&link->waiting, data, size);
     else if (size > 0 && !tls_session_write(link->tls, data, size))
         link_is_over(link, tls_session_why(link->tls));
 }

@@ -39,7 +39,7 @@ struct link {
     struct buffer *message;
     size_t message_size; /* bytes of `message` received so far */
     /* sending */
-    struct pile waiting, leaving;
+    struct byte_buffer waiting, leaving;
     size_t left; /* bytes of `leaving` already sent */
     bool late;   /* an asynchronous send is in progress */
 

@@ -7,59 +7,59 @@
 #include "client/sign_batch.h"
 #include "formats/record/batch.h"
 
-void parcels_push(struct parcels *parcels, struct parcel *parcel)
+void batch_queue_push(struct batch_queue *batches, struct outgoing_batch *outgoing)
 {
-    parcel->next = NULL;
-    if (parcels->first == NULL)
-        parcels->first = parcel;
+    outgoing->next = NULL;
+    if (batches->first == NULL)
+        batches->first = outgoing;
     else
-        parcels->last->next = parcel;
-    parcels->last = parcel;
+        batches->last->next = outgoing;
+    batches->last = outgoing;
 }
 
-struct parcel *parcels_pop(struct parcels *parcels)
+struct outgoing_batch *batch_queue_pop(struct batch_queue *batches)
 {
-    struct parcel *parcel = parcels->first;
+    struct outgoing_batch *outgoing = batches->first;
 
-    if (parcel != NULL) parcels->first = parcel->next;
-    return parcel;
+    if (outgoing != NULL) batches->first = outgoing->next;
+    return outgoing;
 }
 
-static bool goes_with(const struct parcel *parcel, const struct parcel *other)
+static bool goes_with(const struct outgoing_batch *outgoing, const struct outgoing_batch *other)
 {
-    return parcel->loose && other->loose &&
-           parcel->count + other->count <= PARCEL_LETTERS_MAX &&
-           parcel->size + other->size <= PARCEL_SIZE_MAX &&
-           memcmp(parcel->first->meanings, other->first->meanings,
-                  sizeof parcel->first->meanings) == 0;
+    return outgoing->loose && other->loose &&
+           outgoing->count + other->count <= OUTGOING_EVENTS_MAX &&
+           outgoing->size + other->size <= OUTGOING_SIZE_MAX &&
+           memcmp(outgoing->first->meanings, other->first->meanings,
+                  sizeof outgoing->first->meanings) == 0;
 }
 
-struct parcel *parcels_pop_many(struct parcels *parcels)
+struct outgoing_batch *batch_queue_pop_many(struct batch_queue *batches)
 {
-    struct parcel *parcel = parcels_pop(parcels), *before = NULL;
+    struct outgoing_batch *outgoing = batch_queue_pop(batches), *before = NULL;
 
-    for (struct parcel **at = &parcels->first; *at != NULL;) {
-        struct parcel *other = *at;
+    for (struct outgoing_batch **at = &batches->first; *at != NULL;) {
+        struct outgoing_batch *other = *at;
 
-        if (!goes_with(parcel, other)) {
+        if (!goes_with(outgoing, other)) {
             if (!other->awaited) break;
             before = other;
             at = &other->next;
             continue;
         }
         *at = other->next;
-        if (other == parcels->last) parcels->last = before;
-        parcel->last->next = other->first;
-        parcel->last = other->last;
-        parcel->count += other->count;
-        parcel->size += other->size;
-        parcel->kept += other->kept;
-        buffer_release(parcel->batch);
-        parcel->batch = NULL;
+        if (other == batches->last) batches->last = before;
+        outgoing->last->next = other->first;
+        outgoing->last = other->last;
+        outgoing->count += other->count;
+        outgoing->size += other->size;
+        outgoing->kept += other->kept;
+        buffer_release(outgoing->batch);
+        outgoing->batch = NULL;
         other->first = NULL;
-        parcel_free(other);
+        outgoing_free(other);
     }
-    return parcel;
+    return outgoing;
 }
 
 void service_room_made(struct tally_service *service)
@@ -68,53 +68,54 @@ void service_room_made(struct tally_service *service)
     pthread_cond_broadcast(&service->room);
 }
 
-void letter_link(struct tally_service *service, struct letter *letter)
+void queued_event_link(struct tally_service *service, struct queued_event *queued)
 {
-    letter->taken_ms = clock_monotonic_ms();
-    letter->older = service->newest;
+    queued->taken_ms = clock_monotonic_ms();
+    queued->older = service->newest;
     if (service->newest == NULL)
-        service->oldest = letter;
+        service->oldest = queued;
     else
-        service->newest->newer = letter;
-    service->newest = letter;
-    service->letters_count++;
+        service->newest->newer = queued;
+    service->newest = queued;
+    service->queued_events_count++;
 }
 
-void letter_unlink(struct tally_service *service, struct letter *letter)
+void queued_event_unlink(struct tally_service *service, struct queued_event *queued)
 {
-    if (letter->older == NULL)
-        service->oldest = letter->newer;
+    if (queued->older == NULL)
+        service->oldest = queued->newer;
     else
-        letter->older->newer = letter->newer;
-    if (letter->newer == NULL)
-        service->newest = letter->older;
+        queued->older->newer = queued->newer;
+    if (queued->newer == NULL)
+        service->newest = queued->older;
     else
-        letter->newer->older = letter->older;
-    service->letters_count--;
-    if (service->letters_count == 0 && service->refused == TALLY_OK) service->trouble[0] = '\0';
+        queued->newer->older = queued->older;
+    service->queued_events_count--;
+    if (service->queued_events_count == 0 && service->refused == TALLY_OK)
+        service->trouble[0] = '\0';
     if (service->outbox == NULL)
         service_room_made(service);
-    else if (service->letters_count == 0)
+    else if (service->queued_events_count == 0)
         pthread_cond_broadcast(&service->room);
 }
 
-void letter_free(struct letter *letter)
+void queued_event_free(struct queued_event *queued)
 {
-    free(letter->why);
-    free(letter);
+    free(queued->why);
+    free(queued);
 }
 
 /* Frees the batch's events too, without calling their callbacks. */
-void parcel_free(struct parcel *parcel)
+void outgoing_free(struct outgoing_batch *outgoing)
 {
-    while (parcel->first != NULL) {
-        struct letter *letter = parcel->first;
+    while (outgoing->first != NULL) {
+        struct queued_event *queued = outgoing->first;
 
-        parcel->first = letter->next;
-        letter_free(letter);
+        outgoing->first = queued->next;
+        queued_event_free(queued);
     }
-    buffer_release(parcel->batch);
-    free(parcel);
+    buffer_release(outgoing->batch);
+    free(outgoing);
 }
 
 /* ---- completing an event ---- */
@@ -127,25 +128,26 @@ void waiter_end(struct waiter *waiter, enum tally_err err, const struct tally_di
     pthread_cond_signal(&waiter->changed);
 }
 
-void letter_fail(struct letter *letter, enum tally_err err, const struct tally_diag *diag)
+void queued_event_fail(struct queued_event *queued, enum tally_err err,
+                       const struct tally_diag *diag)
 {
-    letter->err = err;
-    if (diag == NULL || diag->text[0] == '\0' || letter->why != NULL) return;
-    letter->why = malloc(sizeof *letter->why);
-    if (letter->why != NULL) *letter->why = *diag;
+    queued->err = err;
+    if (diag == NULL || diag->text[0] == '\0' || queued->why != NULL) return;
+    queued->why = malloc(sizeof *queued->why);
+    if (queued->why != NULL) *queued->why = *diag;
 }
 
-void letter_end(struct tally_service *service, struct letter *letter,
-                const struct tally_receipt *receipt, struct bytes proof)
+void queued_event_end(struct tally_service *service, struct queued_event *queued,
+                      const struct tally_receipt *receipt, struct bytes proof)
 {
     struct tally_recorded recorded = {
-        .err = letter->err,
-        .why = letter->why != NULL       ? letter->why->text
-               : letter->err == TALLY_OK ? ""
-                                         : tally_err_text(letter->err),
+        .err = queued->err,
+        .why = queued->why != NULL       ? queued->why->text
+               : queued->err == TALLY_OK ? ""
+                                         : tally_err_text(queued->err),
     };
 
-    memcpy(recorded.event_hash, letter->hash.bytes, sizeof recorded.event_hash);
+    memcpy(recorded.event_hash, queued->hash.bytes, sizeof recorded.event_hash);
     if (receipt != NULL) {
         const bool allowed = receipt->verdict == TALLY_VERDICT_ALLOWED;
 
@@ -157,86 +159,88 @@ void letter_end(struct tally_service *service, struct letter *letter,
         recorded.failed_rules_count = receipt->failed_rules_count;
         recorded.receipt = (struct tally_bytes){proof.data, proof.size};
     }
-    if (letter->done != NULL) letter->done(letter->context, &recorded);
+    if (queued->done != NULL) queued->done(queued->context, &recorded);
     pthread_mutex_lock(&service->lock);
-    letter_unlink(service, letter);
+    queued_event_unlink(service, queued);
     if (receipt != NULL) {
         service->recorded++;
         service->trouble[0] = '\0';
     }
     pthread_mutex_unlock(&service->lock);
-    letter_free(letter);
+    queued_event_free(queued);
 }
 
-void parcel_end(struct tally_service *service, struct parcel *parcel, enum tally_err err,
-                const struct tally_diag *diag)
+void outgoing_end(struct tally_service *service, struct outgoing_batch *outgoing,
+                  enum tally_err err, const struct tally_diag *diag)
 {
-    while (parcel->first != NULL) {
-        struct letter *letter = parcel->first;
+    while (outgoing->first != NULL) {
+        struct queued_event *queued = outgoing->first;
 
-        parcel->first = letter->next;
-        if (letter->err == TALLY_OK) letter_fail(letter, err, diag);
-        letter_end(service, letter, NULL, (struct bytes){0});
+        outgoing->first = queued->next;
+        if (queued->err == TALLY_OK) queued_event_fail(queued, err, diag);
+        queued_event_end(service, queued, NULL, (struct bytes){0});
     }
-    parcel_free(parcel);
+    outgoing_free(outgoing);
 }
 
-void parcel_add(struct parcel *parcel, struct letter *letter)
+void outgoing_add(struct outgoing_batch *outgoing, struct queued_event *queued)
 {
-    if (parcel->first == NULL)
-        parcel->first = letter;
+    if (outgoing->first == NULL)
+        outgoing->first = queued;
     else
-        parcel->last->next = letter;
-    parcel->last = letter;
-    parcel->count++;
-    parcel->size += letter->event_size;
+        outgoing->last->next = queued;
+    outgoing->last = queued;
+    outgoing->count++;
+    outgoing->size += queued->event_size;
 }
 
-struct letter *letter_of_event(const struct event *event, bool loose, tally_done *done,
-                               void *context)
+struct queued_event *queued_event_new(const struct event *event, bool loose, tally_done *done,
+                                      void *context)
 {
     const size_t size = loose ? event->bytes.size : 0;
-    struct letter *letter = calloc(1, sizeof *letter + size);
+    struct queued_event *queued = calloc(1, sizeof *queued + size);
 
-    if (letter == NULL) return NULL;
-    letter->hash = event->hash;
-    letter->done = done;
-    letter->context = context;
-    if (!loose) return letter;
-    letter->event_size = size;
-    memcpy(letter->event, event->bytes.data, size);
+    if (queued == NULL) return NULL;
+    queued->hash = event->hash;
+    queued->done = done;
+    queued->context = context;
+    if (!loose) return queued;
+    queued->event_size = size;
+    memcpy(queued->event, event->bytes.data, size);
     for (uint32_t i = 0; i < event->signers_count; i++)
-        letter->meanings[i] = event->signers[i].meaning;
-    return letter;
+        queued->meanings[i] = event->signers[i].meaning;
+    return queued;
 }
 
-enum tally_err parcel_of_batch(const struct tally_service *service, struct bytes bytes,
-                               bool loose, tally_done *done, void *context,
-                               struct parcel **ret_parcel, struct tally_diag *diag)
+enum tally_err outgoing_from_batch(const struct tally_service *service, struct bytes bytes,
+                                   bool loose, tally_done *done, void *context,
+                                   struct outgoing_batch **ret_outgoing,
+                                   struct tally_diag *diag)
 {
-    struct parcel *parcel = calloc(1, sizeof *parcel);
+    struct outgoing_batch *outgoing = calloc(1, sizeof *outgoing);
     struct arena *arena = NULL;
     struct batch batch;
-    enum tally_err err = parcel == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &arena);
+    enum tally_err err = outgoing == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &arena);
 
     if (err == TALLY_OK) err = batch_check(bytes, &service->ledger_id, arena, &batch, diag);
-    if (err == TALLY_OK && (parcel->batch = buffer_copy(bytes)) == NULL)
+    if (err == TALLY_OK && (outgoing->batch = buffer_copy(bytes)) == NULL)
         err = TALLY_E_NO_MEMORY;
     if (err == TALLY_OK)
-        parcel->loose = loose && sign_batch_fits(&batch.events[0], service->signers,
-                                                 service->signers_count, NULL) == TALLY_OK;
+        outgoing->loose = loose && sign_batch_fits(&batch.events[0], service->signers,
+                                                   service->signers_count, NULL) == TALLY_OK;
     for (uint32_t i = 0; err == TALLY_OK && i < batch.events_count; i++) {
-        struct letter *letter = letter_of_event(&batch.events[i], parcel->loose, done, context);
+        struct queued_event *queued =
+            queued_event_new(&batch.events[i], outgoing->loose, done, context);
 
-        if (letter == NULL)
+        if (queued == NULL)
             err = TALLY_E_NO_MEMORY;
         else
-            parcel_add(parcel, letter);
+            outgoing_add(outgoing, queued);
     }
     arena_close(arena);
     if (err == TALLY_OK)
-        *ret_parcel = parcel;
-    else if (parcel != NULL)
-        parcel_free(parcel);
+        *ret_outgoing = outgoing;
+    else if (outgoing != NULL)
+        outgoing_free(outgoing);
     return err;
 }

@@ -9,7 +9,7 @@
 
 enum {
     TIMEOUT_MS_DEFAULT = 30 * 1000,
-    LETTERS_MAX_DEFAULT = 16384,
+    QUEUED_EVENTS_MAX_DEFAULT = 16384,
     OUTBOX_MAX_DEFAULT = 64 * 1024 * 1024,
 };
 
@@ -94,18 +94,18 @@ static enum tally_err take_left_over(void *context, const struct outbox_batch *b
     struct tally_service *service = left->service;
     const uint64_t now_ms = clock_wall_ms();
     const uint64_t age_ms = now_ms > batch->time_ms ? now_ms - batch->time_ms : 0;
-    struct parcel *parcel = NULL;
+    struct outgoing_batch *outgoing = NULL;
     const enum tally_err err =
-        parcel_of_batch(service, batch->bytes, batch->loose, left->options->left_over,
-                        left->options->left_over_context, &parcel, left->diag);
+        outgoing_from_batch(service, batch->bytes, batch->loose, left->options->left_over,
+                            left->options->left_over_context, &outgoing, left->diag);
 
     if (err != TALLY_OK) return err;
-    parcel->kept = 1;
-    for (struct letter *letter = parcel->first; letter != NULL; letter = letter->next) {
-        letter_link(service, letter);
-        letter->taken_ms -= age_ms < letter->taken_ms ? age_ms : letter->taken_ms;
+    outgoing->kept = 1;
+    for (struct queued_event *queued = outgoing->first; queued != NULL; queued = queued->next) {
+        queued_event_link(service, queued);
+        queued->taken_ms -= age_ms < queued->taken_ms ? age_ms : queued->taken_ms;
     }
-    parcels_push(&service->packed, parcel);
+    batch_queue_push(&service->packed, outgoing);
     return TALLY_OK;
 }
 
@@ -145,7 +145,7 @@ static void stop(struct tally_service *service)
 {
     static const struct tally_diag why = {
         "the service was closed before the outcome of the event was known"};
-    struct parcels *const lists[] = {&service->sent, &service->packed, &service->posted};
+    struct batch_queue *const lists[] = {&service->sent, &service->packed, &service->posted};
 
     pthread_mutex_lock(&service->lock);
     service->stop = true;
@@ -154,10 +154,10 @@ static void stop(struct tally_service *service)
     for (uint32_t i = 0; i < service->threads_count; i++)
         (void)pthread_join(service->threads[i], NULL);
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-        struct parcel *parcel;
+        struct outgoing_batch *outgoing;
 
-        while ((parcel = parcels_pop(lists[i])) != NULL)
-            parcel_end(service, parcel, TALLY_E_TIMEOUT, &why);
+        while ((outgoing = batch_queue_pop(lists[i])) != NULL)
+            outgoing_end(service, outgoing, TALLY_E_TIMEOUT, &why);
     }
 }
 
@@ -169,8 +169,9 @@ enum tally_err tally_service_open(const struct tally_service_options *options,
     if (service == NULL) return TALLY_E_NO_MEMORY;
     service->pid = getpid();
     service->timeout_ms = options->timeout_ms == 0 ? TIMEOUT_MS_DEFAULT : options->timeout_ms;
-    service->together = PARCEL_LETTERS_MAX;
-    service->letters_max = options->events_max == 0 ? LETTERS_MAX_DEFAULT : options->events_max;
+    service->together = OUTGOING_EVENTS_MAX;
+    service->queued_events_max =
+        options->events_max == 0 ? QUEUED_EVENTS_MAX_DEFAULT : options->events_max;
     pthread_mutex_init(&service->lock, NULL);
     pthread_mutex_init(&service->outbox_lock, NULL);
     clock_condition_init(&service->changed);
@@ -181,10 +182,11 @@ enum tally_err tally_service_open(const struct tally_service_options *options,
     if (err == TALLY_OK) err = open_outbox(service, options, diag);
     if (err == TALLY_OK) err = start(service);
     if (err != TALLY_OK) {
-        struct parcel *parcel;
+        struct outgoing_batch *outgoing;
 
-        while (service->threads_count == 0 && (parcel = parcels_pop(&service->packed)) != NULL)
-            parcel_free(parcel); /* it stays in the outbox */
+        while (service->threads_count == 0 &&
+               (outgoing = batch_queue_pop(&service->packed)) != NULL)
+            outgoing_free(outgoing); /* it stays in the outbox */
         stop(service);
         service_free(service);
         return err;
@@ -200,7 +202,7 @@ void tally_service_close(struct tally_service *service)
 
     pthread_mutex_lock(&service->lock);
     service->closing = true;
-    while (service->outbox == NULL && service->letters_count > 0 &&
+    while (service->outbox == NULL && service->queued_events_count > 0 &&
            service->refused == TALLY_OK)
         if (pthread_cond_timedwait(&service->room, &service->lock, &until) != 0) break;
     pthread_mutex_unlock(&service->lock);
@@ -214,9 +216,9 @@ enum tally_err tally_service_wait(struct tally_service *service, uint32_t timeou
 
     if (service->pid != getpid()) return TALLY_E_INVALID;
     pthread_mutex_lock(&service->lock);
-    while (service->letters_count > 0)
+    while (service->queued_events_count > 0)
         if (pthread_cond_timedwait(&service->room, &service->lock, &until) != 0) break;
-    const bool over = service->letters_count == 0;
+    const bool over = service->queued_events_count == 0;
     pthread_mutex_unlock(&service->lock);
     return over ? TALLY_OK : TALLY_E_TIMEOUT;
 }
@@ -227,7 +229,7 @@ void tally_service_status(struct tally_service *service,
     *ret_status = (struct tally_service_status){0};
     if (service->pid != getpid()) return;
     pthread_mutex_lock(&service->lock);
-    ret_status->waiting = service->letters_count;
+    ret_status->waiting = service->queued_events_count;
     if (service->oldest != NULL)
         ret_status->oldest_ms = clock_monotonic_ms() - service->oldest->taken_ms;
     ret_status->recorded = service->recorded;

@@ -24,9 +24,9 @@
 #include "formats/receipt/receipt.h"
 
 enum {
-    PARCEL_LETTERS_MAX = 64,      /* a node's work for one receipt grows with the batch */
-    PARCEL_SIZE_MAX = 512 * 1024, /* the total size of a batch's events, in bytes */
-    CALL_MS = 2000,               /* the timeout of one call, which is then retried */
+    OUTGOING_EVENTS_MAX = 64,       /* a node's work for one receipt grows with the batch */
+    OUTGOING_SIZE_MAX = 512 * 1024, /* the total size of a batch's events, in bytes */
+    CALL_MS = 2000,                 /* the timeout of one call, which is then retried */
     TROUBLE_SIZE = sizeof((struct tally_service_status *)0)->trouble,
 };
 
@@ -38,12 +38,12 @@ struct waiter {
     struct tally_diag diag;
 };
 
-struct letter {
-    struct letter *next;          /* in its batch */
-    struct letter *older, *newer; /* in the list of all accepted events */
-    uint64_t taken_ms;            /* monotonic */
-    struct waiter *taking;        /* the caller that waits for the outbox, or NULL */
-    tally_done *done;             /* or NULL */
+struct queued_event {
+    struct queued_event *next;          /* in its batch */
+    struct queued_event *older, *newer; /* in the list of all accepted events */
+    uint64_t taken_ms;                  /* monotonic */
+    struct waiter *taking;              /* the caller that waits for the outbox, or NULL */
+    tally_done *done;                   /* or NULL */
     void *context;
     struct tally_hash hash;
     enum tally_err err;                    /* why it will not be recorded */
@@ -54,9 +54,9 @@ struct letter {
     uint8_t event[];
 };
 
-struct parcel {
-    struct parcel *next;
-    struct letter *first, *last;
+struct outgoing_batch {
+    struct outgoing_batch *next;
+    struct queued_event *first, *last;
     uint32_t count;
     size_t size;          /* bytes of its events */
     struct buffer *batch; /* NULL: to be signed */
@@ -65,8 +65,8 @@ struct parcel {
     bool awaited;         /* its caller is still blocked, so other batches may overtake it */
 };
 
-struct parcels {
-    struct parcel *first, *last;
+struct batch_queue {
+    struct outgoing_batch *first, *last;
 };
 
 struct tally_service {
@@ -74,15 +74,15 @@ struct tally_service {
     struct tally_signer *signers;
     uint32_t signers_count;
     struct tally_hash ledger_id;
-    uint32_t timeout_ms, letters_max;
+    uint32_t timeout_ms, queued_events_max;
 
     pthread_mutex_t lock;
-    pthread_cond_t changed;              /* for the threads */
-    pthread_cond_t room;                 /* for callers */
-    struct parcels posted, packed, sent; /* the input queue of each thread */
+    pthread_cond_t changed;                  /* for the threads */
+    pthread_cond_t room;                     /* for callers */
+    struct batch_queue posted, packed, sent; /* the input queue of each thread */
     bool closing, stop;
-    struct letter *oldest, *newest;
-    uint32_t letters_count;
+    struct queued_event *oldest, *newest;
+    uint32_t queued_events_count;
     uint64_t recorded;
     uint64_t room_made;     /* counts how often space was freed in the outbox or the queue */
     enum tally_err refused; /* why the ledger is not trusted, or TALLY_OK */
@@ -110,11 +110,11 @@ void *service_send(void *context);
 void *service_prove(void *context);
 
 /* Under the lock. */
-void parcels_push(struct parcels *parcels, struct parcel *parcel);
-struct parcel *parcels_pop(struct parcels *parcels); /* NULL: there is none */
+void batch_queue_push(struct batch_queue *batches, struct outgoing_batch *outgoing);
+struct outgoing_batch *batch_queue_pop(struct batch_queue *batches); /* NULL: there is none */
 /* Removes the oldest batch and merges compatible later batches into it. They may overtake
  * batches whose callers are still blocked. */
-struct parcel *parcels_pop_many(struct parcels *parcels);
+struct outgoing_batch *batch_queue_pop_many(struct batch_queue *batches);
 void service_room_made(struct tally_service *service);
 /* Wakes a blocked caller, whose call then returns `err`. */
 void waiter_end(struct waiter *waiter, enum tally_err err, const struct tally_diag *diag);
@@ -122,32 +122,36 @@ void waiter_end(struct waiter *waiter, enum tally_err err, const struct tally_di
 void service_trouble(struct tally_service *service, const struct tally_diag *diag);
 
 /* Add an event to the list of accepted events, or remove it. The caller holds the lock. */
-void letter_link(struct tally_service *service, struct letter *letter);
-void letter_unlink(struct tally_service *service, struct letter *letter);
+void queued_event_link(struct tally_service *service, struct queued_event *queued);
+void queued_event_unlink(struct tally_service *service, struct queued_event *queued);
 
 /* Creates a queued event, with a copy of the encoded event if `loose` is set. Returns NULL if
  * an allocation fails. */
-struct letter *letter_of_event(const struct event *event, bool loose, tally_done *done,
-                               void *context);
-void letter_free(struct letter *letter);
-void parcel_add(struct parcel *parcel, struct letter *letter); /* takes ownership */
-void parcel_free(struct parcel *parcel); /* frees its events too, without their callbacks */
+struct queued_event *queued_event_new(const struct event *event, bool loose, tally_done *done,
+                                      void *context);
+void queued_event_free(struct queued_event *queued);
+void outgoing_add(struct outgoing_batch *outgoing,
+                  struct queued_event *queued); /* takes ownership */
+void outgoing_free(
+    struct outgoing_batch *outgoing); /* frees its events too, without their callbacks */
 /* Creates a queued batch from a signed one. `loose` allows its events to be regrouped. The
  * errors are those of batch_check(). */
-TALLY_NODISCARD enum tally_err parcel_of_batch(const struct tally_service *service,
-                                               struct bytes bytes, bool loose, tally_done *done,
-                                               void *context, struct parcel **ret_parcel,
-                                               struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err outgoing_from_batch(const struct tally_service *service,
+                                                   struct bytes bytes, bool loose,
+                                                   tally_done *done, void *context,
+                                                   struct outgoing_batch **ret_outgoing,
+                                                   struct tally_diag *diag);
 
 /* Marks an event as one that will not be recorded. */
-void letter_fail(struct letter *letter, enum tally_err err, const struct tally_diag *diag);
+void queued_event_fail(struct queued_event *queued, enum tally_err err,
+                       const struct tally_diag *diag);
 /* Reports the outcome of an event to its callback, and frees the event. The caller must not
  * hold the lock. `receipt` is NULL and `proof` is empty unless the event's `err` is
  * TALLY_OK. */
-void letter_end(struct tally_service *service, struct letter *letter,
-                const struct tally_receipt *receipt, struct bytes proof);
+void queued_event_end(struct tally_service *service, struct queued_event *queued,
+                      const struct tally_receipt *receipt, struct bytes proof);
 /* Reports `err` for each remaining event of a batch, and frees the batch. */
-void parcel_end(struct tally_service *service, struct parcel *parcel, enum tally_err err,
-                const struct tally_diag *diag);
+void outgoing_end(struct tally_service *service, struct outgoing_batch *outgoing,
+                  enum tally_err err, const struct tally_diag *diag);
 
 #endif

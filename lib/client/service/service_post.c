@@ -32,11 +32,11 @@ static enum tally_err check_room(const struct tally_service *service, uint32_t c
         tally_diag_set(diag, "the service is being closed");
         return TALLY_E_INVALID;
     }
-    if (service->outbox != NULL || service->letters_count == 0 ||
-        service->letters_count + count <= service->letters_max)
+    if (service->outbox != NULL || service->queued_events_count == 0 ||
+        service->queued_events_count + count <= service->queued_events_max)
         return TALLY_OK;
     tally_diag_set(diag, "the queue is full: %u events are waiting to be recorded%s%.150s",
-                   service->letters_count, service->trouble[0] == '\0' ? "" : ": ",
+                   service->queued_events_count, service->trouble[0] == '\0' ? "" : ": ",
                    service->trouble);
     return TALLY_E_BUSY;
 }
@@ -44,24 +44,24 @@ static enum tally_err check_room(const struct tally_service *service, uint32_t c
 static tally_done recording_done;
 
 /* Passes a batch to the threads. With an outbox, waits until the batch is on disk. */
-static enum tally_err post(struct tally_service *service, struct parcel *parcel,
+static enum tally_err post(struct tally_service *service, struct outgoing_batch *outgoing,
                            struct tally_diag *diag)
 {
     struct waiter waiter = {.over = service->outbox == NULL};
 
     pthread_mutex_lock(&service->lock);
-    enum tally_err err = check_room(service, parcel->count, diag);
+    enum tally_err err = check_room(service, outgoing->count, diag);
     if (err != TALLY_OK) {
         pthread_mutex_unlock(&service->lock);
-        parcel_free(parcel);
+        outgoing_free(outgoing);
         return err;
     }
     clock_condition_init(&waiter.changed);
-    parcel->awaited = !waiter.over || parcel->first->done == recording_done;
-    if (!waiter.over) parcel->first->taking = &waiter;
-    for (struct letter *letter = parcel->first; letter != NULL; letter = letter->next)
-        letter_link(service, letter);
-    parcels_push(service->outbox == NULL ? &service->packed : &service->posted, parcel);
+    outgoing->awaited = !waiter.over || outgoing->first->done == recording_done;
+    if (!waiter.over) outgoing->first->taking = &waiter;
+    for (struct queued_event *queued = outgoing->first; queued != NULL; queued = queued->next)
+        queued_event_link(service, queued);
+    batch_queue_push(service->outbox == NULL ? &service->packed : &service->posted, outgoing);
     pthread_cond_broadcast(&service->changed);
     while (!waiter.over) pthread_cond_wait(&waiter.changed, &service->lock);
     pthread_mutex_unlock(&service->lock);
@@ -71,9 +71,10 @@ static enum tally_err post(struct tally_service *service, struct parcel *parcel,
 }
 
 /* The encoded event, signed by our signers in the meanings that it asks for. */
-static enum tally_err letter_of_json(const struct tally_service *service, const char *json,
-                                     struct arena *arena, struct letter **ret_letter,
-                                     struct tally_diag *diag)
+static enum tally_err queued_event_from_json(const struct tally_service *service,
+                                             const char *json, struct arena *arena,
+                                             struct queued_event **ret_queued,
+                                             struct tally_diag *diag)
 {
     const struct draft_fill fill = {.signers = service->signers,
                                     .signers_count = service->signers_count,
@@ -92,56 +93,56 @@ static enum tally_err letter_of_json(const struct tally_service *service, const 
         err = TALLY_E_WRONG_LEDGER;
     }
     if (err != TALLY_OK) return err;
-    *ret_letter = letter_of_event(&event, true, NULL, NULL);
-    return *ret_letter == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    *ret_queued = queued_event_new(&event, true, NULL, NULL);
+    return *ret_queued == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 enum tally_err tally_service_post(struct tally_service *service, const char *event,
                                   tally_done *done, void *context, uint8_t ret_event_hash[32],
                                   struct tally_diag *diag)
 {
-    struct parcel *parcel = NULL;
-    struct letter *letter = NULL;
+    struct outgoing_batch *outgoing = NULL;
+    struct queued_event *queued = NULL;
     struct arena *arena = NULL;
     enum tally_err err = check_process(service, diag);
 
     if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = letter_of_json(service, event, arena, &letter, diag);
+    if (err == TALLY_OK) err = queued_event_from_json(service, event, arena, &queued, diag);
     arena_close(arena);
     if (err != TALLY_OK) return err;
-    letter->done = done;
-    letter->context = context;
-    if (ret_event_hash != NULL) memcpy(ret_event_hash, letter->hash.bytes, TALLY_HASH_BYTES);
-    parcel = calloc(1, sizeof *parcel);
-    if (parcel == NULL) {
-        letter_free(letter);
+    queued->done = done;
+    queued->context = context;
+    if (ret_event_hash != NULL) memcpy(ret_event_hash, queued->hash.bytes, TALLY_HASH_BYTES);
+    outgoing = calloc(1, sizeof *outgoing);
+    if (outgoing == NULL) {
+        queued_event_free(queued);
         return TALLY_E_NO_MEMORY;
     }
-    parcel->loose = true;
-    parcel_add(parcel, letter);
-    return post(service, parcel, diag);
+    outgoing->loose = true;
+    outgoing_add(outgoing, queued);
+    return post(service, outgoing, diag);
 }
 
 enum tally_err tally_service_post_batch(struct tally_service *service,
                                         const struct tally_batch *batch, tally_done *done,
                                         void *context, struct tally_diag *diag)
 {
-    struct parcel *parcel = NULL;
+    struct outgoing_batch *outgoing = NULL;
     enum tally_err err = check_process(service, diag);
 
     if (err == TALLY_OK)
-        err = parcel_of_batch(service, bytes_of(batch->data, batch->size), false, done, context,
-                              &parcel, diag);
-    return err == TALLY_OK ? post(service, parcel, diag) : err;
+        err = outgoing_from_batch(service, bytes_of(batch->data, batch->size), false, done,
+                                  context, &outgoing, diag);
+    return err == TALLY_OK ? post(service, outgoing, diag) : err;
 }
 
 bool tally_service_cancel(struct tally_service *service, const uint8_t event_hash[32])
 {
-    struct parcel *found = NULL;
+    struct outgoing_batch *found = NULL;
 
     if (service->pid != getpid()) return false;
     pthread_mutex_lock(&service->lock);
-    for (struct parcel **at = &service->packed.first, *last = NULL; *at != NULL;
+    for (struct outgoing_batch **at = &service->packed.first, *last = NULL; *at != NULL;
          last = *at, at = &(*at)->next) {
         if ((*at)->count != 1 || (*at)->kept > 0 ||
             memcmp((*at)->first->hash.bytes, event_hash, TALLY_HASH_BYTES) != 0)
@@ -149,11 +150,11 @@ bool tally_service_cancel(struct tally_service *service, const uint8_t event_has
         found = *at;
         *at = found->next;
         if (found->next == NULL) service->packed.last = last;
-        letter_unlink(service, found->first);
+        queued_event_unlink(service, found->first);
         break;
     }
     pthread_mutex_unlock(&service->lock);
-    if (found != NULL) parcel_free(found);
+    if (found != NULL) outgoing_free(found);
     return found != NULL;
 }
 

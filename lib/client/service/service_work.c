@@ -28,15 +28,16 @@ static bool pause_or_stop(struct tally_service *service, uint64_t ms)
 }
 
 /* Without an outbox nobody waits for ever. */
-static bool too_late(const struct tally_service *service, const struct letter *letter)
+static bool too_late(const struct tally_service *service, const struct queued_event *queued)
 {
     return service->outbox == NULL &&
-           clock_monotonic_ms() >= letter->taken_ms + service->timeout_ms;
+           clock_monotonic_ms() >= queued->taken_ms + service->timeout_ms;
 }
 
 /* Signs `count` events as one batch. Returns NULL on error. */
-static struct buffer *sign(const struct tally_service *service, const struct letter *letter,
-                           uint32_t count, enum tally_err *ret_err, struct tally_diag *diag)
+static struct buffer *sign(const struct tally_service *service,
+                           const struct queued_event *queued, uint32_t count,
+                           enum tally_err *ret_err, struct tally_diag *diag)
 {
     struct buffer *signed_batch = NULL;
     struct arena *arena = NULL;
@@ -45,8 +46,8 @@ static struct buffer *sign(const struct tally_service *service, const struct let
     *ret_err = arena_open(0, &arena);
     if (*ret_err != TALLY_OK) return NULL;
     struct bytes *events = arena_zalloc(arena, count, sizeof *events);
-    for (uint32_t i = 0; i < count && events != NULL; i++, letter = letter->next)
-        events[i] = bytes_of(letter->event, letter->event_size);
+    for (uint32_t i = 0; i < count && events != NULL; i++, queued = queued->next)
+        events[i] = bytes_of(queued->event, queued->event_size);
     *ret_err = events == NULL
                    ? TALLY_E_NO_MEMORY
                    : sign_batch(events, count, service->signers, service->signers_count,
@@ -59,36 +60,36 @@ static struct buffer *sign(const struct tally_service *service, const struct let
 
 /* ---- pack ---------------------------------------------------------------------------- */
 
-static enum tally_err pack(struct tally_service *service, struct parcel *parcel,
+static enum tally_err pack(struct tally_service *service, struct outgoing_batch *outgoing,
                            struct tally_diag *diag)
 {
     enum tally_err err = TALLY_OK;
 
-    if (parcel->batch == NULL)
-        parcel->batch = sign(service, parcel->first, parcel->count, &err, diag);
+    if (outgoing->batch == NULL)
+        outgoing->batch = sign(service, outgoing->first, outgoing->count, &err, diag);
     if (err != TALLY_OK) return err;
-    const struct outbox_batch batch = {.bytes = buffer_bytes(parcel->batch),
+    const struct outbox_batch batch = {.bytes = buffer_bytes(outgoing->batch),
                                        .time_ms = clock_wall_ms(),
-                                       .loose = parcel->loose};
+                                       .loose = outgoing->loose};
     pthread_mutex_lock(&service->outbox_lock);
     err = outbox_add(service->outbox, &batch, diag);
     pthread_mutex_unlock(&service->outbox_lock);
-    parcel->kept = err == TALLY_OK ? 1 : 0;
-    parcel->awaited = false; /* the order of the file holds */
+    outgoing->kept = err == TALLY_OK ? 1 : 0;
+    outgoing->awaited = false; /* the order of the file holds */
     return err;
 }
 
 /* Tell the callers who wait. They may return at once, and with an error `done` is not
  * called. */
-static void end_taking(struct tally_service *service, struct parcel *parcel, enum tally_err err,
-                       const struct tally_diag *diag)
+static void end_taking(struct tally_service *service, struct outgoing_batch *outgoing,
+                       enum tally_err err, const struct tally_diag *diag)
 {
     pthread_mutex_lock(&service->lock);
-    for (struct letter *letter = parcel->first; letter != NULL; letter = letter->next) {
-        if (err != TALLY_OK) letter->done = NULL;
-        if (letter->taking == NULL) continue;
-        waiter_end(letter->taking, err, diag);
-        letter->taking = NULL;
+    for (struct queued_event *queued = outgoing->first; queued != NULL; queued = queued->next) {
+        if (err != TALLY_OK) queued->done = NULL;
+        if (queued->taking == NULL) continue;
+        waiter_end(queued->taking, err, diag);
+        queued->taking = NULL;
     }
     pthread_mutex_unlock(&service->lock);
 }
@@ -105,14 +106,14 @@ void *service_pack(void *context)
         while (!service->stop && service->posted.first == NULL)
             pthread_cond_wait(&service->changed, &service->lock);
         if (service->posted.first == NULL) break;
-        struct parcel *parcel = parcels_pop_many(&service->posted);
+        struct outgoing_batch *outgoing = batch_queue_pop_many(&service->posted);
         pthread_mutex_unlock(&service->lock);
-        const enum tally_err err = pack(service, parcel, &diag);
-        end_taking(service, parcel, err, &diag);
-        if (err != TALLY_OK) parcel_end(service, parcel, err, &diag);
+        const enum tally_err err = pack(service, outgoing, &diag);
+        end_taking(service, outgoing, err, &diag);
+        if (err != TALLY_OK) outgoing_end(service, outgoing, err, &diag);
         pthread_mutex_lock(&service->lock);
         if (err != TALLY_OK) continue;
-        parcels_push(&service->packed, parcel);
+        batch_queue_push(&service->packed, outgoing);
         pthread_cond_broadcast(&service->changed);
     }
     pthread_mutex_unlock(&service->lock);
@@ -123,7 +124,7 @@ void *service_pack(void *context)
 
 /* The events of a batch that are sent in one request: all of them, or a part. */
 struct part {
-    struct letter *first;
+    struct queued_event *first;
     uint32_t count;
     struct buffer *batch; /* NULL: to be signed */
 };
@@ -142,15 +143,15 @@ static enum tally_err append(struct tally_service *service, const struct part *p
                              struct tally_diag *diag)
 {
     const struct tally_append_result *result = NULL;
-    struct letter *letter = part->first;
+    struct queued_event *queued = part->first;
     const enum tally_err err =
         tally_client_append(service->sender, part->batch->data, part->batch->size,
                             TALLY_ACK_COMMITTED, &result, diag);
 
     if (err != TALLY_OK) return err;
     const bool fits = result->outcomes_count == part->count;
-    for (uint32_t i = 0; fits && i < part->count; i++, letter = letter->next)
-        letter->index = result->outcomes[i].index;
+    for (uint32_t i = 0; fits && i < part->count; i++, queued = queued->next)
+        queued->index = result->outcomes[i].index;
     tally_client_result_free(result);
     if (fits) return TALLY_OK;
     tally_diag_set(diag, "a node returned the wrong number of outcomes for the batch");
@@ -197,57 +198,58 @@ static bool keep_refused(struct tally_service *service, const struct part *part,
 
 /* Sends a batch. To isolate an event that the ledger refuses, it sends parts, halving their
  * size after each refusal and doubling it after each success. Returns false if it gave up. */
-static bool send_parcel(struct tally_service *service, struct parcel *parcel)
+static bool send_outgoing(struct tally_service *service, struct outgoing_batch *outgoing)
 {
-    struct part part = {parcel->first, parcel->count, parcel->batch};
+    struct part part = {outgoing->first, outgoing->count, outgoing->batch};
     struct tally_diag diag = {""};
-    uint32_t left = parcel->count;
+    uint32_t left = outgoing->count;
     bool over = true;
 
-    parcel->batch = NULL;
+    outgoing->batch = NULL;
     while (left > 0 && over) {
         const enum tally_err err = deliver(service, &part, &diag);
 
         if (err == TALLY_E_TIMEOUT) {
             over = false;
-        } else if (err != TALLY_OK && err != TALLY_E_UNKNOWN_KEY && parcel->loose &&
+        } else if (err != TALLY_OK && err != TALLY_E_UNKNOWN_KEY && outgoing->loose &&
                    part.count > 1) {
             part.count /= 2;
         } else {
-            if (err != TALLY_OK && parcel->kept > 0)
-                over = keep_refused(service, &part, parcel->loose);
+            if (err != TALLY_OK && outgoing->kept > 0)
+                over = keep_refused(service, &part, outgoing->loose);
             left -= part.count;
             for (uint32_t i = 0; i < part.count; i++, part.first = part.first->next)
-                if (err != TALLY_OK) letter_fail(part.first, err, &diag);
+                if (err != TALLY_OK) queued_event_fail(part.first, err, &diag);
             part.count = 2 * part.count < left ? 2 * part.count : left;
         }
         buffer_release(part.batch);
         part.batch = NULL;
     }
-    if (!over) parcel_end(service, parcel, TALLY_E_TIMEOUT, &diag);
+    if (!over) outgoing_end(service, outgoing, TALLY_E_TIMEOUT, &diag);
     return over;
 }
 
 /* NULL: the service ends, or the ledger was refused. */
-static struct parcel *next_to_send(struct tally_service *service)
+static struct outgoing_batch *next_to_send(struct tally_service *service)
 {
     while (!service->stop && service->refused == TALLY_OK && service->packed.first == NULL)
         pthread_cond_wait(&service->changed, &service->lock);
-    return service->stop || service->refused != TALLY_OK ? NULL
-                                                         : parcels_pop_many(&service->packed);
+    return service->stop || service->refused != TALLY_OK
+               ? NULL
+               : batch_queue_pop_many(&service->packed);
 }
 
 void *service_send(void *context)
 {
     struct tally_service *service = context;
-    struct parcel *parcel = NULL;
+    struct outgoing_batch *outgoing = NULL;
 
     pthread_mutex_lock(&service->lock);
-    while ((parcel = next_to_send(service)) != NULL) {
+    while ((outgoing = next_to_send(service)) != NULL) {
         pthread_mutex_unlock(&service->lock);
-        const bool over = send_parcel(service, parcel);
+        const bool over = send_outgoing(service, outgoing);
         pthread_mutex_lock(&service->lock);
-        if (over) parcels_push(&service->sent, parcel);
+        if (over) batch_queue_push(&service->sent, outgoing);
         pthread_cond_broadcast(&service->changed);
     }
     pthread_mutex_unlock(&service->lock);
@@ -298,13 +300,14 @@ static enum tally_err check_growth(struct tally_service *service,
 }
 
 /* Verifies the receipt of the batch's first event, and completes that event. */
-static enum tally_err take_receipt(struct tally_service *service, struct parcel *parcel,
+static enum tally_err take_receipt(struct tally_service *service,
+                                   struct outgoing_batch *outgoing,
                                    const struct tally_prove_result *result,
                                    struct tally_bytes bytes, struct tally_diag *diag)
 {
     const struct bytes proof = bytes_of(bytes.data, bytes.size);
     enum tally_verdict verdict = TALLY_VERDICT_NONE;
-    struct letter *letter = parcel->first;
+    struct queued_event *queued = outgoing->first;
     struct tally_receipt *receipt = NULL;
     enum tally_err err = receipt_judge(service->judge, proof, NULL, &verdict, &receipt, diag);
 
@@ -314,15 +317,15 @@ static enum tally_err take_receipt(struct tally_service *service, struct parcel 
         service->cosigners = (known > service->cosigners ? known : service->cosigners) + 1;
     }
     if (err != TALLY_OK) return err;
-    if (receipt->index != letter->index ||
-        memcmp(receipt->event_hash, letter->hash.bytes, TALLY_HASH_BYTES) != 0) {
+    if (receipt->index != queued->index ||
+        memcmp(receipt->event_hash, queued->hash.bytes, TALLY_HASH_BYTES) != 0) {
         tally_diag_set(diag, "a node sent the receipt of a different event");
         err = TALLY_E_MISMATCH;
     }
     if (err == TALLY_OK) err = check_growth(service, receipt, result, diag);
     if (err == TALLY_OK) {
-        parcel->first = letter->next;
-        letter_end(service, letter, receipt, proof);
+        outgoing->first = queued->next;
+        queued_event_end(service, queued, receipt, proof);
     }
     tally_receipt_free(receipt);
     return err;
@@ -347,18 +350,18 @@ static enum tally_err check_size(struct tally_service *service, struct tally_dia
 }
 
 /* Fetches the receipts of the batch's first events, as many as one response contains. */
-static enum tally_err get_receipts(struct tally_service *service, struct parcel *parcel,
-                                   struct tally_diag *diag)
+static enum tally_err get_receipts(struct tally_service *service,
+                                   struct outgoing_batch *outgoing, struct tally_diag *diag)
 {
     const struct tally_prove_result *result = NULL;
-    struct tally_prove_query query = {.index = parcel->first->index,
+    struct tally_prove_query query = {.index = outgoing->first->index,
                                       .cosignatures_min = service->cosigners,
                                       .wait_ms = PROOF_WAIT_MS};
 
-    for (const struct letter *letter = parcel->first;
-         letter != NULL && letter->err == TALLY_OK &&
-         letter->index == query.index + query.count && query.count < service->together;
-         letter = letter->next)
+    for (const struct queued_event *queued = outgoing->first;
+         queued != NULL && queued->err == TALLY_OK &&
+         queued->index == query.index + query.count && query.count < service->together;
+         queued = queued->next)
         query.count++;
     query.since = service->seen.size;
     if (service->plain)
@@ -390,46 +393,46 @@ static enum tally_err get_receipts(struct tally_service *service, struct parcel 
     }
     if (err != TALLY_OK) return err;
     service->missing = 0;
-    service->together =
-        2 * service->together < PARCEL_LETTERS_MAX ? 2 * service->together : PARCEL_LETTERS_MAX;
-    err = take_receipt(service, parcel, result, result->proof, diag);
+    service->together = 2 * service->together < OUTGOING_EVENTS_MAX ? 2 * service->together
+                                                                    : OUTGOING_EVENTS_MAX;
+    err = take_receipt(service, outgoing, result, result->proof, diag);
     for (size_t i = 0; i < result->more_count && i + 1 < query.count && err == TALLY_OK; i++)
-        err = take_receipt(service, parcel, result, result->more[i], diag);
+        err = take_receipt(service, outgoing, result, result->more[i], diag);
     tally_client_result_free(result);
     return err;
 }
 
 /* Obtains the receipts of a batch. Returns false if it gave up. */
-static bool prove_parcel(struct tally_service *service, struct parcel *parcel)
+static bool prove_outgoing(struct tally_service *service, struct outgoing_batch *outgoing)
 {
     if (service->refused != TALLY_OK) { /* by this thread */
         struct tally_diag why;
 
         memcpy(why.text, service->trouble, sizeof why.text);
-        parcel_end(service, parcel, service->refused, &why);
+        outgoing_end(service, outgoing, service->refused, &why);
         return false;
     }
     service->plain = false; /* the leader may be another one */
-    while (parcel->first != NULL) {
-        struct letter *letter = parcel->first;
+    while (outgoing->first != NULL) {
+        struct queued_event *queued = outgoing->first;
         struct tally_diag diag = {""};
 
-        if (letter->err != TALLY_OK) {
-            parcel->first = letter->next;
-            letter_end(service, letter, NULL, (struct bytes){0});
+        if (queued->err != TALLY_OK) {
+            outgoing->first = queued->next;
+            queued_event_end(service, queued, NULL, (struct bytes){0});
             continue;
         }
-        const enum tally_err err = get_receipts(service, parcel, &diag);
+        const enum tally_err err = get_receipts(service, outgoing, &diag);
         if (err == TALLY_OK) continue;
         if (err == TALLY_E_SPLIT_VIEW || err == TALLY_E_WRONG_LEDGER) {
             refuse_ledger(service, err, &diag);
-            parcel_end(service, parcel, err, &diag);
+            outgoing_end(service, outgoing, err, &diag);
             return false;
         }
         const bool wants_more = err == TALLY_E_QUORUM && service->cosigners > 0;
         if (!wants_more) service_trouble(service, &diag);
-        if (pause_or_stop(service, wants_more ? 0 : PAUSE_MS) || too_late(service, letter)) {
-            parcel_end(service, parcel, TALLY_E_TIMEOUT, &diag);
+        if (pause_or_stop(service, wants_more ? 0 : PAUSE_MS) || too_late(service, queued)) {
+            outgoing_end(service, outgoing, TALLY_E_TIMEOUT, &diag);
             return false;
         }
     }
@@ -438,14 +441,14 @@ static bool prove_parcel(struct tally_service *service, struct parcel *parcel)
 
 /* Returns NULL when the service stops. Once the ledger is not trusted, all queued batches come
  * here to be failed. */
-static struct parcel *next_to_prove(struct tally_service *service)
+static struct outgoing_batch *next_to_prove(struct tally_service *service)
 {
     while (!service->stop) {
-        struct parcel *parcel = parcels_pop(&service->sent);
+        struct outgoing_batch *outgoing = batch_queue_pop(&service->sent);
 
-        if (parcel == NULL && service->refused != TALLY_OK)
-            parcel = parcels_pop(&service->packed);
-        if (parcel != NULL) return parcel;
+        if (outgoing == NULL && service->refused != TALLY_OK)
+            outgoing = batch_queue_pop(&service->packed);
+        if (outgoing != NULL) return outgoing;
         pthread_cond_wait(&service->changed, &service->lock);
     }
     return NULL;
@@ -454,19 +457,19 @@ static struct parcel *next_to_prove(struct tally_service *service)
 void *service_prove(void *context)
 {
     struct tally_service *service = context;
-    struct parcel *parcel = NULL;
+    struct outgoing_batch *outgoing = NULL;
 
     pthread_mutex_lock(&service->lock);
-    while ((parcel = next_to_prove(service)) != NULL) {
+    while ((outgoing = next_to_prove(service)) != NULL) {
         pthread_mutex_unlock(&service->lock);
-        const uint32_t kept = parcel->kept;
-        const bool over = prove_parcel(service, parcel);
+        const uint32_t kept = outgoing->kept;
+        const bool over = prove_outgoing(service, outgoing);
         if (over && kept > 0) {
             pthread_mutex_lock(&service->outbox_lock);
             outbox_done(service->outbox, kept, &service->seen);
             pthread_mutex_unlock(&service->outbox_lock);
         }
-        if (over) parcel_end(service, parcel, TALLY_OK, NULL);
+        if (over) outgoing_end(service, outgoing, TALLY_OK, NULL);
         pthread_mutex_lock(&service->lock);
         if (over && kept > 0) service_room_made(service);
     }

@@ -60,17 +60,18 @@ enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
     return TALLY_OK;
 }
 
-enum tally_err cluster_refused(const struct talk *talk, enum tally_err err,
+enum tally_err cluster_refused(const struct command_context *context, enum tally_err err,
                                const struct tally_diag *diag)
 {
-    (void)talk_fail(talk, err, diag);
+    (void)context_fail(context, err, diag);
     if (err == TALLY_E_UNKNOWN_KEY)
-        talk_note(talk, "the key must be enrolled first, either in the genesis event or with "
-                        "'tally key enrol'");
+        context_note(context,
+                     "the key must be enrolled first, either in the genesis event or with "
+                     "'tally key enrol'");
     if (err == TALLY_E_WRONG_LEDGER)
-        talk_note(
-            talk,
+        context_note(
+            context,
             "--cluster and --trust (or ledger_id in the event) refer to different ledgers");
-    if (err == TALLY_E_BUSY) talk_note(talk, "nothing was recorded; try again");
+    if (err == TALLY_E_BUSY) context_note(context, "nothing was recorded; try again");
     return err;
 }

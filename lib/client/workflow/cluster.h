@@ -67,7 +67,7 @@ TALLY_NODISCARD enum tally_err cluster_level(struct cluster cluster, uint32_t *r
                                              struct tally_diag *diag);
 
 /* Report why a call failed, with a remedy if one is known. Returns `err`. */
-enum tally_err cluster_refused(const struct talk *talk, enum tally_err err,
+enum tally_err cluster_refused(const struct command_context *context, enum tally_err err,
                                const struct tally_diag *diag);
 
 #endif

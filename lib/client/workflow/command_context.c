@@ -9,22 +9,23 @@
 
 enum { LINE_SIZE = 1024 };
 
-const char *talk_text(const struct talk *talk, const char *name)
+const char *context_text(const struct command_context *context, const char *name)
 {
-    for (size_t i = 0; i < talk->options_count; i++)
-        if (talk->options[i].value != NULL && strcmp(talk->options[i].name, name) == 0)
-            return talk->options[i].value;
+    for (size_t i = 0; i < context->options_count; i++)
+        if (context->options[i].value != NULL && strcmp(context->options[i].name, name) == 0)
+            return context->options[i].value;
     return NULL;
 }
 
-bool talk_flag(const struct talk *talk, const char *name)
+bool context_flag(const struct command_context *context, const char *name)
 {
-    return talk_text(talk, name) != NULL;
+    return context_text(context, name) != NULL;
 }
 
-uint64_t talk_number(const struct talk *talk, const char *name, uint64_t absent)
+uint64_t context_number(const struct command_context *context, const char *name,
+                        uint64_t absent)
 {
-    const char *text = talk_text(talk, name);
+    const char *text = context_text(context, name);
     uint64_t number = absent;
 
     if (text != NULL && !decimal_parse(text, strlen(text), UINT64_MAX, &number))
@@ -32,14 +33,15 @@ uint64_t talk_number(const struct talk *talk, const char *name, uint64_t absent)
     return number;
 }
 
-enum tally_err talk_fail(const struct talk *talk, enum tally_err err,
-                         const struct tally_diag *diag)
+enum tally_err context_fail(const struct command_context *context, enum tally_err err,
+                            const struct tally_diag *diag)
 {
-    talk->say(talk->context, err, diag == NULL ? "" : diag->text);
+    context->say(context->context, err, diag == NULL ? "" : diag->text);
     return err;
 }
 
-enum tally_err talk_failf(const struct talk *talk, enum tally_err err, const char *format, ...)
+enum tally_err context_failf(const struct command_context *context, enum tally_err err,
+                             const char *format, ...)
 {
     char line[LINE_SIZE];
     va_list arguments;
@@ -47,11 +49,11 @@ enum tally_err talk_failf(const struct talk *talk, enum tally_err err, const cha
     va_start(arguments, format);
     (void)vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
-    talk->say(talk->context, err, line);
+    context->say(context->context, err, line);
     return err;
 }
 
-void talk_note(const struct talk *talk, const char *format, ...)
+void context_note(const struct command_context *context, const char *format, ...)
 {
     char line[LINE_SIZE];
     va_list arguments;
@@ -59,5 +61,5 @@ void talk_note(const struct talk *talk, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
-    talk->say(talk->context, TALLY_OK, line);
+    context->say(context->context, TALLY_OK, line);
 }

@@ -13,7 +13,7 @@
 #include <tally/manifest.h>
 #include <tally/workflow.h>
 
-struct talk {
+struct command_context {
     const struct tally_option *options; /* a NULL value means that the option is absent */
     size_t options_count;
     const char *directory; /* the positional argument, or NULL */
@@ -24,19 +24,20 @@ struct talk {
 };
 
 /* Return the value of an option, or NULL if it is absent. */
-const char *talk_text(const struct talk *talk, const char *name);
-bool talk_flag(const struct talk *talk, const char *name);
+const char *context_text(const struct command_context *context, const char *name);
+bool context_flag(const struct command_context *context, const char *name);
 /* Return the value of an option that was already validated as a number, or `absent`. */
-uint64_t talk_number(const struct talk *talk, const char *name, uint64_t absent);
+uint64_t context_number(const struct command_context *context, const char *name,
+                        uint64_t absent);
 
 /* Report an error and return `err`. `diag` may be NULL. */
-enum tally_err talk_fail(const struct talk *talk, enum tally_err err,
-                         const struct tally_diag *diag);
-/* Like talk_fail(), with a printf format. */
-enum tally_err talk_failf(const struct talk *talk, enum tally_err err, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+enum tally_err context_fail(const struct command_context *context, enum tally_err err,
+                            const struct tally_diag *diag);
+/* Like context_fail(), with a printf format. */
+enum tally_err context_failf(const struct command_context *context, enum tally_err err,
+                             const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Report a note or a warning. */
-void talk_note(const struct talk *talk, const char *format, ...)
+void context_note(const struct command_context *context, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 #endif

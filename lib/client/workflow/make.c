@@ -60,48 +60,48 @@ static bool find_option(const struct workflow *row, const char *name,
                             : strcmp(name, "commit") == 0;
 }
 
-static enum tally_err check_option(const struct talk *talk, const struct workflow *row,
-                                   const struct tally_option *given)
+static enum tally_err check_option(const struct command_context *context,
+                                   const struct workflow *row, const struct tally_option *given)
 {
     struct workflow_option option;
     uint64_t number = 0;
 
     if (given->value == NULL) return TALLY_OK;
     if (!find_option(row, given->name, &option))
-        return talk_failf(talk, TALLY_E_INVALID, "--%s: no such option", given->name);
-    for (const struct tally_option *other = talk->options; other < given; other++)
+        return context_failf(context, TALLY_E_INVALID, "--%s: no such option", given->name);
+    for (const struct tally_option *other = context->options; other < given; other++)
         if (other->value != NULL && strcmp(other->name, given->name) == 0)
-            return talk_failf(talk, TALLY_E_INVALID, "--%s is given twice", given->name);
+            return context_failf(context, TALLY_E_INVALID, "--%s is given twice", given->name);
     if (option.flag != (given->value[0] == '\0'))
-        return talk_failf(talk, TALLY_E_INVALID, "--%s %s value", given->name,
-                          option.flag ? "takes no" : "needs a");
+        return context_failf(context, TALLY_E_INVALID, "--%s %s value", given->name,
+                             option.flag ? "takes no" : "needs a");
     if (option.max > 0 &&
         (!decimal_parse(given->value, strlen(given->value), option.max, &number) ||
          number < option.min))
-        return talk_failf(talk, TALLY_E_INVALID,
-                          "--%s=%s: the value must be a whole number from %llu to %llu",
-                          given->name, given->value, (unsigned long long)option.min,
-                          (unsigned long long)option.max);
+        return context_failf(context, TALLY_E_INVALID,
+                             "--%s=%s: the value must be a whole number from %llu to %llu",
+                             given->name, given->value, (unsigned long long)option.min,
+                             (unsigned long long)option.max);
     return TALLY_OK;
 }
 
 /* What the parser of `tally` checks, too. */
-static enum tally_err check(const struct talk *talk, const struct workflow *row)
+static enum tally_err check(const struct command_context *context, const struct workflow *row)
 {
     const bool takes_directory = event_type_info(row->type)->artifact != NULL;
     struct workflow_option option;
 
-    for (size_t i = 0; i < talk->options_count; i++) {
-        const enum tally_err err = check_option(talk, row, &talk->options[i]);
+    for (size_t i = 0; i < context->options_count; i++) {
+        const enum tally_err err = check_option(context, row, &context->options[i]);
 
         if (err != TALLY_OK) return err;
     }
     for (size_t n = 0; workflow_option_at(row, n, &option); n++)
-        if (option.required && talk_text(talk, option.name) == NULL)
-            return talk_failf(talk, TALLY_E_INVALID, "--%s is missing", option.name);
-    if (takes_directory != (talk->directory != NULL))
-        return talk_failf(talk, TALLY_E_INVALID, "%s %s directory", row->name,
-                          takes_directory ? "needs a" : "takes no");
+        if (option.required && context_text(context, option.name) == NULL)
+            return context_failf(context, TALLY_E_INVALID, "--%s is missing", option.name);
+    if (takes_directory != (context->directory != NULL))
+        return context_failf(context, TALLY_E_INVALID, "%s %s directory", row->name,
+                             takes_directory ? "needs a" : "takes no");
     return TALLY_OK;
 }
 
@@ -113,13 +113,13 @@ static enum tally_err finish(struct workflow_run *run, char **ret_event)
     uint8_t random[10], id[EVENT_ID_BYTES];
 
     if (run->unchanged[0] != '\0')
-        return talk_failf(run->talk, TALLY_E_INVALID, "%s", run->unchanged);
+        return context_failf(run->context, TALLY_E_INVALID, "%s", run->unchanged);
     secret_random(random, sizeof random);
     event_id_make(run->now_ms, random, id);
     *ret_event = json_object_set_new(run->event, "event_id", out_json_hex(id, sizeof id)) == 0
                      ? json_dumps(run->event, JSON_COMPACT)
                      : NULL;
-    return *ret_event == NULL ? talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
+    return *ret_event == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
 enum tally_err tally_workflow_make(struct tally_client *client,
@@ -127,26 +127,27 @@ enum tally_err tally_workflow_make(struct tally_client *client,
                                    struct tally_diag *diag)
 {
     struct listener listener = {.workflow = workflow, .diag = diag};
-    const struct talk talk = {.options = workflow->options,
-                              .options_count = workflow->options_count,
-                              .directory = workflow->directory,
-                              .say = say,
-                              .progress = workflow->progress == NULL ? NULL : show,
-                              .context = &listener};
-    struct workflow_run run = {.talk = &talk,
+    const struct command_context context = {.options = workflow->options,
+                                            .options_count = workflow->options_count,
+                                            .directory = workflow->directory,
+                                            .say = say,
+                                            .progress =
+                                                workflow->progress == NULL ? NULL : show,
+                                            .context = &listener};
+    struct workflow_run run = {.context = &context,
                                .row = row_named(workflow->command),
                                .cluster = {&cluster_client_calls, client},
                                .signer = workflow->signers};
 
     if (run.row == NULL)
-        return talk_failf(&talk, TALLY_E_INVALID, "'%s' is not a command that records an event",
-                          workflow->command);
+        return context_failf(&context, TALLY_E_INVALID,
+                             "'%s' is not a command that records an event", workflow->command);
     if (workflow->signers_count == 0 || run.signer->name == NULL ||
         run.signer->public_key == NULL)
-        return talk_failf(
-            &talk, TALLY_E_INVALID,
+        return context_failf(
+            &context, TALLY_E_INVALID,
             "no signer was given; the first signer needs a name and a public key");
-    enum tally_err err = check(&talk, run.row);
+    enum tally_err err = check(&context, run.row);
     if (err == TALLY_OK) err = sign_init();
     if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &run.arena);
     if (err == TALLY_OK) err = workflow_begin(&run);

@@ -85,16 +85,16 @@ static enum tally_err check_level(struct workflow_run *run, const char *option,
 
     run->cluster.calls->free_result(status);
     if (level >= LEVEL_ELIGIBILITY) return TALLY_OK;
-    return talk_failf(
-        run->talk, TALLY_E_INVALID,
+    return context_failf(
+        run->context, TALLY_E_INVALID,
         "--%s: the name '%s' needs feature level %d, and this ledger has level %u; use "
         "only a-z 0-9 . _ - (at most %d characters), or run 'tally cluster upgrade'",
         option, name, LEVEL_ELIGIBILITY, (unsigned)level, LIMIT_NAME_SIZE);
 }
 
 /* Append the metric that starts at *at, and move behind it. */
-static enum tally_err add_metric(const struct talk *talk, const char *option, const char **at,
-                                 json_t *list)
+static enum tally_err add_metric(const struct command_context *context, const char *option,
+                                 const char **at, json_t *list)
 {
     const char *text = *at, *equals = strchr(text, '=');
     const size_t leading = strspn(text, "0123456789");
@@ -102,14 +102,14 @@ static enum tally_err add_metric(const struct talk *talk, const char *option, co
 
     /* In acc=0,93,f1=1 the second name would be "93,f1". */
     if (equals == NULL || equals == text || text[leading] == ',')
-        return talk_failf(
-            talk, TALLY_E_INVALID,
+        return context_failf(
+            context, TALLY_E_INVALID,
             "--%s=%.200s: the value must be NAME=VALUE[,...], such as accuracy=0.93", option,
-            talk_text(talk, option));
+            context_text(context, option));
     if (!copy_trimmed(text, (size_t)(equals - text), name, sizeof name) ||
         !event_text_printable(name))
-        return talk_failf(
-            talk, TALLY_E_INVALID,
+        return context_failf(
+            context, TALLY_E_INVALID,
             "--%s: the name of metric %zu must have 1 to %d printable ASCII characters", option,
             json_array_size(list) + 1, LIMIT_METRIC_NAME_SIZE);
     const size_t size = strcspn(equals + 1, ",");
@@ -117,20 +117,21 @@ static enum tally_err add_metric(const struct talk *talk, const char *option, co
         copy_trimmed(equals + 1, size, number, sizeof number) ? metrics_decimal(number) : NULL;
 
     if (is_not_finite(number))
-        return talk_failf(
-            talk, TALLY_E_INVALID,
+        return context_failf(
+            context, TALLY_E_INVALID,
             "--%s: %s is %s, and only finite numbers can be recorded; leave this metric out",
             option, name, number);
     if (value == NULL)
-        return talk_failf(talk, TALLY_E_INVALID,
-                          "--%s: %s=%s: the value must be a number of at most %d significant "
-                          "digits, such as accuracy=0.93 or loss=1.5e-05",
-                          option, name, number, DIGITS_MAX);
+        return context_failf(
+            context, TALLY_E_INVALID,
+            "--%s: %s=%s: the value must be a number of at most %d significant "
+            "digits, such as accuracy=0.93 or loss=1.5e-05",
+            option, name, number, DIGITS_MAX);
     *at = equals + 1 + size + (equals[1 + size] == ',' ? 1 : 0);
     return json_array_append_new(list, json_pack("{s:s, s:o}", "name", name, "value", value)) ==
                    0
                ? TALLY_OK
-               : talk_fail(talk, TALLY_E_NO_MEMORY, NULL);
+               : context_fail(context, TALLY_E_NO_MEMORY, NULL);
 }
 
 enum tally_err metrics_parse(struct workflow_run *run, const char *option, const char *text,
@@ -139,7 +140,8 @@ enum tally_err metrics_parse(struct workflow_run *run, const char *option, const
     json_t *list = json_array();
     enum tally_err err = TALLY_OK;
 
-    while (err == TALLY_OK && *text != '\0') err = add_metric(run->talk, option, &text, list);
+    while (err == TALLY_OK && *text != '\0')
+        err = add_metric(run->context, option, &text, list);
     for (size_t i = 0; err == TALLY_OK && i < json_array_size(list); i++) {
         const char *name = json_string_value(json_object_get(json_array_get(list, i), "name"));
 

@@ -28,7 +28,7 @@ enum tally_err workflow_set(struct workflow_run *run, const char *field, struct 
 {
     return json_object_set_new(run->payload, field, value) == 0
                ? TALLY_OK
-               : talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
 }
 
 enum tally_err workflow_set_hash(struct workflow_run *run, const char *field,
@@ -54,7 +54,7 @@ static enum tally_err take_options(struct workflow_run *run)
         json_t *value = NULL;
 
         if (workflow_word_in(run->row->found, field->name)) continue;
-        const char *text = talk_text(run->talk, workflow_option(field->name, option));
+        const char *text = context_text(run->context, workflow_option(field->name, option));
         if (text == NULL || is_none(run->row, field, text)) continue;
         enum tally_err err = TALLY_OK;
         if (workflow_is_add(field)) {
@@ -72,7 +72,7 @@ static enum tally_err take_options(struct workflow_run *run)
 static enum tally_err take_bytes(struct workflow_run *run)
 {
     const char *role = event_type_info(run->row->type)->artifact;
-    const char *text = run->talk->directory;
+    const char *text = run->context->directory;
     uint8_t root[TALLY_HASH_BYTES];
 
     if (role == NULL) return TALLY_OK;
@@ -82,14 +82,14 @@ static enum tally_err take_bytes(struct workflow_run *run)
                run->event, "artifacts",
                json_pack("[{s:s, s:s}]", "role", role, "manifest_root", text)) == 0
                ? TALLY_OK
-               : talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
 }
 
 /* Commit to the files of --commit. Their salts are made once, so that the same command makes
  * the same event. */
 static enum tally_err take_commitments(struct workflow_run *run)
 {
-    const char *at = talk_text(run->talk, "commit");
+    const char *at = context_text(run->context, "commit");
     json_t *list = json_array();
     enum tally_err err = TALLY_OK;
     char path[DISK_PATH_MAX];
@@ -99,7 +99,7 @@ static enum tally_err take_commitments(struct workflow_run *run)
         struct tally_hash hash;
 
         err = commitment_of(path, true, &hash, &diag);
-        if (err != TALLY_OK) (void)talk_fail(run->talk, err, &diag);
+        if (err != TALLY_OK) (void)context_fail(run->context, err, &diag);
         if (err == TALLY_OK)
             (void)json_array_append_new(list,
                                         json_pack("{s:s, s:o}", "kind", "file", "hash",
@@ -107,7 +107,7 @@ static enum tally_err take_commitments(struct workflow_run *run)
     }
     if (err == TALLY_OK && json_array_size(list) > 0 &&
         json_object_set(run->event, "commitments", list) != 0)
-        err = talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     json_decref(list);
     return err;
 }
@@ -137,7 +137,7 @@ static enum tally_err find_again(struct workflow_run *run)
 
         if (value != NULL) status |= json_object_set(run->event, around[i], value);
     }
-    return status == 0 ? TALLY_OK : talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+    return status == 0 ? TALLY_OK : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
 }
 
 /* Is it an event that the row's type answers, and did none of that type do so? */
@@ -181,13 +181,13 @@ static enum tally_err find_subject(struct workflow_run *run)
     enum tally_err err =
         run->cluster.calls->subject(run->cluster.client, run->subject, &result, &diag);
     if (err == TALLY_E_NOT_FOUND)
-        return talk_failf(run->talk, err, "%s is not registered", run->subject);
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+        return context_failf(run->context, err, "%s is not registered", run->subject);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     if (wants_root) err = workflow_set_hash(run, "manifest_root", result->manifest_root);
     if (err == TALLY_OK && wants_head &&
         json_object_set_new(run->event, "expected_head",
                             out_json_hex(result->head, TALLY_HASH_BYTES)) != 0)
-        err = talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     run->cluster.calls->free_result(result);
     return err;
 }
@@ -213,7 +213,7 @@ enum tally_err workflow_begin(struct workflow_run *run)
     const char *option = event_subject_word(kind);
 
     if (run->row == &workflow_register) return register_subject(run);
-    return workflow_subject(run->talk, option, kind, talk_text(run->talk, option),
+    return workflow_subject(run->context, option, kind, context_text(run->context, option),
                             run->subject);
 }
 
@@ -228,16 +228,17 @@ static enum tally_err take_earlier(struct workflow_run *run)
         return TALLY_OK;
     const enum tally_err err =
         event_json_encode(run->before->bytes, false, run->arena, &json, &diag);
-    if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     run->earlier = json_loadb((const char *)json.data, json.size, 0, NULL);
     run->now_ms = run->before->claimed_time_ms;
-    return run->earlier == NULL ? talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
+    return run->earlier == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
+                                : TALLY_OK;
 }
 
 static enum tally_err begin_event(struct workflow_run *run)
 {
     const bool by_root =
-        run->row->type == EVENT_ROOT_ROTATED || talk_flag(run->talk, "as-root");
+        run->row->type == EVENT_ROOT_ROTATED || context_flag(run->context, "as-root");
     char payload[EVENT_PAYLOAD_NAME_SIZE];
 
     run->now_ms = clock_wall_ms();
@@ -250,7 +251,7 @@ static enum tally_err begin_event(struct workflow_run *run)
                            event_payload_name(run->row->type, payload), run->payload);
     if (run->event == NULL ||
         (by_root && json_object_set_new(run->event, "actor", json_string("")) != 0))
-        return talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     return TALLY_OK;
 }
 

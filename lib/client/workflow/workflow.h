@@ -74,7 +74,7 @@ typedef enum tally_err workflow_policy(void *context, const char *file, const ch
 
 /* The state of building one event. */
 struct workflow_run {
-    const struct talk *talk;
+    const struct command_context *context;
     const struct workflow *row;
     struct cluster cluster;
     struct arena *arena;
@@ -132,14 +132,15 @@ bool workflow_ends(const char *text, const char *ending);
 /* Expand a bare name or a full subject to a subject of this kind. For a version,
  * "credit-scorer/7" becomes model/credit-scorer/version/7. Errors, reported:
  * TALLY_E_INVALID. */
-TALLY_NODISCARD enum tally_err workflow_subject(const struct talk *talk, const char *option,
+TALLY_NODISCARD enum tally_err workflow_subject(const struct command_context *context,
+                                                const char *option,
                                                 enum event_subject_kind kind, const char *text,
                                                 char ret_subject[LIMIT_SUBJECT_SIZE + 1]);
 /* Return the last segment of `text` if it is a subject of this kind ("production" for
  * environment/production), and otherwise `text` itself, which may be NULL. */
 const char *workflow_bare_name(enum event_subject_kind kind, const char *text);
 /* Return the bare name that --environment gives, or NULL if the option is absent. */
-const char *workflow_environment(const struct talk *talk);
+const char *workflow_environment(const struct command_context *context);
 /* Parse the text of an option into the value of its field. Errors, reported: TALLY_E_INVALID,
  * TALLY_E_NO_MEMORY, and those of files. */
 TALLY_NODISCARD enum tally_err workflow_value(struct workflow_run *run,

@@ -26,7 +26,7 @@ enum { READ_SIZE = 64 * 1024 };
 
 /* ---- subjects ------------------------------------------------------------------------ */
 
-enum tally_err workflow_subject(const struct talk *talk, const char *option,
+enum tally_err workflow_subject(const struct command_context *context, const char *option,
                                 enum event_subject_kind kind, const char *text,
                                 char ret_subject[LIMIT_SUBJECT_SIZE + 1])
 {
@@ -44,10 +44,10 @@ enum tally_err workflow_subject(const struct talk *talk, const char *option,
     else
         (void)snprintf(subject, sizeof subject, "%.*s/%s", (int)strcspn(form, "/"), form, text);
     if (!event_subject_fits(kind, event_subject_kind(subject, &why)))
-        return talk_failf(talk, TALLY_E_INVALID, "--%s=%.200s: the value must be %s%s%s",
-                          option, text,
-                          kind == SUBJECT_ANY ? "a subject, such as model/credit-scorer" : form,
-                          why[0] == '\0' ? "" : ": ", why);
+        return context_failf(
+            context, TALLY_E_INVALID, "--%s=%.200s: the value must be %s%s%s", option, text,
+            kind == SUBJECT_ANY ? "a subject, such as model/credit-scorer" : form,
+            why[0] == '\0' ? "" : ": ", why);
     memcpy(ret_subject, subject, strlen(subject) + 1); /* a subject fits */
     return TALLY_OK;
 }
@@ -58,16 +58,17 @@ const char *workflow_bare_name(enum event_subject_kind kind, const char *text)
                                                                   : text;
 }
 
-const char *workflow_environment(const struct talk *talk)
+const char *workflow_environment(const struct command_context *context)
 {
-    return workflow_bare_name(SUBJECT_ENVIRONMENT, talk_text(talk, "environment"));
+    return workflow_bare_name(SUBJECT_ENVIRONMENT, context_text(context, "environment"));
 }
 
 static enum tally_err subject_value(struct workflow_run *run, const struct event_field *field,
                                     const char *option, const char *text, json_t **ret_value)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
-    const enum tally_err err = workflow_subject(run->talk, option, field->kind, text, subject);
+    const enum tally_err err =
+        workflow_subject(run->context, option, field->kind, text, subject);
 
     if (err == TALLY_OK) *ret_value = json_string(subject);
     return err;
@@ -108,9 +109,10 @@ static enum tally_err enum_value(struct workflow_run *run, const struct event_fi
         }
     if (json_array_size(list) != wanted || (wanted > 1 && !is_list)) {
         json_decref(list);
-        return talk_failf(run->talk, TALLY_E_INVALID, "--%s=%.200s: the value must be %s %s",
-                          option, text, is_list ? "a comma-separated list of" : "one of",
-                          workflow_words(run->fields, field, words));
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--%s=%.200s: the value must be %s %s", option, text,
+                             is_list ? "a comma-separated list of" : "one of",
+                             workflow_words(run->fields, field, words));
     }
     *ret_value = is_list ? list : json_incref(json_array_get(list, 0));
     if (!is_list) json_decref(list);
@@ -130,8 +132,8 @@ static enum tally_err time_of(struct workflow_run *run, const char *option, cons
     if (moment_parse(text, ret_time_ms)) return TALLY_OK;
     if (!duration_parse(text + (back || text[0] == '+' ? 1 : 0), &span_ms) ||
         (back && span_ms >= run->now_ms))
-        return talk_failf(
-            run->talk, TALLY_E_INVALID,
+        return context_failf(
+            run->context, TALLY_E_INVALID,
             "--%s=%s: the value must be a time, such as 2026-03-01T12:00Z or "
             "2026-03-01T13:00+01:00, or an offset from now, such as 30d, 12h or -2h",
             option, text);
@@ -171,16 +173,16 @@ static enum tally_err span_value(struct workflow_run *run, const char *option, c
     uint64_t span_ms = 0;
 
     if (!duration_parse(text, &span_ms))
-        return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--%s=%s: the value must be a duration, such as 30d or 12h", option,
-                          text);
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--%s=%s: the value must be a duration, such as 30d or 12h",
+                             option, text);
     *ret_value = out_json_number(span_ms);
     return TALLY_OK;
 }
 
 /* ---- files --------------------------------------------------------------------------- */
 
-static enum tally_err hash_file(const struct talk *talk, const char *path,
+static enum tally_err hash_file(const struct command_context *context, const char *path,
                                 struct tally_hash *ret_hash)
 {
     FILE *file = fopen(path, "rb");
@@ -189,13 +191,13 @@ static enum tally_err hash_file(const struct talk *talk, const char *path,
     size_t size = 0;
 
     if (file == NULL)
-        return talk_failf(talk, errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s: %s",
-                          path, strerror(errno));
+        return context_failf(context, errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO,
+                             "%s: %s", path, strerror(errno));
     hash_begin(&state);
     while ((size = fread(data, 1, sizeof data, file)) > 0) hash_update(&state, data, size);
     const bool bad = ferror(file) != 0;
     (void)fclose(file);
-    if (bad) return talk_failf(talk, TALLY_E_IO, "cannot read %s", path);
+    if (bad) return context_failf(context, TALLY_E_IO, "cannot read %s", path);
     hash_finish(&state, ret_hash);
     return TALLY_OK;
 }
@@ -221,10 +223,10 @@ static enum tally_err hash_directory(struct workflow_run *run, const char *path,
                                      struct tally_hash *ret_hash)
 {
     struct tally_manifest manifest = {0}, whole = {0};
-    const enum tally_err err = folder_read(run->talk, path, NULL, &manifest);
+    const enum tally_err err = folder_read(run->context, path, NULL, &manifest);
 
     if (err != TALLY_OK) return err;
-    folder_tell(run->talk, &manifest);
+    folder_tell(run->context, &manifest);
     *ret_hash = manifest.root;
     if (event_subject_kind(run->subject, NULL) == SUBJECT_ENDPOINT &&
         folder_with_leftovers(path, &manifest, &whole) && !is_known(run, &manifest.root) &&
@@ -243,16 +245,16 @@ static enum tally_err hash_path(struct workflow_run *run, const char *path,
 
     return stat(path, &info) == 0 && S_ISDIR(info.st_mode)
                ? hash_directory(run, path, ret_hash)
-               : hash_file(run->talk, path, ret_hash);
+               : hash_file(run->context, path, ret_hash);
 }
 
-static enum tally_err public_key(const struct talk *talk, const char *path,
+static enum tally_err public_key(const struct command_context *context, const char *path,
                                  struct vkey *ret_key)
 {
     struct tally_diag diag = {""};
     const enum tally_err err = keyfile_user_public_load(path, ret_key, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : talk_fail(talk, err, &diag);
+    return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
 }
 
 /* Parse a hash in hex, or compute it from the file, key or version that the text names. */
@@ -271,20 +273,20 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
         struct tally_diag diag = {""};
 
         err = commitment_of(text, false, &hash, &diag);
-        if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+        if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     } else if (workflow_word_in("from_root to_root", field->name)) {
         char subject[LIMIT_SUBJECT_SIZE + 1];
 
-        err = workflow_subject(run->talk, option, SUBJECT_VERSION, text, subject);
+        err = workflow_subject(run->context, option, SUBJECT_VERSION, text, subject);
         if (err == TALLY_OK) err = find_root(run, subject, &hash);
     } else if (workflow_ends(field->name, "key_id")) {
-        err = public_key(run->talk, text, &key);
+        err = public_key(run->context, text, &key);
         if (err == TALLY_OK) sign_key_id(key.public_key, &hash);
     } else if (workflow_ends(field->name, "digest") || workflow_ends(field->name, "root")) {
         err = hash_path(run, text, &hash);
     } else {
-        err = talk_failf(
-            run->talk, TALLY_E_INVALID,
+        err = context_failf(
+            run->context, TALLY_E_INVALID,
             "--%s=%.200s: the value must be the hash of an event (64 lower-case hex digits)",
             option, text);
     }
@@ -327,7 +329,7 @@ static enum tally_err key_value(struct workflow_run *run, const struct event_fie
                                 const char *option, const char *path, json_t **ret_value)
 {
     struct vkey key;
-    const enum tally_err err = public_key(run->talk, path, &key);
+    const enum tally_err err = public_key(run->context, path, &key);
 
     (void)field;
     (void)option;
@@ -358,7 +360,7 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
         if (strcmp(field->name, "delay_ms") == 0)
             return span_value(run, option, text, ret_value);
         if (workflow_ends(field->name, "_ms")) return time_value(run, option, text, ret_value);
-        *ret_value = out_json_number(talk_number(run->talk, option, 0));
+        *ret_value = out_json_number(context_number(run->context, option, 0));
         return TALLY_OK;
     case FORM_PART:
         return field->part == &event_part_metric
@@ -384,5 +386,5 @@ enum tally_err workflow_value(struct workflow_run *run, const struct event_field
     const enum tally_err err = value_of(run, field, option, text, ret_value);
 
     if (err != TALLY_OK) return err;
-    return *ret_value == NULL ? talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
+    return *ret_value == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }

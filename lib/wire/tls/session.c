@@ -12,7 +12,7 @@ enum { PEER_SIZE = 64 };
 struct tls_session {
     SSL *ssl;
     struct bytes received; /* not read yet */
-    struct pile *out;
+    struct byte_buffer *out;
     bool server;
     bool over;
     char peer[PEER_SIZE];
@@ -28,7 +28,7 @@ static int bio_write(BIO *bio, const char *data, size_t size, size_t *ret_writte
 {
     const struct tls_session *session = BIO_get_data(bio);
 
-    pile_put(session->out, data, size);
+    byte_buffer_put(session->out, data, size);
     *ret_written = size;
     return 1;
 }
@@ -137,7 +137,7 @@ void tls_session_told(const SSL *ssl, int where, int value)
 /* ---- one connection ------------------------------------------------------------------ */
 
 struct tls_session *tls_session_open(struct tls_config *config, const char *peer,
-                                     struct pile *out)
+                                     struct byte_buffer *out)
 {
     struct tls_session *session = calloc(1, sizeof *session);
     BIO *bio = session == NULL ? NULL : BIO_new(method);

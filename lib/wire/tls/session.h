@@ -25,7 +25,7 @@ enum tls_progress {
 /* Create a session that appends its output to `out`. `peer` is the remote address, for error
  * messages. Returns NULL if out of memory. */
 struct tls_session *tls_session_open(struct tls_config *config, const char *peer,
-                                     struct pile *out);
+                                     struct byte_buffer *out);
 void tls_session_close(struct tls_session *session); /* NULL is accepted */
 
 /* Supply received bytes. They are borrowed until a call below returns TLS_WAITS or TLS_OVER. */

@@ -192,28 +192,29 @@ END_TEST
 static const char *grouped(const char *meanings, const char *awaited)
 {
     static char said[64];
-    struct parcels parcels = {0};
+    struct batch_queue batches = {0};
     char *at = said;
 
     for (size_t i = 0; meanings[i] != '\0'; i++) {
-        struct parcel *parcel = calloc(1, sizeof *parcel);
-        struct letter *letter = calloc(1, sizeof *letter);
+        struct outgoing_batch *outgoing = calloc(1, sizeof *outgoing);
+        struct queued_event *queued = calloc(1, sizeof *queued);
 
-        ck_assert(parcel != NULL && letter != NULL);
-        letter->meanings[0] = (uint8_t)meanings[i];
-        letter->index = i;
-        parcel->loose = true;
-        parcel->awaited = awaited[i] == '+';
-        parcel_add(parcel, letter);
-        parcels_push(&parcels, parcel);
+        ck_assert(outgoing != NULL && queued != NULL);
+        queued->meanings[0] = (uint8_t)meanings[i];
+        queued->index = i;
+        outgoing->loose = true;
+        outgoing->awaited = awaited[i] == '+';
+        outgoing_add(outgoing, queued);
+        batch_queue_push(&batches, outgoing);
     }
-    while (parcels.first != NULL) {
-        struct parcel *parcel = parcels_pop_many(&parcels);
+    while (batches.first != NULL) {
+        struct outgoing_batch *outgoing = batch_queue_pop_many(&batches);
 
-        for (const struct letter *letter = parcel->first; letter != NULL; letter = letter->next)
-            *at++ = (char)('a' + letter->index);
+        for (const struct queued_event *queued = outgoing->first; queued != NULL;
+             queued = queued->next)
+            *at++ = (char)('a' + queued->index);
         *at++ = ' ';
-        parcel_free(parcel);
+        outgoing_free(outgoing);
     }
     *at = '\0';
     return said;

@@ -119,16 +119,16 @@ static void show(void *context, uint64_t done, uint64_t total)
 }
 
 /* Set up the context for lib/client/workflow, after the options are parsed. */
-static void begin_talk(struct cli *cli)
+static void begin_context(struct cli *cli)
 {
     const bool watched = begin_progress(cli).to != NULL;
 
-    cli->talk = (struct talk){.options = cli->options,
-                              .options_count = cli->command->options_count,
-                              .directory = cli->arguments[0],
-                              .say = say,
-                              .progress = watched ? show : NULL,
-                              .context = cli};
+    cli->context = (struct command_context){.options = cli->options,
+                                            .options_count = cli->command->options_count,
+                                            .directory = cli->arguments[0],
+                                            .say = say,
+                                            .progress = watched ? show : NULL,
+                                            .context = cli};
 }
 
 /* ---- values -------------------------------------------------------------------------- */
@@ -174,7 +174,7 @@ bool cli_flag(const struct cli *cli, const char *name)
 uint64_t cli_number(const struct cli *cli, const char *name, uint64_t absent)
 {
     ASSERT(cli_has(cli, name));
-    return talk_number(&cli->talk, name, absent);
+    return context_number(&cli->context, name, absent);
 }
 
 enum tally_err cli_time(struct cli *cli, const char *name, uint64_t *ret_time_ms)
@@ -380,7 +380,7 @@ static int run_command(const struct cli_command *command, int argc, const char *
         cli_help_command(command, out);
         status = 0;
     } else if (status == 0) {
-        begin_talk(&cli);
+        begin_context(&cli);
         status = (int)command->run(&cli);
     }
     for (size_t i = 0; i < texts.count; i++) free(texts.items[i]);

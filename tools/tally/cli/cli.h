@@ -74,8 +74,8 @@ struct cli {
     struct tally_option options[CLI_OPTIONS_MAX];
     const char *arguments[CLI_ARGUMENTS_MAX];
     uint32_t arguments_count;
-    struct talk talk;         /* the same options, for lib/client/workflow */
-    struct progress progress; /* shown while the command hashes files */
+    struct command_context context; /* the same options, for lib/client/workflow */
+    struct progress progress;       /* shown while the command hashes files */
 };
 
 /* Return the n-th command, or NULL after the last one. */

@@ -25,7 +25,7 @@ struct visitor {
 static struct {
     pthread_mutex_t lock;
     struct secure *secure;
-    visitors_talk *talk;
+    visitors_serve *serve;
     void *context;
     struct visitor places[VISITORS_MAX];
 } all = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -58,7 +58,7 @@ static void *run(void *argument)
     visitor->stream = BIO_new_socket(visitor->fd, BIO_NOCLOSE);
     if (visitor->stream != NULL && all.secure != NULL)
         visitor->stream = secure_begin(all.secure, visitor->stream);
-    if (visitor->stream != NULL) all.talk(all.context, visitor);
+    if (visitor->stream != NULL) all.serve(all.context, visitor);
     BIO_free_all(visitor->stream); /* says goodbye, if it is TLS */
     ERR_clear_error();
     pthread_mutex_lock(&all.lock);
@@ -103,14 +103,14 @@ static bool let_in(int listener, struct visitor *visitor)
     return false;
 }
 
-void visitors_run(int listener, struct secure *secure, visitors_talk *talk,
+void visitors_run(int listener, struct secure *secure, visitors_serve *serve,
                   void (*idle)(void *context), void *context)
 {
     struct pollfd waiting = {.fd = listener, .events = POLLIN};
     uint64_t looked_ms = 0;
 
     all.secure = secure;
-    all.talk = talk;
+    all.serve = serve;
     all.context = context;
     (void)signal(SIGPIPE, SIG_IGN); /* a browser that goes away is no reason to end */
     for (;;) {

@@ -16,11 +16,11 @@ struct secure;
 struct visitor;
 
 /* Serve one connection on its own thread. The connection is closed when this returns. */
-typedef void visitors_talk(void *context, struct visitor *visitor);
+typedef void visitors_serve(void *context, struct visitor *visitor);
 
 /* Accept connections on a socket from address_listen() until the process exits. `secure` is
  * NULL without TLS. `idle` is called each second. */
-_Noreturn void visitors_run(int listener, struct secure *secure, visitors_talk *talk,
+_Noreturn void visitors_run(int listener, struct secure *secure, visitors_serve *serve,
                             void (*idle)(void *context), void *context);
 
 /* Set the connection's deadline to `ms` from now; 0 removes the deadline. */

@@ -218,7 +218,7 @@ static bool answer_one(const struct web *web, struct inbox *inbox, struct visito
                 last);
 }
 
-static void talk(void *context, struct visitor *visitor)
+static void context(void *context, struct visitor *visitor)
 {
     struct inbox inbox = {.size = 0};
 
@@ -297,5 +297,5 @@ enum tally_err web_run(const struct web_options *options, struct tally_diag *dia
         (void)snprintf(url, sizeof url, "%s%s%s/", web.scheme, name,
                        strrchr(options->address, ':'));
     options->begun(options->context, url);
-    visitors_run(listener, web.secure, talk, renew, &web);
+    visitors_run(listener, web.secure, context, renew, &web);
 }

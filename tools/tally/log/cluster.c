@@ -101,5 +101,5 @@ void cluster_each(struct cli *cli, uint32_t timeout_ms, cluster_ask *ask, void *
 
 enum tally_err cluster_fail(struct cli *cli, enum tally_err err, const struct tally_diag *diag)
 {
-    return cluster_refused(&cli->talk, err, diag);
+    return cluster_refused(&cli->context, err, diag);
 }

@@ -40,7 +40,7 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     struct workflow_run *run = &ret_made->run;
 
     memset(ret_made, 0, sizeof *ret_made);
-    run->talk = &cli->talk;
+    run->context = &cli->context;
     run->row = row;
     enum tally_err err = workflow_begin(run);
     if (err != TALLY_OK) return err;

@@ -16,7 +16,7 @@ static enum tally_err ask_endpoint(struct workflow_run *run,
     const enum tally_err err =
         run->cluster.calls->live(run->cluster.client, &query, ret_result, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
 }
 
 /* A new deployment is named after its time: d-20260301t120000. */
@@ -29,8 +29,8 @@ static enum tally_err name_deployment(struct workflow_run *run)
     if (workflow_has(run, "deployment")) return TALLY_OK;
     if (gmtime_r(&time, &parts) == NULL ||
         strftime(name, sizeof name, "d-%Y%m%dt%H%M%S", &parts) == 0)
-        return talk_failf(
-            run->talk, TALLY_E_INVALID,
+        return context_failf(
+            run->context, TALLY_E_INVALID,
             "cannot derive a deployment name from the system clock; give --deployment=NAME");
     return workflow_set(run, "deployment", json_string(name));
 }
@@ -49,8 +49,8 @@ enum tally_err find_set_deployment(struct workflow_run *run, const char *deploym
     enum tally_err err = TALLY_OK;
 
     if (deployment[0] == '\0')
-        return talk_failf(
-            run->talk, TALLY_E_NOT_FOUND,
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
             "no deployment is in progress at %s; start one with 'tally deploy start'",
             run->subject);
     if (!workflow_has(run, "deployment"))
@@ -104,9 +104,9 @@ enum tally_err find_previous_segment(struct workflow_run *run)
 
 static bool same_alias(const struct workflow_run *run, const struct event *event)
 {
-    const char *environment = workflow_environment(run->talk);
+    const char *environment = workflow_environment(run->context);
 
-    return strcmp(event->alias.alias, talk_text(run->talk, "alias")) == 0 &&
+    return strcmp(event->alias.alias, context_text(run->context, "alias")) == 0 &&
            strcmp(event->environment, environment == NULL ? "" : environment) == 0;
 }
 
@@ -121,7 +121,7 @@ enum tally_err find_alias(struct workflow_run *run)
     enum tally_err err =
         history_read_types(run->cluster, run->subject, types, run->arena, &history, &diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     for (uint32_t i = 0; i < history.count; i++)
         if (same_alias(run, &history.events[i].event)) last = &history.events[i].event;
     if (last != NULL && last->type == EVENT_ALIAS_SET)

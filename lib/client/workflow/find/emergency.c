@@ -9,7 +9,7 @@
 
 enum tally_err find_emergency(struct workflow_run *run)
 {
-    const char *text = talk_text(run->talk, "emergency");
+    const char *text = context_text(run->context, "emergency");
     char incident[LIMIT_SUBJECT_SIZE + 1], actor[LIMIT_NAME_SIZE + 16];
     const struct history_event *opening = NULL;
     struct history history;
@@ -17,7 +17,7 @@ enum tally_err find_emergency(struct workflow_run *run)
     if (text == NULL) return TALLY_OK;
     (void)snprintf(actor, sizeof actor, "principal/%s", run->signer->name);
     enum tally_err err =
-        workflow_subject(run->talk, "emergency", SUBJECT_INCIDENT, text, incident);
+        workflow_subject(run->context, "emergency", SUBJECT_INCIDENT, text, incident);
     if (err == TALLY_OK) err = find_history(run, incident, 0, &history);
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < history.count; i++) {
@@ -27,8 +27,8 @@ enum tally_err find_emergency(struct workflow_run *run)
             opening = &history.events[i];
     }
     if (opening == NULL)
-        return talk_failf(
-            run->talk, TALLY_E_NOT_FOUND,
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
             "you have not opened an emergency for %s; open one with 'tally breakglass open'",
             incident);
     return find_set_refs(
@@ -62,14 +62,14 @@ enum tally_err find_uses(struct workflow_run *run)
         !bytes_unhex(text, strlen(text), opening.bytes, sizeof opening.bytes))
         return TALLY_OK;
     enum tally_err err = history_event(run->cluster, &opening, run->arena, &opened, &diag);
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     query.from = opened.index; /* nobody could use it before */
     for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
         struct history history;
 
         query.type = actions[i];
         err = history_query(run->cluster, &query, run->arena, &history, &diag);
-        if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+        if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
         uses += count_uses(&history, &opening);
     }
     return uses == 0 ? TALLY_OK : workflow_set(run, "uses", json_integer(uses));

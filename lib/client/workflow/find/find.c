@@ -22,7 +22,7 @@ enum tally_err find_history(struct workflow_run *run, const char *subject, uint3
     const enum tally_err err =
         history_read(run->cluster, subject, type, run->arena, ret_history, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
 }
 
 void find_add(struct find_choice *choice, const struct history_event *item)
@@ -46,7 +46,7 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
     char hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
 
     if (choice->count == 0) {
-        (void)talk_failf(run->talk, TALLY_E_NOT_FOUND, "%s: %s", run->subject, nothing);
+        (void)context_failf(run->context, TALLY_E_NOT_FOUND, "%s: %s", run->subject, nothing);
         return TALLY_E_NOT_FOUND;
     }
     *ret_item = choice->items[0];
@@ -55,14 +55,14 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
         const struct event *event = &choice->items[i]->event;
         const char *place = place_of(event);
 
-        talk_note(run->talk, "--%s=%s: %s%s%s by %s at %s", option,
-                  out_hex(event->hash.bytes, hex), event_type_info(event->type)->name,
-                  place[0] == '\0' ? "" : " for ", place, out_actor(event->actor),
-                  out_time_ms(choice->items[i]->time_ms, time));
+        context_note(run->context, "--%s=%s: %s%s%s by %s at %s", option,
+                     out_hex(event->hash.bytes, hex), event_type_info(event->type)->name,
+                     place[0] == '\0' ? "" : " for ", place, out_actor(event->actor),
+                     out_time_ms(choice->items[i]->time_ms, time));
     }
-    (void)talk_failf(run->talk, TALLY_E_INVALID,
-                     "%u events match; select one with one of the options listed above",
-                     choice->count);
+    (void)context_failf(run->context, TALLY_E_INVALID,
+                        "%u events match; select one with one of the options listed above",
+                        choice->count);
     return TALLY_E_INVALID;
 }
 
@@ -75,8 +75,8 @@ static enum tally_err ask_subject(struct workflow_run *run, const char *subject,
         run->cluster.calls->subject(run->cluster.client, subject, ret_result, &diag);
 
     if (err == TALLY_E_NOT_FOUND)
-        return talk_failf(run->talk, err, "%s is not registered", subject);
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
+        return context_failf(run->context, err, "%s is not registered", subject);
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
 }
 
 enum tally_err find_root(struct workflow_run *run, const char *subject,
@@ -88,7 +88,7 @@ enum tally_err find_root(struct workflow_run *run, const char *subject,
     if (err != TALLY_OK) return err;
     memcpy(ret_root->bytes, result->manifest_root, sizeof ret_root->bytes);
     if (!result->has_manifest_root) /* it is only mentioned by other events */
-        err = talk_failf(run->talk, TALLY_E_NOT_FOUND, "%s is not registered", subject);
+        err = context_failf(run->context, TALLY_E_NOT_FOUND, "%s is not registered", subject);
     run->cluster.calls->free_result(result);
     return err;
 }
@@ -101,9 +101,9 @@ enum tally_err find_since(struct workflow_run *run, uint64_t time_ms, uint64_t *
         history_since(run->cluster, time_ms, run->arena, ret_index, &diag);
 
     if (err == TALLY_E_NOT_FOUND)
-        return talk_failf(run->talk, err, "the ledger has no record at or after %s",
-                          out_time_ms(time_ms, time));
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
+        return context_failf(run->context, err, "the ledger has no record at or after %s",
+                             out_time_ms(time_ms, time));
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
 }
 
 enum tally_err find_level(struct workflow_run *run, uint32_t *ret_level)
@@ -112,7 +112,7 @@ enum tally_err find_level(struct workflow_run *run, uint32_t *ret_level)
     struct tally_diag diag = {""};
     const enum tally_err err = run->cluster.calls->status(run->cluster.client, &status, &diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     *ret_level = status->feature_level;
     run->cluster.calls->free_result(status);
     return TALLY_OK;
@@ -124,10 +124,11 @@ enum tally_err find_require_level(struct workflow_run *run, uint32_t level, cons
     const enum tally_err err = find_level(run, &now);
 
     if (err != TALLY_OK || now >= level) return err;
-    return talk_failf(run->talk, TALLY_E_LEVEL,
-                      "%s needs feature level %u, but the ledger is at level %u; an admin can "
-                      "raise the level with 'tally cluster upgrade'",
-                      option, level, now);
+    return context_failf(
+        run->context, TALLY_E_LEVEL,
+        "%s needs feature level %u, but the ledger is at level %u; an admin can "
+        "raise the level with 'tally cluster upgrade'",
+        option, level, now);
 }
 
 static int compare_texts(const void *a, const void *b)
@@ -170,7 +171,7 @@ enum tally_err find_organisation_kind(struct workflow_run *run)
 /* Keep the current value of a field whose option is absent. */
 static enum tally_err keep_fact(struct workflow_run *run, const char *field, const char *was)
 {
-    if (talk_text(run->talk, field) != NULL || was[0] == '\0') return TALLY_OK;
+    if (context_text(run->context, field) != NULL || was[0] == '\0') return TALLY_OK;
     return workflow_set(run, field, json_string(was));
 }
 
@@ -182,7 +183,7 @@ enum tally_err find_principal_facts(struct workflow_run *run)
     enum tally_err err = history_read(run->cluster, run->subject, EVENT_PRINCIPAL_UPDATED,
                                       run->arena, &history, &diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     last = history_newest(&history, EVENT_PRINCIPAL_UPDATED);
     err = keep_fact(run, "unit", last == NULL ? "" : last->event.principal_updated.unit);
     if (err == TALLY_OK)
@@ -214,8 +215,8 @@ enum tally_err find_root_keys(struct workflow_run *run)
     set_by = history_newest(&history, EVENT_ROOT_ROTATED);
     if (set_by == NULL) set_by = history_newest(&history, EVENT_LEDGER_GENESIS);
     if (set_by == NULL)
-        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                          "%s is not the name of this ledger; check --ledger", run->subject);
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "%s is not the name of this ledger; check --ledger", run->subject);
     return workflow_set_hash(run, "previous", set_by->event.hash.bytes);
 }
 
@@ -257,11 +258,11 @@ static enum tally_err refer_all(struct workflow_run *run, const char *option, co
                                 enum event_subject_kind kind, json_t *refs)
 {
     char name[LIMIT_SUBJECT_SIZE + 1], subject[LIMIT_SUBJECT_SIZE + 1];
-    const char *at = talk_text(run->talk, option);
+    const char *at = context_text(run->context, option);
     enum tally_err err = TALLY_OK;
 
     while (err == TALLY_OK && text_part(&at, name, sizeof name)) {
-        err = workflow_subject(run->talk, option, kind, name, subject);
+        err = workflow_subject(run->context, option, kind, name, subject);
         if (err == TALLY_OK) err = find_refer(run, rel, subject, refs);
     }
     return err;
@@ -271,7 +272,7 @@ enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struc
 {
     if (err == TALLY_OK && json_array_size(refs) > 0 &&
         json_object_set(run->event, "refs", refs) != 0)
-        err = talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     json_decref(refs);
     return err;
 }
@@ -288,7 +289,8 @@ enum tally_err find_tested_on(struct workflow_run *run)
 static bool may_be_meant(const struct workflow_run *run, const struct history *history,
                          const struct event *event)
 {
-    const char *suite = talk_text(run->talk, "suite"), *hash = talk_text(run->talk, "event");
+    const char *suite = context_text(run->context, "suite"),
+               *hash = context_text(run->context, "event");
     char hex[OUT_HEX_SIZE];
 
     return event->type == EVENT_EVALUATION_RECORDED &&
@@ -318,7 +320,7 @@ enum tally_err find_retracted(struct workflow_run *run)
 
 enum tally_err find_run_inputs(struct workflow_run *run)
 {
-    const char *base = talk_text(run->talk, "base");
+    const char *base = context_text(run->context, "base");
     /* A run may start from a version, too: model/m/version/1. */
     const bool is_version = event_subject_kind(base, NULL) == SUBJECT_VERSION;
     json_t *refs = json_array();
@@ -333,23 +335,23 @@ enum tally_err find_run_inputs(struct workflow_run *run)
 
 enum tally_err find_effort(struct workflow_run *run)
 {
-    const char *flop = talk_text(run->talk, "flop"),
-               *duration = talk_text(run->talk, "duration");
+    const char *flop = context_text(run->context, "flop"),
+               *duration = context_text(run->context, "duration");
     json_t *compute = metrics_decimal(flop);
     uint64_t duration_ms = 0;
 
     if (compute == NULL)
-        return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--flop=%s: the value must be a number, such as 1.2e21", flop);
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--flop=%s: the value must be a number, such as 1.2e21", flop);
     if (duration != NULL && !duration_parse(duration, &duration_ms)) {
         json_decref(compute);
-        return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--duration=%s: the value must be a duration, such as 3h20m",
-                          duration);
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--duration=%s: the value must be a duration, such as 3h20m",
+                             duration);
     }
     return workflow_set(run, "effort",
                         json_pack("{s:o, s:o, s:o}", "compute_flop", compute, "energy_wh",
-                                  out_json_number(talk_number(run->talk, "energy", 0)),
+                                  out_json_number(context_number(run->context, "energy", 0)),
                                   "duration_ms", out_json_number(duration_ms)));
 }
 
@@ -406,9 +408,9 @@ enum tally_err find_requested(struct workflow_run *run)
     if (bytes_unhex(request, strlen(request), hash.bytes, sizeof hash.bytes))
         found = history_find(&history, &hash);
     if (found == NULL || found->event.type != EVENT_ERASURE_REQUESTED)
-        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                          "--request is not the hash of an erasure.requested event of %s",
-                          run->subject);
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "--request is not the hash of an erasure.requested event of %s",
+                             run->subject);
     const uint32_t count = found->event.erasure.commitments_count;
     for (uint32_t i = 0; i < count; i++) hashes[i] = &found->event.erasure.commitments[i];
     return find_set_hashes(run, "commitments", hashes, count);
@@ -419,9 +421,9 @@ enum tally_err find_exported(struct workflow_run *run)
     struct export_checkpoint found;
     struct tally_diag diag = {""};
     enum tally_err err =
-        export_checkpoint_read(talk_text(run->talk, "log"), run->arena, &found, &diag);
+        export_checkpoint_read(context_text(run->context, "log"), run->arena, &found, &diag);
 
-    if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     err = workflow_set(run, "to_size", out_json_number(found.checkpoint.size));
     return err == TALLY_OK ? workflow_set_hash(run, "root", found.checkpoint.root.bytes) : err;
 }

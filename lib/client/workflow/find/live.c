@@ -34,14 +34,14 @@ static enum tally_err choose(struct workflow_run *run, const char *field, const 
     const struct tally_serving_query query = {.endpoint = run->subject,
                                               .without_answers = true};
     struct tally_diag diag = {""};
-    const char *named = talk_text(run->talk, option);
+    const char *named = context_text(run->context, option);
     char version[LIMIT_SUBJECT_SIZE + 1];
     uint32_t count = 0, listed = 0;
     const enum tally_err err =
         run->cluster.calls->serving(run->cluster.client, &query, &run->serving, &diag);
 
     *ret_item = NULL;
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     for (size_t i = 0; i < run->serving->items_count; i++) {
         const struct tally_serving *item = &run->serving->items[i];
 
@@ -56,34 +56,36 @@ static enum tally_err choose(struct workflow_run *run, const char *field, const 
         const struct tally_serving *item = &run->serving->items[i];
 
         if (!fits(run, field, NULL, item)) continue;
-        talk_note(run->talk, "--%s=%s: deployment %s", option,
-                  find_short_version(item->version, version), item->name);
+        context_note(run->context, "--%s=%s: deployment %s", option,
+                     find_short_version(item->version, version), item->name);
         listed++;
     }
-    return talk_failf(run->talk, TALLY_E_INVALID,
-                      "%u versions are live at %s: choose one with --%s=MODEL/VERSION", count,
-                      run->subject, option);
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "%u versions are live at %s: choose one with --%s=MODEL/VERSION",
+                         count, run->subject, option);
 }
 
 static enum tally_err fail_not_live(struct workflow_run *run)
 {
-    return talk_failf(
-        run->talk, TALLY_E_NOT_FOUND,
+    return context_failf(
+        run->context, TALLY_E_NOT_FOUND,
         "no matching deployment is live at %s; 'tally status' lists what is serving",
         run->subject);
 }
 
 enum tally_err take_version(struct workflow_run *run)
 {
-    const char *text = talk_text(run->talk, "version");
+    const char *text = context_text(run->context, "version");
     char subject[LIMIT_SUBJECT_SIZE + 1];
     struct tally_hash root;
 
     if (text == NULL) return TALLY_OK;
     if (workflow_has(run, "manifest_root"))
-        return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--version and --root both name the artifact: give only one of them");
-    enum tally_err err = workflow_subject(run->talk, "version", SUBJECT_VERSION, text, subject);
+        return context_failf(
+            run->context, TALLY_E_INVALID,
+            "--version and --root both name the artifact: give only one of them");
+    enum tally_err err =
+        workflow_subject(run->context, "version", SUBJECT_VERSION, text, subject);
     if (err == TALLY_OK) err = find_root(run, subject, &root);
     return err == TALLY_OK ? workflow_set_hash(run, "manifest_root", root.bytes) : err;
 }
@@ -129,13 +131,13 @@ enum tally_err find_rolled_back(struct workflow_run *run)
     err = find_set_deployment(run, item->name, "from_root", item->manifest_root);
     if (err != TALLY_OK || workflow_has(run, "to_root")) return err;
     err = rollback_target_find(run->cluster, item, run->arena, &target, &diag);
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     if (!target.found)
-        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                          "cannot find a rollback target: %s was live at %s before; name the "
-                          "target with --to=MODEL/VERSION",
-                          target.same_model ? "no suitable version of this model" : "nothing",
-                          run->subject);
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "cannot find a rollback target: %s was live at %s before; name the "
+            "target with --to=MODEL/VERSION",
+            target.same_model ? "no suitable version of this model" : "nothing", run->subject);
     return workflow_set_hash(run, "to_root", target.manifest_root.bytes);
 }
 
@@ -148,8 +150,8 @@ enum tally_err find_monitored(struct workflow_run *run)
     err = choose(run, "manifest_root", "version", &item);
     if (err != TALLY_OK) return err;
     if (item == NULL)
-        return talk_failf(
-            run->talk, TALLY_E_NOT_FOUND,
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
             "no deployment is live at %s; name the served artifact with --root=DIR",
             run->subject);
     return workflow_set_hash(run, "manifest_root", item->manifest_root);

@@ -82,8 +82,9 @@ static enum remainder left_of(const struct history *history, const struct event 
 static void list_candidates(const struct workflow_run *run, const struct history *history,
                             uint32_t level, struct find_choice *ret_choice)
 {
-    const char *wanted = talk_text(run->talk, "event");
-    const bool plain = !talk_flag(run->talk, "entirely") && talk_text(run->talk, "for") == NULL;
+    const char *wanted = context_text(run->context, "event");
+    const bool plain =
+        !context_flag(run->context, "entirely") && context_text(run->context, "for") == NULL;
     struct find_choice others = {0};
     char hex[OUT_HEX_SIZE];
 
@@ -110,12 +111,12 @@ static void list_candidates(const struct workflow_run *run, const struct history
 /* Append the reference to the registration of the version of --for, if that is given. */
 static enum tally_err refer_to_version(struct workflow_run *run, json_t *refs)
 {
-    const char *text = talk_text(run->talk, "for");
+    const char *text = context_text(run->context, "for");
     char subject[LIMIT_SUBJECT_SIZE + 1];
 
     if (text == NULL) return TALLY_OK;
     const enum tally_err err =
-        workflow_subject(run->talk, "for", SUBJECT_VERSION, text, subject);
+        workflow_subject(run->context, "for", SUBJECT_VERSION, text, subject);
     return err == TALLY_OK ? find_refer(run, "REL_APPROVES", subject, refs) : err;
 }
 
@@ -139,14 +140,15 @@ static enum tally_err forget_other_version(struct workflow_run *run)
 
 enum tally_err take_override(struct workflow_run *run)
 {
-    const bool entirely = talk_flag(run->talk, "entirely");
-    const bool for_version = talk_text(run->talk, "for") != NULL;
+    const bool entirely = context_flag(run->context, "entirely");
+    const bool for_version = context_text(run->context, "for") != NULL;
     enum tally_err err = TALLY_OK;
 
     if (entirely && for_version)
-        return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--for limits the override to one version, and --entirely applies it "
-                          "to everything: give only one of them");
+        return context_failf(
+            run->context, TALLY_E_INVALID,
+            "--for limits the override to one version, and --entirely applies it "
+            "to everything: give only one of them");
     if (entirely || for_version)
         err = find_require_level(run, LEVEL_ELIGIBILITY, entirely ? "--entirely" : "--for");
     if (err == TALLY_OK && for_version && run->earlier != NULL) err = forget_other_version(run);

@@ -17,11 +17,11 @@ static enum tally_err read_compiled(struct workflow_run *run, const char *path,
     struct tally_diag diag = {""};
 
     if (path == NULL)
-        return talk_failf(
-            run->talk, TALLY_E_INVALID,
+        return context_failf(
+            run->context, TALLY_E_INVALID,
             "--file=POLICY is missing; give a file that 'tally policy compile' wrote");
     const enum tally_err err = disk_read(path, POLICY_SIZE_MAX, run->arena, ret_policy, &diag);
-    return err == TALLY_OK ? TALLY_OK : talk_fail(run->talk, err, &diag);
+    return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &diag);
 }
 
 /* The ledger would only call the policy malformed, so explain what it needs. */
@@ -32,27 +32,27 @@ static enum tally_err check_policy_level(struct workflow_run *run, struct bytes 
     struct policy policy;
     const enum tally_err err = policy_decode(encoded, run->arena, &policy, &diag);
 
-    if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     if (policy_level(&policy) <= level) return TALLY_OK;
-    return talk_failf(run->talk, TALLY_E_LEVEL,
-                      "the policy %s needs feature level %u, but the ledger is at level %u: "
-                      "run 'tally cluster upgrade' first, or omit --file to publish an "
-                      "installed policy in the edition for this level",
-                      policy.name, policy_level(&policy), level);
+    return context_failf(run->context, TALLY_E_LEVEL,
+                         "the policy %s needs feature level %u, but the ledger is at level %u: "
+                         "run 'tally cluster upgrade' first, or omit --file to publish an "
+                         "installed policy in the edition for this level",
+                         policy.name, policy_level(&policy), level);
 }
 
 static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *ret_digest)
 {
-    const char *path = talk_text(run->talk, "file");
+    const char *path = context_text(run->context, "file");
     struct tally_diag diag = {""};
     struct bytes policy = {0};
     uint32_t level = 0;
     enum tally_err err = cluster_level(run->cluster, &level, &diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     err = run->policy == NULL
               ? read_compiled(run, path, &policy)
-              : run->policy(run->talk->context, path, strrchr(run->subject, '/') + 1, level,
+              : run->policy(run->context->context, path, strrchr(run->subject, '/') + 1, level,
                             run->arena, &policy);
     if (err == TALLY_OK) err = check_policy_level(run, policy, level);
     if (err != TALLY_OK) return err;
@@ -69,7 +69,7 @@ static enum tally_err find_unchanged(struct workflow_run *run, uint64_t version)
     struct history_policy now;
     const enum tally_err err = history_policy_now(run->cluster, run->arena, &now, &diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     if (now.version == version)
         (void)snprintf(run->unchanged, sizeof run->unchanged,
                        "this policy is already in force as version %llu",
@@ -84,7 +84,7 @@ enum tally_err find_policy(struct workflow_run *run)
     struct tally_hash digest, previous;
     enum tally_err err = history_policies(run->cluster, run->arena, &history, &diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     const struct history_event *last = history_newest(&history, EVENT_POLICY_PUBLISHED);
     const uint64_t version = last == NULL ? 0 : last->event.policy_published.version;
 

@@ -40,7 +40,7 @@ static enum tally_err ask(struct workflow_run *run, const char *version,
     const enum tally_err err =
         run->cluster.calls->approvals(run->cluster.client, &query, &run->approvals, &diag);
 
-    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->talk, err, &diag);
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
 }
 
 static bool is_none(const uint8_t hash[32])
@@ -101,10 +101,10 @@ static enum tally_err check_end(struct workflow_run *run)
     const json_int_t end_ms = json_integer_value(json_object_get(run->payload, "expires_ms"));
 
     if (end_ms == 0 || (uint64_t)end_ms > run->now_ms) return TALLY_OK;
-    return talk_failf(
-        run->talk, TALLY_E_INVALID,
+    return context_failf(
+        run->context, TALLY_E_INVALID,
         "--expires=%s is in the past; give a later time, or a duration such as 14d",
-        talk_text(run->talk, "expires"));
+        context_text(run->context, "expires"));
 }
 
 /* Bind the request to the version's results. */
@@ -120,7 +120,7 @@ static enum tally_err set_results(struct workflow_run *run)
 
 enum tally_err find_request(struct workflow_run *run)
 {
-    const char *environment = workflow_environment(run->talk);
+    const char *environment = workflow_environment(run->context);
     enum tally_err err = check_end(run);
 
     if (err == TALLY_OK) err = ask(run, run->subject, environment);
@@ -177,12 +177,12 @@ static enum tally_err list_open(struct workflow_run *run, bool ends, struct find
 
         if (!is_meant(run, row)) continue;
         if (!is_open(run, row, ends)) {
-            talk_note(run->talk, "the request for %s cannot be completed: %s", row->environment,
-                      row->stuck);
+            context_note(run->context, "the request for %s cannot be completed: %s",
+                         row->environment, row->stuck);
             continue;
         }
         item = item_of(run, row, NULL);
-        if (item == NULL) return talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+        if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
         find_add(choice, item);
         *ret_row = row;
     }
@@ -196,7 +196,7 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
     char version[LIMIT_SUBJECT_SIZE + 1], nothing[512];
     const struct history_event *found = NULL;
     struct find_choice choice = {0};
-    enum tally_err err = ask(run, run->subject, workflow_environment(run->talk));
+    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
 
     if (err == TALLY_OK) err = list_open(run, ends, &choice, ret_row);
     if (err != TALLY_OK) return err;
@@ -251,7 +251,7 @@ static enum tally_err add_given(struct workflow_run *run, const struct tally_app
         if (strcmp(row->votes[i].by, person) == 0) vote = &row->votes[i];
     if (vote == NULL && strcmp(row->by, person) != 0) return TALLY_OK;
     const struct history_event *item = item_of(run, row, vote);
-    if (item == NULL) return talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+    if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     find_add(choice, item);
     return TALLY_OK;
 }
@@ -259,19 +259,19 @@ static enum tally_err add_given(struct workflow_run *run, const struct tally_app
 /* The transition that approved the version in the environment. */
 static enum tally_err find_approval(struct workflow_run *run)
 {
-    const char *environment = workflow_environment(run->talk);
+    const char *environment = workflow_environment(run->context);
 
     if (environment == NULL || workflow_has(run, "withdrawn"))
-        return talk_failf(run->talk, TALLY_E_INVALID,
-                          "--approval withdraws the approval for one environment: give "
-                          "--environment=NAME, and no --event");
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--approval withdraws the approval for one environment: give "
+                             "--environment=NAME, and no --event");
     enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--approval");
     if (err == TALLY_OK) err = ask(run, run->subject, environment);
     if (err != TALLY_OK) return err;
     if (is_none(without_request(run)->transition))
-        return talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                          "%s is not approved for %s, so there is no approval to withdraw",
-                          run->subject, environment);
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "%s is not approved for %s, so there is no approval to withdraw",
+                             run->subject, environment);
     return workflow_set_hash(run, "withdrawn", without_request(run)->transition);
 }
 
@@ -280,9 +280,9 @@ enum tally_err find_withdrawn(struct workflow_run *run)
     const struct history_event *found = NULL;
     struct find_choice choice = {0};
 
-    if (talk_flag(run->talk, "approval")) return find_approval(run);
+    if (context_flag(run->context, "approval")) return find_approval(run);
     if (workflow_has(run, "withdrawn")) return TALLY_OK;
-    enum tally_err err = ask(run, run->subject, workflow_environment(run->talk));
+    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
     for (size_t i = 0; err == TALLY_OK && i < run->approvals->approvals_count; i++)
         if (is_open(run, &run->approvals->approvals[i], true))
             err = add_given(run, &run->approvals->approvals[i], &choice);
@@ -312,10 +312,11 @@ static enum tally_err promote_unasked(struct workflow_run *run)
     const struct tally_approval *row = without_request(run);
 
     if (row->votes_needed > 0)
-        talk_note(run->talk,
-                  "no request is open for this version, but the policy requires %u approvals; "
-                  "open one with 'tally request'",
-                  row->votes_needed);
+        context_note(
+            run->context,
+            "no request is open for this version, but the policy requires %u approvals; "
+            "open one with 'tally request'",
+            row->votes_needed);
     return set_bound(run, row->manifest_root, run->approvals->policy_digest);
 }
 
@@ -324,12 +325,12 @@ enum tally_err find_promoted(struct workflow_run *run)
     const struct tally_approval *row = NULL;
     struct find_choice choice = {0};
     const struct history_event *found = NULL;
-    enum tally_err err = ask(run, run->subject, workflow_environment(run->talk));
+    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
 
     if (err == TALLY_OK && is_none(run->approvals->policy_digest))
-        err = talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                         "cannot promote a version while no policy is in force; publish one "
-                         "with 'tally policy publish'");
+        err = context_failf(run->context, TALLY_E_NOT_FOUND,
+                            "cannot promote a version while no policy is in force; publish one "
+                            "with 'tally policy publish'");
     if (err == TALLY_OK) err = list_open(run, false, &choice, &row);
     if (err != TALLY_OK) return err;
     if (choice.count == 0) return promote_unasked(run);
@@ -348,15 +349,15 @@ enum tally_err find_transition(struct workflow_run *run, const char *version)
     struct tally_diag diag = {""};
     enum tally_err err = run->cluster.calls->check(run->cluster.client, &query, &where, &diag);
 
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     err = ask(run, version, where->environment);
     if (err == TALLY_OK) {
         row = without_request(run);
         if (is_none(row->transition))
-            err = talk_failf(run->talk, TALLY_E_NOT_FOUND,
-                             "%s is not approved for %s, the environment of %s; request "
-                             "approval with 'tally request'",
-                             version, where->environment, run->subject);
+            err = context_failf(run->context, TALLY_E_NOT_FOUND,
+                                "%s is not approved for %s, the environment of %s; request "
+                                "approval with 'tally request'",
+                                version, where->environment, run->subject);
         if (err == TALLY_OK) err = workflow_set_hash(run, "transition", row->transition);
         if (err == TALLY_OK) err = workflow_set_hash(run, "manifest_root", row->manifest_root);
     }

@@ -144,35 +144,36 @@ json_t *adapter_json(const struct tally_manifest *manifest, const struct adapter
 
 /* ---- what people should know --------------------------------------------------------- */
 
-void adapter_warn_calls(const struct talk *talk, const char *file,
+void adapter_warn_calls(const struct command_context *context, const char *file,
                         const struct adapter_call *calls, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        talk_note(talk, "warning: %s: loading it %s: %.100s = %.200s", file, calls[i].what,
-                  calls[i].name, calls[i].value);
+        context_note(context, "warning: %s: loading it %s: %.100s = %.200s", file,
+                     calls[i].what, calls[i].name, calls[i].value);
 }
 
-void adapter_warn(const struct talk *talk, const struct adapter *adapter)
+void adapter_warn(const struct command_context *context, const struct adapter *adapter)
 {
     const struct adapter_view *config = &adapter->config;
 
     for (uint32_t i = 0; i < adapter->pickles_count; i++)
-        talk_note(talk, "%s can run code when it is loaded: %s", adapter->pickles[i].path,
-                  pickle_text(adapter->pickles[i].kind));
+        context_note(context, "%s can run code when it is loaded: %s", adapter->pickles[i].path,
+                     pickle_text(adapter->pickles[i].kind));
     for (uint32_t i = 0; i < adapter->weights_count; i++) {
         const struct adapter_weights *weights = &adapter->weights[i];
         const uint32_t oddities = weights->view == NULL ? 0 : weights->view->oddities;
 
         for (uint32_t bit = 0; bit < SAFETENSORS_ODDITIES; bit++)
             if ((oddities & 1u << bit) != 0)
-                talk_note(talk, "%s: %s", weights->path, safetensors_oddity(1u << bit));
+                context_note(context, "%s: %s", weights->path, safetensors_oddity(1u << bit));
     }
     if (config->found && strcmp(config->schema, "unknown") == 0)
-        talk_note(talk, "%s is not a PEFT, MLX-LM or AdapterHub configuration", config->file);
-    adapter_warn_calls(talk, config->file, config->calls, config->calls_count);
+        context_note(context, "%s is not a PEFT, MLX-LM or AdapterHub configuration",
+                     config->file);
+    adapter_warn_calls(context, config->file, config->calls, config->calls_count);
     if (config->configs > 1)
-        talk_note(talk, "%u files look like a configuration; using %s", config->configs,
-                  config->file);
+        context_note(context, "%u files look like a configuration; using %s", config->configs,
+                     config->file);
 }
 
 const struct adapter_weights *adapter_broken(const struct adapter *adapter)

@@ -16,11 +16,11 @@ struct json_t *adapter_json_config(const struct adapter_view *view, uint32_t mod
 struct json_t *adapter_json(const struct tally_manifest *manifest,
                             const struct adapter *adapter);
 /* Warn about each configuration key that makes a loader run code or load other files. */
-void adapter_warn_calls(const struct talk *talk, const char *file,
+void adapter_warn_calls(const struct command_context *context, const char *file,
                         const struct adapter_call *calls, uint32_t count);
 /* Print a note about each file that can run code or is unusual, and about a configuration that
  * is unrecognised or ambiguous. */
-void adapter_warn(const struct talk *talk, const struct adapter *adapter);
+void adapter_warn(const struct command_context *context, const struct adapter *adapter);
 /* Return the first safetensors file that could not be parsed, or NULL. */
 const struct adapter_weights *adapter_broken(const struct adapter *adapter);
 

@@ -26,27 +26,27 @@ static size_t list_leftovers(const struct tally_manifest *manifest, char to[LIST
     return count;
 }
 
-enum tally_err folder_read(const struct talk *talk, const char *directory,
+enum tally_err folder_read(const struct command_context *context, const char *directory,
                            const struct claims *claims, struct tally_manifest *ret_manifest)
 {
     struct tally_diag diag = {""};
-    const enum tally_err err = manifest_read_claims(directory, claims, talk->progress,
-                                                    talk->context, ret_manifest, &diag);
+    const enum tally_err err = manifest_read_claims(directory, claims, context->progress,
+                                                    context->context, ret_manifest, &diag);
 
-    if (talk->progress != NULL) talk->progress(talk->context, 0, 0);
-    return err == TALLY_OK ? TALLY_OK : talk_fail(talk, err, &diag);
+    if (context->progress != NULL) context->progress(context->context, 0, 0);
+    return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
 }
 
-void folder_tell(const struct talk *talk, const struct tally_manifest *manifest)
+void folder_tell(const struct command_context *context, const struct tally_manifest *manifest)
 {
     char list[LIST_SIZE];
 
     if (list_leftovers(manifest, list) == 0) return;
-    talk_note(talk, "ignoring files that other programs left in the folder: %s", list);
+    context_note(context, "ignoring files that other programs left in the folder: %s", list);
     for (size_t i = 0; i < manifest->ignored_count; i++) {
         if (!leftover_runs(manifest->ignored[i])) continue;
-        talk_note(
-            talk,
+        context_note(
+            context,
             "warning: Python may run %.200s instead of the source files beside it; remove it",
             manifest->ignored[i]);
         return;
@@ -62,7 +62,8 @@ bool folder_with_leftovers(const char *directory, const struct tally_manifest *m
            manifest_read_whole(directory, manifest, ret_whole, NULL) == TALLY_OK;
 }
 
-const struct tally_manifest *folder_recorded(const struct talk *talk, const char *directory,
+const struct tally_manifest *folder_recorded(const struct command_context *context,
+                                             const char *directory,
                                              const struct tally_manifest *manifest,
                                              const uint8_t *recorded,
                                              struct tally_manifest *ret_whole)
@@ -74,19 +75,20 @@ const struct tally_manifest *folder_recorded(const struct talk *talk, const char
         memcmp(ret_whole->root.bytes, recorded, TALLY_HASH_BYTES) != 0)
         return NULL;
     (void)list_leftovers(manifest, list);
-    talk_note(talk,
-              "an older release recorded this artifact and included these files, so they are "
-              "included here too: %s",
-              list);
+    context_note(
+        context,
+        "an older release recorded this artifact and included these files, so they are "
+        "included here too: %s",
+        list);
     return ret_whole;
 }
 
 /* ---- faults -------------------------------------------------------------------------- */
 
-enum tally_err folder_check(const struct talk *talk, const char *directory,
+enum tally_err folder_check(const struct command_context *context, const char *directory,
                             const struct tally_manifest *manifest, bool note)
 {
-    const bool any = talk_flag(talk, "any-files");
+    const bool any = context_flag(context, "any-files");
     struct faults *faults = NULL;
     struct tally_diag diag = {""};
     struct arena *arena = NULL;
@@ -103,12 +105,13 @@ enum tally_err folder_check(const struct talk *talk, const char *directory,
                             (fault->err == TALLY_E_MALFORMED || !any);
 
         if (refuse)
-            refused = talk_failf(talk, fault->err, "%.400s: %s", fault->path, fault->why);
+            refused = context_failf(context, fault->err, "%.400s: %s", fault->path, fault->why);
         else if (told++ < SHOWN_MAX)
-            talk_note(talk, "%.400s: %s", fault->path, fault->why);
+            context_note(context, "%.400s: %s", fault->path, fault->why);
     }
     if (told > SHOWN_MAX)
-        talk_note(talk, "more files have problems; only the first %d are shown", SHOWN_MAX);
+        context_note(context, "more files have problems; only the first %d are shown",
+                     SHOWN_MAX);
     arena_close(arena);
-    return err == TALLY_OK ? refused : talk_fail(talk, err, &diag);
+    return err == TALLY_OK ? refused : context_fail(context, err, &diag);
 }

@@ -17,11 +17,11 @@
 
 /* Read the directory's manifest without its leftovers. `claims` holds third-party claims about
  * its files, or is NULL. Errors, reported: as tally_manifest_read_model. */
-TALLY_NODISCARD enum tally_err folder_read(const struct talk *talk, const char *directory,
-                                           const struct claims *claims,
+TALLY_NODISCARD enum tally_err folder_read(const struct command_context *context,
+                                           const char *directory, const struct claims *claims,
                                            struct tally_manifest *ret_manifest);
 /* Print a note that lists the ignored leftovers. */
-void folder_tell(const struct talk *talk, const struct tally_manifest *manifest);
+void folder_tell(const struct command_context *context, const struct tally_manifest *manifest);
 
 /* Read the directory of `manifest` again, this time with its leftovers. Returns false if it has
  * none, or if they could not have been recorded. */
@@ -30,7 +30,8 @@ bool folder_with_leftovers(const char *directory, const struct tally_manifest *m
 /* Return the manifest whose root is `recorded` (32 bytes): `manifest`, or the manifest with
  * leftovers, or NULL if neither matches. The manifest with leftovers is announced in a note and
  * stored in *ret_whole, which the caller zeroes beforehand and frees afterwards. */
-const struct tally_manifest *folder_recorded(const struct talk *talk, const char *directory,
+const struct tally_manifest *folder_recorded(const struct command_context *context,
+                                             const char *directory,
                                              const struct tally_manifest *manifest,
                                              const uint8_t *recorded,
                                              struct tally_manifest *ret_whole);
@@ -39,7 +40,7 @@ const struct tally_manifest *folder_recorded(const struct talk *talk, const char
  * (artifact/faults.h), with their remedies. Returns the error that forbids recording it, or
  * TALLY_OK. With `note`, faults are only printed as notes; a command that has already failed
  * uses this to show a possible cause. */
-enum tally_err folder_check(const struct talk *talk, const char *directory,
+enum tally_err folder_check(const struct command_context *context, const char *directory,
                             const struct tally_manifest *manifest, bool note);
 
 #endif

@@ -21,7 +21,7 @@
 static enum tally_err add_base(struct workflow_run *run, json_t *refs)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
-    const char *base = register_base(run->talk, subject);
+    const char *base = register_base(run->context, subject);
     const struct tally_subject_result *result = NULL;
     const struct event_ref *earlier =
         run->before != NULL ? event_ref(run->before, REL_BASE) : NULL;
@@ -34,11 +34,11 @@ static enum tally_err add_base(struct workflow_run *run, json_t *refs)
     const enum tally_err err =
         run->cluster.calls->subject(run->cluster.client, base, &result, &diag);
     if (err == TALLY_E_NOT_FOUND)
-        return talk_failf(
-            run->talk, err,
+        return context_failf(
+            run->context, err,
             "the base model '%s' is not registered; register it with 'tally base register'",
             base);
-    if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     (void)json_array_append_new(refs, find_ref("REL_BASE", result->registered));
     run->cluster.calls->free_result(result);
     return TALLY_OK;
@@ -66,21 +66,21 @@ static enum tally_err add_inputs(struct workflow_run *run, const struct inputs *
                                  json_t *refs)
 {
     char name[LIMIT_SUBJECT_SIZE + 1], subject[LIMIT_SUBJECT_SIZE + 1];
-    const char *at = talk_text(run->talk, inputs->option);
+    const char *at = context_text(run->context, inputs->option);
     struct tally_diag diag = {""};
 
     while (text_part(&at, name, sizeof name)) {
         const struct tally_subject_result *result = NULL;
         enum tally_err err =
-            workflow_subject(run->talk, inputs->option, inputs->kind, name, subject);
+            workflow_subject(run->context, inputs->option, inputs->kind, name, subject);
 
         if (err != TALLY_OK) return err;
         err = run->cluster.calls->subject(run->cluster.client, subject, &result, &diag);
         if (err == TALLY_E_NOT_FOUND)
-            return talk_failf(run->talk, err,
-                              "the %s '%s' is not registered; register it with '%s'",
-                              inputs->what, subject, inputs->command);
-        if (err != TALLY_OK) return cluster_refused(run->talk, err, &diag);
+            return context_failf(run->context, err,
+                                 "the %s '%s' is not registered; register it with '%s'",
+                                 inputs->what, subject, inputs->command);
+        if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
         add_once(refs, find_ref(inputs->rel, result->registered));
         run->cluster.calls->free_result(result);
     }
@@ -88,24 +88,24 @@ static enum tally_err add_inputs(struct workflow_run *run, const struct inputs *
 }
 
 /* Check the names, and that a quantised copy has only one source. */
-static enum tally_err check_names(const struct talk *talk)
+static enum tally_err check_names(const struct command_context *context)
 {
-    const char *source = talk_text(talk, "quantises");
-    const enum tally_err err = register_names_check(talk);
+    const char *source = context_text(context, "quantises");
+    const enum tally_err err = register_names_check(context);
 
     if (err != TALLY_OK || source == NULL || strchr(source, ',') == NULL) return err;
-    return talk_failf(
-        talk, TALLY_E_INVALID,
+    return context_failf(
+        context, TALLY_E_INVALID,
         "--quantises accepts only one version; name further sources with --merges");
 }
 
 /* Read the adapter's configuration, to get its name for the base without hashing all files. The
  * configuration may be in a subfolder. The name is "" if there is none. */
-static void find_hint(const struct talk *talk, struct arena *arena,
+static void find_hint(const struct command_context *context, struct arena *arena,
                       struct adapter_view *ret_view)
 {
     static const char *const places[] = {"", "/*"};
-    const char *directory = talk->directory;
+    const char *directory = context->directory;
     char pattern[DISK_PATH_MAX];
     struct bytes json = {0};
     glob_t found;
@@ -125,52 +125,55 @@ static void find_hint(const struct talk *talk, struct arena *arena,
 
 /* --base must name a subject, because a hub name or a path does not identify an artifact. The
  * error suggests a subject. */
-static enum tally_err check_base(const struct talk *talk, struct arena *arena)
+static enum tally_err check_base(const struct command_context *context, struct arena *arena)
 {
     static const char *const kinds[] = {"", "a name", "a path"};
-    const char *base = talk_text(talk, "base");
+    const char *base = context_text(context, "base");
     struct adapter_view view;
     char hint[512] = "", subject[LIMIT_SUBJECT_SIZE + 1];
 
-    if (register_base(talk, subject) != NULL) return TALLY_OK;
-    find_hint(talk, arena, &view);
+    if (register_base(context, subject) != NULL) return TALLY_OK;
+    find_hint(context, arena, &view);
     if (view.base_name[0] != '\0')
         (void)snprintf(hint, sizeof hint, "; %s calls it '%.200s', which is only %s", view.file,
                        view.base_name, kinds[adapter_base_kind(view.base_name)]);
     if (!adapter_base_subject(base != NULL ? base : view.base_name, subject, sizeof subject))
         (void)snprintf(subject, sizeof subject, "base/<name>");
     if (base == NULL)
-        return talk_failf(talk, TALLY_E_INVALID,
-                          "--base is missing: it must name the registered base model that this "
-                          "version was trained on%s. Register the base with 'tally base "
-                          "register' if necessary, and give --base=%s",
-                          hint, subject);
-    return talk_failf(
-        talk, TALLY_E_INVALID,
+        return context_failf(
+            context, TALLY_E_INVALID,
+            "--base is missing: it must name the registered base model that this "
+            "version was trained on%s. Register the base with 'tally base "
+            "register' if necessary, and give --base=%s",
+            hint, subject);
+    return context_failf(
+        context, TALLY_E_INVALID,
         "--base=%.200s is %s that does not identify a registered base model%s. Register the "
         "model with 'tally base register' if necessary, and give --base=%s",
         base, kinds[adapter_base_kind(base)], hint, subject);
 }
 
 /* Print the configuration's name for the base next to the chosen base. */
-static void tell_base(const struct talk *talk, const struct adapter_view *view)
+static void tell_base(const struct command_context *context, const struct adapter_view *view)
 {
     char subject[LIMIT_SUBJECT_SIZE + 1];
-    const char *base = register_base(talk, subject);
+    const char *base = register_base(context, subject);
 
     if (view->base_name[0] == '\0') return;
     if (adapter_base_differs(base, view->base_name))
-        talk_note(talk,
-                  "warning: %s calls the base '%s', but --base=%s looks like a different model",
-                  view->file, view->base_name, base);
+        context_note(
+            context,
+            "warning: %s calls the base '%s', but --base=%s looks like a different model",
+            view->file, view->base_name, base);
     else
-        talk_note(talk, "the base is %s; %s calls it '%s'", base, view->file, view->base_name);
+        context_note(context, "the base is %s; %s calls it '%s'", base, view->file,
+                     view->base_name);
 }
 
 /* Check that the folder is a complete adapter, because a registration is permanent. --any-files
  * skips the checks for completeness. */
-static enum tally_err check_adapter(const struct talk *talk, const struct adapter *adapter,
-                                    const struct kind_view *kind)
+static enum tally_err check_adapter(const struct command_context *context,
+                                    const struct adapter *adapter, const struct kind_view *kind)
 {
     const struct adapter_view *config = &adapter->config;
     const struct adapter_weights *broken = adapter_broken(adapter);
@@ -178,37 +181,39 @@ static enum tally_err check_adapter(const struct talk *talk, const struct adapte
         adapter->weights_count + adapter->pickles_count > 0 || kind->gguf != NULL;
 
     if (broken != NULL)
-        return talk_failf(talk, broken->err, "%s: %s; save or copy the file again",
-                          broken->path, broken->fault);
-    if (kind->whole != NULL || talk_flag(talk, "any-files")) return TALLY_OK;
+        return context_failf(context, broken->err, "%s: %s; save or copy the file again",
+                             broken->path, broken->fault);
+    if (kind->whole != NULL || context_flag(context, "any-files")) return TALLY_OK;
     if (!weights)
-        return talk_failf(
-            talk, TALLY_E_INVALID,
+        return context_failf(
+            context, TALLY_E_INVALID,
             "%s has %s no recognised weight files; check that it is the adapter's complete "
             "directory, or use --any-files to register it anyway",
-            talk->directory, config->found ? "a configuration but" : "no configuration and");
+            context->directory, config->found ? "a configuration but" : "no configuration and");
     if (strchr(config->file, '/') != NULL && config->other != NULL)
-        return talk_failf(talk, TALLY_E_INVALID,
-                          "%s and %s belong to two different adapters; register each folder "
-                          "separately, or use --any-files",
-                          config->file, config->other);
+        return context_failf(context, TALLY_E_INVALID,
+                             "%s and %s belong to two different adapters; register each folder "
+                             "separately, or use --any-files",
+                             config->file, config->other);
     return TALLY_OK;
 }
 
 /* The kind that --quantises or --merges implies, unless the files show another one.
  * KIND_UNKNOWN without these options. */
-static enum kind implied_kind(const struct talk *talk, const struct kind_view *view)
+static enum kind implied_kind(const struct command_context *context,
+                              const struct kind_view *view)
 {
-    const bool quantises = talk_text(talk, "quantises") != NULL;
+    const bool quantises = context_text(context, "quantises") != NULL;
 
     if (quantises && kind_denied(view, KIND_QUANTISED) == NULL) return KIND_QUANTISED;
-    if (talk_text(talk, "merges") != NULL)
+    if (context_text(context, "merges") != NULL)
         return kind_of(view) == KIND_QUANTISED ? KIND_QUANTISED : KIND_MERGE;
     if (!quantises) return KIND_UNKNOWN;
-    talk_note(talk,
-              "using kind %s, because no file indicates a quantised model; --quantises still "
-              "records the source",
-              kind_word(kind_of(view)));
+    context_note(
+        context,
+        "using kind %s, because no file indicates a quantised model; --quantises still "
+        "records the source",
+        kind_word(kind_of(view)));
     return kind_of(view);
 }
 
@@ -217,73 +222,75 @@ static enum kind implied_kind(const struct talk *talk, const struct kind_view *v
 static enum tally_err choose_kind(struct workflow_run *run, const struct kind_view *view,
                                   enum kind *ret_kind)
 {
-    const struct talk *talk = run->talk;
-    const char *word = talk_text(talk, "kind");
+    const struct command_context *context = run->context;
+    const char *word = context_text(context, "kind");
     const enum kind said = word == NULL ? KIND_UNKNOWN : kind_of_word(word);
     const enum kind shown = kind_of(view);
     const char *denied = kind_denied(view, said);
 
     *ret_kind = said;
     if (word != NULL && said == KIND_UNKNOWN)
-        return talk_failf(
-            talk, TALLY_E_INVALID,
+        return context_failf(
+            context, TALLY_E_INVALID,
             "--kind=%.60s: the value must be adapter, full, merge, quantised or distilled",
             word);
     if (denied != NULL)
-        return talk_failf(talk, TALLY_E_INVALID,
-                          "--kind=%s contradicts the files: %s indicates the kind %s", word,
-                          denied, kind_word(shown));
+        return context_failf(context, TALLY_E_INVALID,
+                             "--kind=%s contradicts the files: %s indicates the kind %s", word,
+                             denied, kind_word(shown));
     if (said != KIND_UNKNOWN) return TALLY_OK;
-    *ret_kind = implied_kind(talk, view);
+    *ret_kind = implied_kind(context, view);
     if (*ret_kind != KIND_UNKNOWN) return TALLY_OK;
     *ret_kind = shown;
     if (run->before != NULL && run->before->type == EVENT_VERSION_REGISTERED)
         *ret_kind = (enum kind)run->before->version_registered.kind;
     else if (view->adapter != NULL && view->whole != NULL)
-        return talk_failf(
-            talk, TALLY_E_INVALID,
+        return context_failf(
+            context, TALLY_E_INVALID,
             "the folder contains both an adapter (%s) and a whole model (%s); register them "
             "separately, or choose one with --kind=adapter or --kind=full",
             view->adapter, view->whole);
     else if (shown == KIND_UNKNOWN)
         *ret_kind = KIND_ADAPTER;
     if (*ret_kind != KIND_ADAPTER)
-        talk_note(talk, "using kind %s, as %s indicates%s", kind_word(*ret_kind),
-                  shown == KIND_QUANTISED ? view->quantised
-                  : shown == KIND_MERGE   ? view->merged
-                                          : view->whole,
-                  *ret_kind == KIND_FULL ? "; if an adapter or another version was merged into "
-                                           "it, give --merges=MODEL/VERSION"
-                                         : "");
+        context_note(context, "using kind %s, as %s indicates%s", kind_word(*ret_kind),
+                     shown == KIND_QUANTISED ? view->quantised
+                     : shown == KIND_MERGE   ? view->merged
+                                             : view->whole,
+                     *ret_kind == KIND_FULL
+                         ? "; if an adapter or another version was merged into "
+                           "it, give --merges=MODEL/VERSION"
+                         : "");
     else if (shown == KIND_UNKNOWN)
-        talk_note(talk, "no file indicates the kind, so the version is registered as an "
-                        "adapter; use --kind to choose another kind");
+        context_note(context, "no file indicates the kind, so the version is registered as an "
+                              "adapter; use --kind to choose another kind");
     return TALLY_OK;
 }
 
 /* Print the warnings and notes that precede the registration. */
-static void tell(const struct talk *talk, const struct adapter *adapter,
+static void tell(const struct command_context *context, const struct adapter *adapter,
                  const struct kind_view *kind)
 {
     const struct adapter_view *config = &adapter->config;
 
-    adapter_warn(talk, adapter);
-    adapter_warn_calls(talk, kind->config, kind->calls, kind->calls_count);
-    tell_base(talk, config);
+    adapter_warn(context, adapter);
+    adapter_warn_calls(context, kind->config, kind->calls, kind->calls_count);
+    tell_base(context, config);
     if (strchr(config->file, '/') != NULL)
-        talk_note(talk, "the configuration is %s", config->file);
+        context_note(context, "the configuration is %s", config->file);
     if (config->target_modules.count > LIMIT_REPEATED)
-        talk_note(talk,
-                  "the configuration has %u target modules, but an event holds at most %d, so "
-                  "the list is not recorded",
-                  config->target_modules.count, LIMIT_REPEATED);
+        context_note(
+            context,
+            "the configuration has %u target modules, but an event holds at most %d, so "
+            "the list is not recorded",
+            config->target_modules.count, LIMIT_REPEATED);
 }
 
 /* Query the subject of --run. Returns false if the option is absent or the query fails. */
 static bool ask_about_run(struct workflow_run *run,
                           const struct tally_subject_result **ret_result)
 {
-    const struct register_names names = register_names(run->talk);
+    const struct register_names names = register_names(run->context);
     char subject[3 * LIMIT_SUBJECT_SIZE];
 
     if (names.run == NULL) return false;
@@ -318,20 +325,23 @@ static bool run_starts_from_version(struct workflow_run *run)
 
 static void advise_on_sources(struct workflow_run *run, enum kind kind)
 {
-    const struct talk *talk = run->talk;
+    const struct command_context *context = run->context;
 
-    if ((kind != KIND_MERGE && kind != KIND_QUANTISED) || talk_text(talk, "merges") != NULL ||
-        talk_text(talk, "quantises") != NULL || run_starts_from_version(run))
+    if ((kind != KIND_MERGE && kind != KIND_QUANTISED) ||
+        context_text(context, "merges") != NULL || context_text(context, "quantises") != NULL ||
+        run_starts_from_version(run))
         return;
     if (kind == KIND_MERGE)
-        talk_note(talk,
-                  "warning: this merge names no source version, so findings about its sources "
-                  "cannot reach it, and the default policy keeps it out of production; "
-                  "register it as a new version with --merges=MODEL/VERSION[,...]");
+        context_note(
+            context,
+            "warning: this merge names no source version, so findings about its sources "
+            "cannot reach it, and the default policy keeps it out of production; "
+            "register it as a new version with --merges=MODEL/VERSION[,...]");
     else
-        talk_note(talk, "warning: this quantised copy names no source version, so findings "
-                        "about its source cannot reach it; if it was made from a version, "
-                        "register it as a new version with --quantises=MODEL/VERSION");
+        context_note(context,
+                     "warning: this quantised copy names no source version, so findings "
+                     "about its source cannot reach it; if it was made from a version, "
+                     "register it as a new version with --quantises=MODEL/VERSION");
 }
 
 /* Read the directory. With --run, its manifest root must be the run's recorded output. */
@@ -355,13 +365,13 @@ static enum tally_err set_payload(struct workflow_run *run, const struct adapter
 {
     static const char *const kinds[] = {"UNSPECIFIED", "ADAPTER",   "FULL",
                                         "MERGE",       "QUANTISED", "DISTILLED"};
-    const char *maker = register_names(run->talk).run;
+    const char *maker = register_names(run->context).run;
     char name[32], base[LIMIT_SUBJECT_SIZE + 1];
 
     (void)snprintf(name, sizeof name, "VERSION_KIND_%s", kinds[kind]);
     enum tally_err err = workflow_set(run, "kind", json_string(name));
     if (err == TALLY_OK)
-        err = workflow_set(run, "base_model", json_string(register_base(run->talk, base)));
+        err = workflow_set(run, "base_model", json_string(register_base(run->context, base)));
     if (err == TALLY_OK && adapter->config.found)
         err =
             workflow_set(run, "config", adapter_json_config(&adapter->config, LIMIT_REPEATED));
@@ -388,9 +398,9 @@ static enum tally_err set_refs(struct workflow_run *run)
 
 enum tally_err register_subject(struct workflow_run *run)
 {
-    const struct talk *talk = run->talk;
-    const struct register_names names = register_names(talk);
-    const enum tally_err err = check_names(talk);
+    const struct command_context *context = run->context;
+    const struct register_names names = register_names(context);
+    const enum tally_err err = check_names(context);
 
     if (err == TALLY_OK)
         (void)snprintf(run->subject, sizeof run->subject, "model/%s/version/%s", names.model,
@@ -400,24 +410,24 @@ enum tally_err register_subject(struct workflow_run *run)
 
 enum tally_err register_make(struct workflow_run *run)
 {
-    const char *directory = run->talk->directory;
+    const char *directory = run->context->directory;
     struct adapter adapter = {.pickles_count = 0};
     struct kind_view view = {.calls_count = 0};
     enum kind kind = KIND_UNKNOWN;
     struct tally_diag diag = {""};
-    enum tally_err err = check_base(run->talk, run->arena);
+    enum tally_err err = check_base(run->context, run->arena);
 
     if (err == TALLY_OK) err = read_directory(run);
     if (err != TALLY_OK) return err;
     err = adapter_read(directory, &run->manifest, run->arena, &adapter, &diag);
     if (err == TALLY_OK)
         err = kind_find(directory, &run->manifest, &adapter, run->arena, &view, &diag);
-    if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
-    err = check_adapter(run->talk, &adapter, &view);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    err = check_adapter(run->context, &adapter, &view);
     if (err == TALLY_OK) err = choose_kind(run, &view, &kind);
     /* Some models come with adapters in folders: their configuration is not the model's. */
     if (view.whole != NULL && kind != KIND_ADAPTER) adapter.config = adapter_nothing();
-    if (err == TALLY_OK) tell(run->talk, &adapter, &view);
+    if (err == TALLY_OK) tell(run->context, &adapter, &view);
     if (err == TALLY_OK) err = set_refs(run);
     if (err == TALLY_OK) advise_on_sources(run, kind);
     return err == TALLY_OK ? set_payload(run, &adapter, kind) : err;

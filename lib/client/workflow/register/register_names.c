@@ -22,49 +22,50 @@ static const char *name_in_model(const char *model, enum event_subject_kind kind
                                                                                 : text;
 }
 
-struct register_names register_names(const struct talk *talk)
+struct register_names register_names(const struct command_context *context)
 {
-    const char *model = workflow_bare_name(SUBJECT_MODEL, talk_text(talk, "model"));
+    const char *model = workflow_bare_name(SUBJECT_MODEL, context_text(context, "model"));
 
     return (struct register_names){
         .model = model,
-        .version = name_in_model(model, SUBJECT_VERSION, talk_text(talk, "version")),
-        .run = name_in_model(model, SUBJECT_RUN, talk_text(talk, "run"))};
+        .version = name_in_model(model, SUBJECT_VERSION, context_text(context, "version")),
+        .run = name_in_model(model, SUBJECT_RUN, context_text(context, "run"))};
 }
 
-static enum tally_err fail_invalid(const struct talk *talk, const char *option)
+static enum tally_err fail_invalid(const struct command_context *context, const char *option)
 {
-    return talk_failf(
-        talk, TALLY_E_INVALID,
+    return context_failf(
+        context, TALLY_E_INVALID,
         "--%s=%.200s is not a valid name; use a-z 0-9 . _ - (at most %d characters)", option,
-        talk_text(talk, option), LIMIT_NAME_SIZE);
+        context_text(context, option), LIMIT_NAME_SIZE);
 }
 
-static enum tally_err fail_other_model(const struct talk *talk, const char *option,
-                                       const char *model)
+static enum tally_err fail_other_model(const struct command_context *context,
+                                       const char *option, const char *model)
 {
-    return talk_failf(
-        talk, TALLY_E_INVALID,
+    return context_failf(
+        context, TALLY_E_INVALID,
         "--%s=%.200s does not name a %s of model/%s; give its bare name, or %s/NAME", option,
-        talk_text(talk, option), option, model, model);
+        context_text(context, option), option, model, model);
 }
 
-enum tally_err register_names_check(const struct talk *talk)
+enum tally_err register_names_check(const struct command_context *context)
 {
-    const struct register_names names = register_names(talk);
+    const struct register_names names = register_names(context);
 
-    if (!event_segment_valid(names.model)) return fail_invalid(talk, "model");
+    if (!event_segment_valid(names.model)) return fail_invalid(context, "model");
     if (strchr(names.version, '/') != NULL)
-        return fail_other_model(talk, "version", names.model);
-    if (!event_segment_valid(names.version)) return fail_invalid(talk, "version");
+        return fail_other_model(context, "version", names.model);
+    if (!event_segment_valid(names.version)) return fail_invalid(context, "version");
     if (names.run != NULL && strchr(names.run, '/') != NULL)
-        return fail_other_model(talk, "run", names.model);
+        return fail_other_model(context, "run", names.model);
     return TALLY_OK;
 }
 
-const char *register_base(const struct talk *talk, char to[LIMIT_SUBJECT_SIZE + 1])
+const char *register_base(const struct command_context *context,
+                          char to[LIMIT_SUBJECT_SIZE + 1])
 {
-    const char *name = workflow_bare_name(SUBJECT_BASE, talk_text(talk, "base"));
+    const char *name = workflow_bare_name(SUBJECT_BASE, context_text(context, "base"));
 
     if (name == NULL || !event_segment_valid(name)) return NULL;
     (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "base/%s", name);

@@ -20,11 +20,12 @@ struct register_names {
 };
 
 /* Return the names in the options. An invalid value is returned unchanged. */
-struct register_names register_names(const struct talk *talk);
+struct register_names register_names(const struct command_context *context);
 /* Check that the names are valid and belong to one model. Errors, reported: TALLY_E_INVALID. */
-TALLY_NODISCARD enum tally_err register_names_check(const struct talk *talk);
+TALLY_NODISCARD enum tally_err register_names_check(const struct command_context *context);
 /* Write the subject that --base names, and return `to`. Return NULL if the option is absent or
  * is neither NAME nor base/NAME. */
-const char *register_base(const struct talk *talk, char to[LIMIT_SUBJECT_SIZE + 1]);
+const char *register_base(const struct command_context *context,
+                          char to[LIMIT_SUBJECT_SIZE + 1]);
 
 #endif

@@ -44,25 +44,25 @@ static json_t *artifacts_of(const struct workflow_run *run, const char *role,
 static enum tally_err read_manifest(struct workflow_run *run, struct tensors *tensors,
                                     const uint8_t *recorded)
 {
-    const struct talk *talk = run->talk;
+    const struct command_context *context = run->context;
     struct tally_manifest whole = {0};
     struct tally_diag diag = {""};
     enum tally_err err =
-        manifest_read_with(talk->directory, tensors == NULL ? NULL : tensors_reader(tensors),
-                           talk->progress, talk->context, &run->manifest, &diag);
+        manifest_read_with(context->directory, tensors == NULL ? NULL : tensors_reader(tensors),
+                           context->progress, context->context, &run->manifest, &diag);
 
-    if (talk->progress != NULL) talk->progress(talk->context, 0, 0);
-    if (err != TALLY_OK) return talk_fail(talk, err, &diag);
-    if (recorded != NULL &&
-        folder_recorded(talk, talk->directory, &run->manifest, recorded, &whole) == &whole) {
+    if (context->progress != NULL) context->progress(context->context, 0, 0);
+    if (err != TALLY_OK) return context_fail(context, err, &diag);
+    if (recorded != NULL && folder_recorded(context, context->directory, &run->manifest,
+                                            recorded, &whole) == &whole) {
         tally_manifest_free(&run->manifest);
         run->manifest = whole;
     } else {
         tally_manifest_free(&whole);
     }
-    folder_tell(talk, &run->manifest);
-    err = folder_check(talk, talk->directory, &run->manifest, false);
-    if (err != TALLY_OK) talk_note(talk, "nothing was recorded");
+    folder_tell(context, &run->manifest);
+    err = folder_check(context, context->directory, &run->manifest, false);
+    if (err != TALLY_OK) context_note(context, "nothing was recorded");
     return err;
 }
 
@@ -74,22 +74,23 @@ static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
     enum tally_err err = TALLY_OK;
 
     if (tensors != NULL)
-        err = weights_of_model(run->talk->directory, &run->manifest, tensors, &weights, &diag);
+        err =
+            weights_of_model(run->context->directory, &run->manifest, tensors, &weights, &diag);
     else if (run->row->type == EVENT_DATASET_REGISTERED)
         err = weights_of_data(&run->manifest, &weights);
     else
         (void)weights_name(&run->manifest, &weights.name); /* code has no weight digests */
-    if (err != TALLY_OK) return talk_fail(run->talk, err, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     if (weights.omitted > 0)
-        talk_note(
-            run->talk,
+        context_note(
+            run->context,
             "warning: a registration holds %d weight digests, so %zu are left out, and "
             "findings do not follow those files; register a folder with fewer model files "
             "or checkpoints to avoid this",
             WEIGHTS_DIGESTS_MAX, weights.omitted);
     return json_object_set_new(run->event, "artifacts", artifacts_of(run, role, &weights)) == 0
                ? TALLY_OK
-               : talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
 }
 
 /* A pending event keeps its aliases, which an earlier release may have chosen differently. */
@@ -111,7 +112,7 @@ enum tally_err workflow_folder(struct workflow_run *run, const char *role,
     struct tensors *tensors = NULL;
 
     if (model && tensors_open(&tensors) != TALLY_OK)
-        return talk_fail(run->talk, TALLY_E_NO_MEMORY, NULL);
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
     enum tally_err err =
         read_manifest(run, tensors, earlier != NULL ? earlier->manifest_root.bytes : recorded);
     if (err == TALLY_OK && !keep_earlier(run, earlier)) err = set_artifacts(run, role, tensors);

@@ -50,7 +50,7 @@ static enum tally_err run(struct cli *cli)
     struct tally_manifest manifest = {0};
     char hex[OUT_HEX_SIZE];
 
-    enum tally_err err = folder_read(&cli->talk, cli->arguments[0], NULL, &manifest);
+    enum tally_err err = folder_read(&cli->context, cli->arguments[0], NULL, &manifest);
     if (err == TALLY_OK && cli_flag(cli, "with-leftovers"))
         err = count_leftovers(cli, &manifest);
     if (err != TALLY_OK) return err;

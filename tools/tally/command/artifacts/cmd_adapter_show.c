@@ -33,11 +33,11 @@ static enum tally_err show(struct cli *cli, const struct tally_manifest *manifes
         out_line(cli, "kind", "%s",
                  word[0] == '\0' ? "cannot be determined from the files" : word);
     }
-    adapter_warn(&cli->talk, &adapter);
-    adapter_warn_calls(&cli->talk, kind.config, kind.calls, kind.calls_count);
+    adapter_warn(&cli->context, &adapter);
+    adapter_warn_calls(&cli->context, kind.config, kind.calls, kind.calls_count);
     const struct adapter_weights *broken = adapter_broken(&adapter);
 
-    err = folder_check(&cli->talk, cli->arguments[0], manifest, false);
+    err = folder_check(&cli->context, cli->arguments[0], manifest, false);
     if (err != TALLY_OK || broken == NULL) return err;
     return cli_failf(cli, broken->err, "%s: %s", broken->path, broken->fault);
 }
@@ -46,7 +46,7 @@ static enum tally_err run(struct cli *cli)
 {
     struct tally_manifest manifest = {0};
     struct arena *arena = NULL;
-    enum tally_err err = folder_read(&cli->talk, cli->arguments[0], NULL, &manifest);
+    enum tally_err err = folder_read(&cli->context, cli->arguments[0], NULL, &manifest);
 
     if (err != TALLY_OK) return err;
     err = arena_open(0, &arena);

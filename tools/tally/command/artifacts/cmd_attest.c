@@ -186,15 +186,15 @@ static enum tally_err compare(struct cli *cli, struct arena *arena, struct attes
 
     if (directory == NULL) return TALLY_OK;
     enum tally_err err =
-        folder_read(&cli->talk, directory, &statement->claims, &found->manifest);
+        folder_read(&cli->context, directory, &statement->claims, &found->manifest);
     if (err != TALLY_OK) return err;
     found->has_directory = true;
-    folder_tell(&cli->talk, &found->manifest);
+    folder_tell(&cli->context, &found->manifest);
     err = compare_directory(&found->view, &found->manifest, arena, &found->compared);
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
     if (statement->files_count > 0) attest_warn(cli, found);
     if (found->compared.answer == COMPARE_OTHER) {
-        (void)folder_check(&cli->talk, directory, &found->manifest, true);
+        (void)folder_check(&cli->context, directory, &found->manifest, true);
         return refuse_other(cli, found);
     }
     return TALLY_OK;
@@ -261,7 +261,7 @@ static enum tally_err find_root(struct submit *submit, const struct attest_found
                          "artifact; omit --dir",
                          subject);
     const bool same = recorded_without_it(found, arena, ret_root) ||
-                      folder_recorded(&cli->talk, cli_text(cli, "dir"), &found->manifest,
+                      folder_recorded(&cli->context, cli_text(cli, "dir"), &found->manifest,
                                       ret_root, &whole) != NULL;
 
     tally_manifest_free(&whole);

@@ -352,7 +352,7 @@ static enum tally_err find_story(struct reader *reader, const char *subject,
     err = tally_story_verify(trust.data, trust.size, result->proof.data, result->proof.size,
                              subject, ret_story, ret_time_ms, &diag);
     tally_client_result_free(result);
-    return err == TALLY_OK ? present_check_new(cli, *ret_time_ms) : cli_fail(cli, err, &diag);
+    return err == TALLY_OK ? answer_check_new(cli, *ret_time_ms) : cli_fail(cli, err, &diag);
 }
 
 static enum tally_err print_complete(struct reader *reader, const char *subject)

@@ -86,7 +86,7 @@ static enum tally_err take_subject(struct cli *cli, struct report *report)
         return cli_failf(cli, TALLY_E_INVALID, "'%s' is not %s", text,
                          event_subject_form(kind));
     report->subject = report->subject_buffer;
-    return workflow_subject(&cli->talk, option, kind, text, report->subject_buffer);
+    return workflow_subject(&cli->context, option, kind, text, report->subject_buffer);
 }
 
 static enum tally_err take_scopes(struct cli *cli, struct report *report)
@@ -103,7 +103,7 @@ static enum tally_err take_scopes(struct cli *cli, struct report *report)
             cli_has(cli, scopes[i].option) ? cli_text(cli, scopes[i].option) : NULL;
 
         if (text != NULL)
-            err = workflow_subject(&cli->talk, scopes[i].option, scopes[i].kind, text,
+            err = workflow_subject(&cli->context, scopes[i].option, scopes[i].kind, text,
                                    report->scopes[i].subject);
     }
     return err;

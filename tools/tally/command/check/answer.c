@@ -22,7 +22,7 @@ static json_t *input_json(const struct tally_input *input)
                      out_json_hex(input->manifest_root, sizeof input->manifest_root));
 }
 
-json_t *present_add_answer(json_t *object, const struct tally_answer *answer)
+json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
 {
     const uint64_t end_ms = answer->valid_until_ms;
     json_t *inputs = json_array(), *warnings = json_array();
@@ -60,7 +60,7 @@ static enum tally_err print_json(struct cli *cli, const struct tally_answer *ans
 
     for (size_t i = 0; i < result->approvers_count; i++)
         (void)json_array_append_new(approvers, json_string(result->approvers[i]));
-    object = present_add_answer(
+    object = answer_add_json(
         json_pack("{s:b, s:s, s:o, s:s, s:o, s:s}", "approved", result->answer == TALLY_OK,
                   "environment", result->environment, "manifest_root",
                   out_json_hex(result->manifest_root, 32), "version", result->version,
@@ -102,8 +102,8 @@ static void print_proven(struct cli *cli, const struct tally_status *status)
                  out_hex(status->policy_digest, digest));
 }
 
-void present_warning(struct cli *cli, const char *label, const char *prefix, const char *type,
-                     const char *text)
+void answer_print_warning(struct cli *cli, const char *label, const char *prefix,
+                          const char *type, const char *text)
 {
     if (strcmp(type, "unspecified") == 0)
         out_line(cli, label, "%s%s", prefix, text);
@@ -134,7 +134,8 @@ static void print_text(struct cli *cli, const struct tally_answer *answer,
 
     out_line(cli, result->answer == TALLY_OK ? "yes" : "no", "%s", result->why);
     for (size_t i = 0; i < answer->warnings_count; i++)
-        present_warning(cli, "but", "", answer->warnings[i].type, answer->warnings[i].text);
+        answer_print_warning(cli, "but", "", answer->warnings[i].type,
+                             answer->warnings[i].text);
     if (same->version[0] != '\0')
         out_line(cli, "weights", "same as those of %s", same->version);
     if (same->differences[0] != '\0') out_line(cli, "files", "%s", same->differences);
@@ -214,7 +215,7 @@ static void advise(struct cli *cli, const struct tally_answer *answer,
     }
 }
 
-enum tally_err present_tell(struct cli *cli, const struct tally_answer *answer,
+enum tally_err answer_print(struct cli *cli, const struct tally_answer *answer,
                             const struct tally_status *status,
                             const struct tally_same_weights *same)
 {
@@ -254,12 +255,12 @@ static enum tally_err check_age(struct cli *cli, uint64_t time_ms, uint64_t max_
                      out_time_ms(time_ms, time), duration_format(max_age_ms, age), remedy);
 }
 
-enum tally_err present_check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms)
+enum tally_err answer_check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms)
 {
     return check_age(cli, time_ms, max_age_ms, "create a new one with 'tally check --out'");
 }
 
-enum tally_err present_check_new(struct cli *cli, uint64_t time_ms)
+enum tally_err answer_check_new(struct cli *cli, uint64_t time_ms)
 {
     return check_age(
         cli, time_ms, NEW_MS,

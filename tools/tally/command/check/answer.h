@@ -13,21 +13,21 @@ struct json_t;
 /* Prints an answer as text or JSON, with the remedy if it is no; --quiet prints nothing.
  * `status` is the verified proof of the answer, or NULL for an unverified response. `same` is a
  * registered version with the same weights as an unregistered directory, or NULL. */
-TALLY_NODISCARD enum tally_err present_tell(struct cli *cli, const struct tally_answer *answer,
+TALLY_NODISCARD enum tally_err answer_print(struct cli *cli, const struct tally_answer *answer,
                                             const struct tally_status *status,
                                             const struct tally_same_weights *same);
 /* Adds the status, reason, inputs, warnings and expiry of an answer to a JSON object, and
  * returns the object. If memory runs out or `object` is NULL, frees it and returns NULL. */
-struct json_t *present_add_answer(struct json_t *object, const struct tally_answer *answer);
+struct json_t *answer_add_json(struct json_t *object, const struct tally_answer *answer);
 /* Prints one warning on a line, with `prefix` before its text. */
-void present_warning(struct cli *cli, const char *label, const char *prefix, const char *type,
-                     const char *text);
+void answer_print_warning(struct cli *cli, const char *label, const char *prefix,
+                          const char *type, const char *text);
 /* Checks that a proof dated `time_ms` is at most `max_age_ms` old, and at most 5 minutes in the
  * future. Errors, reported through cli_fail: TALLY_E_STALE. */
-TALLY_NODISCARD enum tally_err present_check_age(struct cli *cli, uint64_t time_ms,
-                                                 uint64_t max_age_ms);
-/* Like present_check_age() with a limit of 10 minutes, for a proof that a node has just
+TALLY_NODISCARD enum tally_err answer_check_age(struct cli *cli, uint64_t time_ms,
+                                                uint64_t max_age_ms);
+/* Like answer_check_age() with a limit of 10 minutes, for a proof that a node has just
  * returned. A node could use an older proof to hide newer records. */
-TALLY_NODISCARD enum tally_err present_check_new(struct cli *cli, uint64_t time_ms);
+TALLY_NODISCARD enum tally_err answer_check_new(struct cli *cli, uint64_t time_ms);
 
 #endif

@@ -101,7 +101,7 @@ static enum tally_err keep_proof(const struct check *check, struct arena *arena,
         if (err == TALLY_OK)
             err = tally_status_verify_at(trust.data, trust.size, proof.data, proof.size, &asked,
                                          clock_wall_ms(), ret_status, &diag);
-        if (err == TALLY_OK && present_check_new(cli, (*ret_status)->time_ms) != TALLY_OK)
+        if (err == TALLY_OK && answer_check_new(cli, (*ret_status)->time_ms) != TALLY_OK)
             return TALLY_E_STALE;
     }
     if (err == TALLY_OK) err = file_write(cli_text(cli, "out"), proof, 0644, &diag);
@@ -123,10 +123,11 @@ static enum tally_err print(const struct check *check, const struct tally_answer
         explain && node_knows_weights &&
         same_weights_find(cluster_of(check->client), answer->check.environment,
                           artifact->directory, &artifact->manifest, &same, NULL) == TALLY_OK;
-    const enum tally_err err = present_tell(cli, answer, status, found ? &same : NULL);
+    const enum tally_err err = answer_print(cli, answer, status, found ? &same : NULL);
 
     if (err != TALLY_OK) return err;
-    if (explain) (void)folder_check(&cli->talk, artifact->directory, &artifact->manifest, true);
+    if (explain)
+        (void)folder_check(&cli->context, artifact->directory, &artifact->manifest, true);
     return answer->check.answer;
 }
 

@@ -74,8 +74,8 @@ static void print(struct cli *cli, const json_t *rows)
         if (!may_run(row)) out_line(cli, "", "%s", text_in(row, "why"));
         json_array_foreach(json_object_get(row, "warnings"), k, warning)
         {
-            present_warning(cli, "", "but ", text_in(warning, "type"),
-                            text_in(warning, "text"));
+            answer_print_warning(cli, "", "but ", text_in(warning, "type"),
+                                 text_in(warning, "text"));
         }
         if (text_in(row, "valid_until") != NULL)
             out_line(cli, "", "until %s", text_in(row, "valid_until"));
@@ -231,7 +231,8 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = find_me(cli, me);
 
     if (err == TALLY_OK && text != NULL) {
-        err = workflow_subject(&cli->talk, "environment", SUBJECT_ENVIRONMENT, text, subject);
+        err =
+            workflow_subject(&cli->context, "environment", SUBJECT_ENVIRONMENT, text, subject);
         query.environment = subject + strlen("environment/");
     }
     if (err == TALLY_OK && by_file) err = take_files(cli, &weights);

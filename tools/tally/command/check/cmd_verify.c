@@ -218,18 +218,18 @@ static enum tally_err compare(struct cli *cli, struct arena *arena,
             cli, TALLY_E_MISMATCH,
             "the record refers to no %s, so the directory cannot be compared with it",
             cli_text(cli, "adapter") != NULL ? "adapter" : "files");
-    const struct tally_manifest *same =
-        folder_recorded(&cli->talk, directory, manifest, recorded->manifest_root.bytes, &whole);
+    const struct tally_manifest *same = folder_recorded(&cli->context, directory, manifest,
+                                                        recorded->manifest_root.bytes, &whole);
 
-    if (same != NULL) folder_tell(&cli->talk, same);
+    if (same != NULL) folder_tell(&cli->context, same);
     tally_manifest_free(&whole);
     if (same != NULL) return TALLY_OK;
     (void)cli_failf(
         cli, TALLY_E_MISMATCH, "the recorded manifest root is %s, but the directory's is %s",
         out_hex(recorded->manifest_root.bytes, then), out_hex(manifest->root.bytes, now));
     folder_differences(cli, cli_text(cli, "proof"), recorded, manifest);
-    folder_tell(&cli->talk, manifest);
-    (void)folder_check(&cli->talk, directory, manifest, true);
+    folder_tell(&cli->context, manifest);
+    (void)folder_check(&cli->context, directory, manifest, true);
     return TALLY_E_MISMATCH;
 }
 
@@ -292,7 +292,8 @@ static bool retry_base(void *context)
 }
 
 /* Answers from a status proof whether the artifact may run in the environment. */
-static enum tally_err check_present(struct cli *cli, struct bytes trust, struct bytes proof)
+static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
+                                         struct bytes proof)
 {
     const char *text = cli_text(cli, "max-age");
     struct proven proven = {.trust = trust, .proof = proof};
@@ -321,8 +322,8 @@ static enum tally_err check_present(struct cli *cli, struct bytes trust, struct 
     const struct tally_status *status = proven.status;
 
     if (err == TALLY_OK) err = check_expiry(cli, status->receipt);
-    if (err == TALLY_OK) err = present_check_age(cli, status->time_ms, max_age_ms);
-    if (err == TALLY_OK) err = present_tell(cli, status->details, status, NULL);
+    if (err == TALLY_OK) err = answer_check_age(cli, status->time_ms, max_age_ms);
+    if (err == TALLY_OK) err = answer_print(cli, status->details, status, NULL);
     if (err == TALLY_OK) err = status->answer.answer;
     tally_status_free(proven.status);
     question_free(&proven.question);
@@ -386,9 +387,9 @@ static enum tally_err run(struct cli *cli)
     }
     if (err == TALLY_OK) err = load(cli, file, LIMIT_PROOF_FILE_SIZE, arena, &proof);
     if (err == TALLY_OK && !present && directory != NULL)
-        err = folder_read(&cli->talk, directory, NULL, &manifest);
+        err = folder_read(&cli->context, directory, NULL, &manifest);
     if (err == TALLY_OK)
-        err = present ? check_present(cli, trust, proof)
+        err = present ? check_status_proof(cli, trust, proof)
                       : check(cli, arena, trust, proof, &manifest);
     tally_manifest_free(&manifest);
     arena_close(arena);

@@ -16,7 +16,7 @@ static enum tally_err take_subject(struct cli *cli, const char *option,
 
     if (text == NULL) return TALLY_OK;
     *ret_subject = buffer;
-    return workflow_subject(&cli->talk, option, kind, text, buffer);
+    return workflow_subject(&cli->context, option, kind, text, buffer);
 }
 
 static enum tally_err take_names(struct cli *cli, struct question *question)
@@ -60,9 +60,9 @@ static enum tally_err read_folder(struct cli *cli, struct question_artifact *art
     enum tally_err err;
 
     if (artifact->directory == NULL) return TALLY_OK;
-    err = folder_read(&cli->talk, artifact->directory, NULL, &artifact->manifest);
+    err = folder_read(&cli->context, artifact->directory, NULL, &artifact->manifest);
     if (err == TALLY_OK && !cli_flag(cli, "quiet"))
-        folder_tell(&cli->talk, &artifact->manifest);
+        folder_tell(&cli->context, &artifact->manifest);
     return err;
 }
 

@@ -36,8 +36,8 @@ enum tally_err serving_each(struct cli *cli, struct tally_client *client,
 
 json_t *serving_answer_json(const struct tally_answer *answer)
 {
-    return present_add_answer(json_pack("{s:b}", "may_run", answer->check.answer == TALLY_OK),
-                              answer);
+    return answer_add_json(json_pack("{s:b}", "may_run", answer->check.answer == TALLY_OK),
+                           answer);
 }
 
 json_t *serving_json(const struct tally_serving *item)

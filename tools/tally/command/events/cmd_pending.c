@@ -282,7 +282,7 @@ static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 
         return cli_failf(cli, TALLY_E_INVALID,
                          "give either --key or --principal, but not both");
     if (name != NULL)
-        return workflow_subject(&cli->talk, "principal", SUBJECT_PRINCIPAL, name, ret_me);
+        return workflow_subject(&cli->context, "principal", SUBJECT_PRINCIPAL, name, ret_me);
     if (path == NULL) return TALLY_OK;
     const enum tally_err err = keyfile_user_load(path, &key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);

@@ -118,8 +118,8 @@ static void fill_next(struct workflow_run *run)
 
         if (name > 0) {
             (void)snprintf(option, sizeof option, "%.*s", (int)name - 1, at + plain + 1);
-            value =
-                strcmp(option, "subject") == 0 ? run->subject : talk_text(run->talk, option);
+            value = strcmp(option, "subject") == 0 ? run->subject
+                                                   : context_text(run->context, option);
         }
         size += (size_t)snprintf(run->next + size, sizeof run->next - size, "%.*s%s",
                                  (int)plain, at, value == NULL ? "..." : value);
