@@ -12,7 +12,7 @@
 /* Does the Config in force name none, where it should? */
 static bool is_due(const struct node *node)
 {
-    return node->level >= LEVEL_STANDING &&
+    return node->level >= LEVEL_STATUS_PROOFS &&
            !sign_key_given(publish_now(node->publish)->log_key);
 }
 

@@ -8,7 +8,7 @@
 static enum tally_err take_level(struct ledger *ledger, uint32_t level, struct tally_diag *diag)
 {
     ledger->level = level;
-    if (level >= LEVEL_STANDING) store_new_forms(ledger->store);
+    if (level >= LEVEL_STATUS_PROOFS) store_new_forms(ledger->store);
     if (level_known(level)) return TALLY_OK;
     tally_diag_set(diag,
                    "the ledger is at feature level %u, but this program supports levels up to "

@@ -385,7 +385,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct ledger_run holder;
 
         fixture_open(&genesis[0], 1);
-        fixture_open_level(&genesis[1], 1, LEVEL_STANDING);
+        fixture_open_level(&genesis[1], 1, LEVEL_STATUS_PROOFS);
         fixture_open_level(&genesis[2], 1, LEVEL_ELIGIBILITY);
         holder.fixture = genesis[0];
         for (uint32_t i = 0; i < POLICIES; i++) {

@@ -228,9 +228,9 @@ uint64_t sim_run(uint64_t seed, const struct sim_options *options, struct sim_to
     world->totals = totals;
     world->now_ms = 1;
     faults_draw(world);
-    world->standing = seed % 4 == 3;
+    world->legacy_result = seed % 4 == 3;
     fixture_open_level(&world->fixture, world->nodes_count,
-                       world->standing ? LEVEL_STANDING : LEVEL_ROOT_KEYS);
+                       world->legacy_result ? LEVEL_STATUS_PROOFS : LEVEL_ROOT_KEYS);
     for (uint32_t i = 0; i < world->nodes_count; i++) machine_open(world, i, 0);
     members_open(world);
     for (uint32_t i = 0; i < CLIENTS; i++) client_open(world, i);

@@ -172,7 +172,7 @@ struct world {
     uint64_t versions;                    /* that are or were in force */
     struct member_change change;          /* that the admin asks for */
     uint64_t changes;                     /* that were allowed so far */
-    bool standing;                        /* feature level 3: members share a log key */
+    bool legacy_result;                   /* feature level 3: members share a log key */
 
     struct happening **heap;
     size_t heap_count, heap_capacity;

@@ -22,7 +22,7 @@
 
 enum {
     LEVEL_ROOT_KEYS = 2,
-    LEVEL_STANDING = 3,
+    LEVEL_STATUS_PROOFS = 3,
     LEVEL_ELIGIBILITY = 4,
     LEVEL_NEWEST = LEVEL_ELIGIBILITY, /* new ledgers begin with it */
 };

@@ -4,106 +4,121 @@
 #include "governance/state/auth_chain.h"
 #include "governance/state/subject.h"
 
-static enum tally_err is_stolen(const struct entries *entries, const struct doubts *doubts,
-                                const struct basis_item *item, bool *ret_stolen)
+static enum tally_err is_compromised(const struct entries *entries,
+                                     const struct compromises *compromises,
+                                     const struct auth_chain_item *item, bool *ret_compromised)
 {
     uint64_t since;
     enum tally_err err;
 
-    *ret_stolen = item->line == doubts->line && item->index >= doubts->since;
-    if (*ret_stolen || item->index < doubts->from) return TALLY_OK;
-    err = theft_get(entries, item->line, &since);
-    *ret_stolen = err == TALLY_OK && item->index >= since;
+    *ret_compromised = item->line == compromises->line && item->index >= compromises->since;
+    if (*ret_compromised || item->index < compromises->from) return TALLY_OK;
+    err = key_compromise_get(entries, item->line, &since);
+    *ret_compromised = err == TALLY_OK && item->index >= since;
     return err;
 }
 
-static enum tally_err has_stolen(const struct entries *entries, const struct doubts *doubts,
-                                 const struct basis *basis, bool *ret_stolen)
+static enum tally_err has_compromised(const struct entries *entries,
+                                      const struct compromises *compromises,
+                                      const struct auth_chain *auth_chain,
+                                      bool *ret_compromised)
 {
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < basis->count && err == TALLY_OK && !*ret_stolen; i++)
-        err = is_stolen(entries, doubts, &basis->items[i], ret_stolen);
+    for (uint32_t i = 0; i < auth_chain->count && err == TALLY_OK && !*ret_compromised; i++)
+        err = is_compromised(entries, compromises, &auth_chain->items[i], ret_compromised);
     return err;
 }
 
-enum tally_err doubt_record(const struct entries *entries, const struct doubts *doubts,
-                            uint64_t index, bool *ret_in_doubt)
+enum tally_err compromise_check_record(const struct entries *entries,
+                                       const struct compromises *compromises, uint64_t index,
+                                       bool *ret_compromised)
 {
-    struct basis basis;
+    struct auth_chain auth_chain;
     enum tally_err err;
 
-    *ret_in_doubt = false;
-    if (doubts->from == 0 || index < doubts->from) return TALLY_OK;
-    err = basis_get(entries, index, &basis);
-    return err == TALLY_OK ? has_stolen(entries, doubts, &basis, ret_in_doubt) : err;
+    *ret_compromised = false;
+    if (compromises->from == 0 || index < compromises->from) return TALLY_OK;
+    err = auth_chain_get(entries, index, &auth_chain);
+    return err == TALLY_OK ? has_compromised(entries, compromises, &auth_chain, ret_compromised)
+                           : err;
 }
 
-enum tally_err doubt_ending(const struct entries *entries, const struct doubts *doubts,
-                            uint64_t index, bool *ret_in_doubt)
+enum tally_err compromise_check_ending(const struct entries *entries,
+                                       const struct compromises *compromises, uint64_t index,
+                                       bool *ret_compromised)
 {
-    struct basis basis;
+    struct auth_chain auth_chain;
     enum tally_err err;
 
-    *ret_in_doubt = false;
-    if (doubts->from == 0 || index < doubts->from) return TALLY_OK;
-    err = basis_get(entries, index, &basis);
-    if (err == TALLY_OK && basis.count == 0)
-        err = basis_of_early_release_get(entries, index, &basis);
-    return err == TALLY_OK ? has_stolen(entries, doubts, &basis, ret_in_doubt) : err;
+    *ret_compromised = false;
+    if (compromises->from == 0 || index < compromises->from) return TALLY_OK;
+    err = auth_chain_get(entries, index, &auth_chain);
+    if (err == TALLY_OK && auth_chain.count == 0)
+        err = auth_chain_of_early_release_get(entries, index, &auth_chain);
+    return err == TALLY_OK ? has_compromised(entries, compromises, &auth_chain, ret_compromised)
+                           : err;
 }
 
-enum tally_err doubt_principal(const struct entries *entries, const struct doubts *doubts,
-                               struct principal *principal, bool *ret_known)
+enum tally_err compromise_check_principal(const struct entries *entries,
+                                          const struct compromises *compromises,
+                                          struct principal *principal, bool *ret_known)
 {
     uint32_t kept = 0;
-    bool in_doubt;
+    bool compromised;
     enum tally_err err;
 
     *ret_known = true;
-    if (doubts->from == 0) return TALLY_OK;
-    err = doubt_record(entries, doubts, principal->registered_index, &in_doubt);
-    *ret_known = !in_doubt;
+    if (compromises->from == 0) return TALLY_OK;
+    err = compromise_check_record(entries, compromises, principal->registered_index,
+                                  &compromised);
+    *ret_known = !compromised;
     if (err == TALLY_OK)
-        err = doubt_record(entries, doubts, principal->updated_index, &in_doubt);
-    if (err == TALLY_OK && in_doubt) principal->unit = principal->site = (struct bytes){0};
+        err = compromise_check_record(entries, compromises, principal->updated_index,
+                                      &compromised);
+    if (err == TALLY_OK && compromised) principal->unit = principal->site = (struct bytes){0};
     if (err == TALLY_OK)
-        err = doubt_record(entries, doubts, principal->reinstated_index, &in_doubt);
-    if (err == TALLY_OK && in_doubt) principal->suspended = true;
+        err = compromise_check_record(entries, compromises, principal->reinstated_index,
+                                      &compromised);
+    if (err == TALLY_OK && compromised) principal->suspended = true;
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
-        err = doubt_record(entries, doubts, principal->roles[i].granted_index, &in_doubt);
-        if (!in_doubt) principal->roles[kept++] = principal->roles[i];
+        err = compromise_check_record(entries, compromises, principal->roles[i].granted_index,
+                                      &compromised);
+        if (!compromised) principal->roles[kept++] = principal->roles[i];
     }
     principal->roles_count = kept;
     return err;
 }
 
-enum tally_err doubt_retracted(const struct entries *entries, const struct doubts *doubts,
-                               const struct tally_hash *event, bool *ret_retracted)
+enum tally_err compromise_check_retracted(const struct entries *entries,
+                                          const struct compromises *compromises,
+                                          const struct tally_hash *event, bool *ret_retracted)
 {
     uint64_t by = 0;
-    bool in_doubt = false;
+    bool compromised = false;
     enum tally_err err = retracted_get(entries, event, ret_retracted, &by);
 
-    if (err == TALLY_OK && *ret_retracted && doubts->answers)
-        err = doubt_record(entries, doubts, by, &in_doubt);
-    if (in_doubt) *ret_retracted = false;
+    if (err == TALLY_OK && *ret_retracted && compromises->answers)
+        err = compromise_check_record(entries, compromises, by, &compromised);
+    if (compromised) *ret_retracted = false;
     return err;
 }
 
-enum tally_err doubt_result(const struct entries *entries, const struct doubts *doubts,
-                            const struct tally_hash *root, uint32_t number,
-                            struct result *ret_result, bool *ret_retracted)
+enum tally_err compromise_check_result(const struct entries *entries,
+                                       const struct compromises *compromises,
+                                       const struct tally_hash *root, uint32_t number,
+                                       struct result *ret_result, bool *ret_retracted)
 {
     enum tally_err err = result_get(entries, root, number, ret_result);
 
     if (err != TALLY_OK) return err;
-    if (doubts->keeps_pass_retractions && ret_result->verdict == POLICY_VERDICT_PASSED)
+    if (compromises->keeps_pass_retractions && ret_result->verdict == POLICY_VERDICT_PASSED)
         err = retracted_get(entries, &ret_result->event, ret_retracted, NULL);
     else
-        err = doubt_retracted(entries, doubts, &ret_result->event, ret_retracted);
+        err =
+            compromise_check_retracted(entries, compromises, &ret_result->event, ret_retracted);
     /* A failure counts, whoever gave it: taking it away would allow something. */
     if (err != TALLY_OK || *ret_retracted || ret_result->verdict != POLICY_VERDICT_PASSED)
         return err;
-    return doubt_record(entries, doubts, ret_result->index, ret_retracted);
+    return compromise_check_record(entries, compromises, ret_result->index, ret_retracted);
 }

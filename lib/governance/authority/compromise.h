@@ -18,7 +18,7 @@
 #include "governance/state/results.h"
 
 /* The parameters for deciding whether a record depends on a compromised key. */
-struct doubts {
+struct compromises {
     uint64_t from;               /* the first record that can be affected; 0: none is */
     uint32_t line;               /* a further rotation chain to treat as compromised; 0: none */
     uint64_t since;              /* the record from which that chain counts as compromised */
@@ -26,37 +26,41 @@ struct doubts {
     bool keeps_pass_retractions; /* retractions of passes always count (level 4 and up) */
 };
 
-static inline struct doubts doubts_of(const struct governance *governance)
+static inline struct compromises compromises_of(const struct governance *governance)
 {
-    return (struct doubts){.from = governance->doubt_from,
-                           .answers = governance->level >= LEVEL_STANDING,
-                           .keeps_pass_retractions = governance->level >= LEVEL_ELIGIBILITY};
+    return (struct compromises){.from = governance->compromised_from,
+                                .answers = governance->level >= LEVEL_STATUS_PROOFS,
+                                .keeps_pass_retractions =
+                                    governance->level >= LEVEL_ELIGIBILITY};
 }
 
 /* Does record `index` depend on a signature by a compromised key? */
-TALLY_NODISCARD enum tally_err doubt_record(const struct entries *entries,
-                                            const struct doubts *doubts, uint64_t index,
-                                            bool *ret_in_doubt);
+TALLY_NODISCARD enum tally_err compromise_check_record(const struct entries *entries,
+                                                       const struct compromises *compromises,
+                                                       uint64_t index, bool *ret_compromised);
 /* The same for a record that ends a finding, which can be a release of any feature level. */
-TALLY_NODISCARD enum tally_err doubt_ending(const struct entries *entries,
-                                            const struct doubts *doubts, uint64_t index,
-                                            bool *ret_in_doubt);
+TALLY_NODISCARD enum tally_err compromise_check_ending(const struct entries *entries,
+                                                       const struct compromises *compromises,
+                                                       uint64_t index, bool *ret_compromised);
 /* Remove from *principal everything that depends on a compromised key: roles, unit and site,
  * and a reinstatement. The caller must not store the changed principal. *ret_known is true if
  * the registration itself does not depend on such a key. */
-TALLY_NODISCARD enum tally_err doubt_principal(const struct entries *entries,
-                                               const struct doubts *doubts,
-                                               struct principal *principal, bool *ret_known);
+TALLY_NODISCARD enum tally_err compromise_check_principal(const struct entries *entries,
+                                                          const struct compromises *compromises,
+                                                          struct principal *principal,
+                                                          bool *ret_known);
 /* Was this event retracted by a retraction that still counts? */
-TALLY_NODISCARD enum tally_err doubt_retracted(const struct entries *entries,
-                                               const struct doubts *doubts,
-                                               const struct tally_hash *event,
-                                               bool *ret_retracted);
+TALLY_NODISCARD enum tally_err compromise_check_retracted(const struct entries *entries,
+                                                          const struct compromises *compromises,
+                                                          const struct tally_hash *event,
+                                                          bool *ret_retracted);
 /* Read result `number` of this artifact. *ret_retracted is true if the result was retracted or
  * does not count. */
-TALLY_NODISCARD enum tally_err doubt_result(const struct entries *entries,
-                                            const struct doubts *doubts,
-                                            const struct tally_hash *root, uint32_t number,
-                                            struct result *ret_result, bool *ret_retracted);
+TALLY_NODISCARD enum tally_err compromise_check_result(const struct entries *entries,
+                                                       const struct compromises *compromises,
+                                                       const struct tally_hash *root,
+                                                       uint32_t number,
+                                                       struct result *ret_result,
+                                                       bool *ret_retracted);
 
 #endif

@@ -73,28 +73,31 @@ static enum tally_err load(const struct entries *entries, uint64_t version,
 
 /* ---- which one ---- */
 
-enum tally_err in_force_doubt(const struct entries *entries, const struct doubts *doubts,
-                              uint64_t version, bool *ret_in_doubt)
+enum tally_err in_force_compromise(const struct entries *entries,
+                                   const struct compromises *compromises, uint64_t version,
+                                   bool *ret_compromised)
 {
     struct policy_note note;
     const enum tally_err err = policy_note_get(entries, version, &note);
 
-    return err == TALLY_OK ? doubt_record(entries, doubts, note.index, ret_in_doubt) : err;
+    return err == TALLY_OK
+               ? compromise_check_record(entries, compromises, note.index, ret_compromised)
+               : err;
 }
 
-enum tally_err in_force_stand_in(const struct entries *entries, const struct doubts *doubts,
-                                 uint64_t *version)
+enum tally_err in_force_stand_in(const struct entries *entries,
+                                 const struct compromises *compromises, uint64_t *version)
 {
     enum { BACK_MAX = 64 };
-    bool in_doubt = doubts->from != 0;
+    bool compromised = compromises->from != 0;
     enum tally_err err = TALLY_OK;
 
-    for (int i = 0; i < BACK_MAX && in_doubt && *version > 1 && err == TALLY_OK; i++) {
-        err = in_force_doubt(entries, doubts, *version, &in_doubt);
-        if (in_doubt) *version -= 1;
+    for (int i = 0; i < BACK_MAX && compromised && *version > 1 && err == TALLY_OK; i++) {
+        err = in_force_compromise(entries, compromises, *version, &compromised);
+        if (compromised) *version -= 1;
     }
     /* The last BACK_MAX versions are all compromised. */
-    if (in_doubt && *version > 1) *version = 1;
+    if (compromised && *version > 1) *version = 1;
     return err;
 }
 
@@ -109,16 +112,17 @@ static uint64_t newest_at(const struct governance *governance, uint64_t time_ms)
 enum tally_err in_force_find(const struct entries *entries, const struct governance *governance,
                              uint64_t time_ms, struct in_force *in_force)
 {
-    const struct doubts doubts = {.from = governance->doubt_from};
+    const struct compromises compromises = {.from = governance->compromised_from};
     uint64_t version = newest_at(governance, time_ms);
     enum tally_err err = TALLY_OK;
 
     /* The result is cached until the version changes or another compromise is reported. */
-    if (doubts.from != 0) {
-        if (in_force->asked != version || in_force->asked_thefts != governance->thefts) {
+    if (compromises.from != 0) {
+        if (in_force->asked != version ||
+            in_force->asked_key_compromises != governance->key_compromises) {
             in_force->asked = in_force->answer = version;
-            in_force->asked_thefts = governance->thefts;
-            err = in_force_stand_in(entries, &doubts, &in_force->answer);
+            in_force->asked_key_compromises = governance->key_compromises;
+            err = in_force_stand_in(entries, &compromises, &in_force->answer);
         }
         version = in_force->answer;
     }
@@ -130,12 +134,12 @@ enum tally_err in_force_version(const struct entries *entries, uint64_t time_ms,
                                 uint64_t *ret_version)
 {
     struct governance governance = {0};
-    struct doubts doubts = {0};
+    struct compromises compromises = {0};
     enum tally_err err = governance_get(entries, &governance);
 
     *ret_version = newest_at(&governance, time_ms);
-    doubts.from = governance.doubt_from;
-    return err == TALLY_OK ? in_force_stand_in(entries, &doubts, ret_version) : err;
+    compromises.from = governance.compromised_from;
+    return err == TALLY_OK ? in_force_stand_in(entries, &compromises, ret_version) : err;
 }
 
 enum tally_err in_force_grace(const struct entries *entries, uint64_t time_ms,

@@ -24,7 +24,7 @@ struct in_force {
     uint64_t states[2];    /* the same for STATE clauses */
     /* The arguments and the result of the last call of in_force_stand_in(). */
     uint64_t asked, answer;
-    uint32_t asked_thefts;
+    uint32_t asked_key_compromises;
 };
 
 /* Load the policy that decides a record with this time into *in_force. Errors: those of the
@@ -41,11 +41,11 @@ TALLY_NODISCARD enum tally_err in_force_grace(const struct entries *entries, uin
 /* If policy *version depends on a compromised key, replace it with the newest earlier version
  * that does not, or else with the first version. */
 TALLY_NODISCARD enum tally_err in_force_stand_in(const struct entries *entries,
-                                                 const struct doubts *doubts,
+                                                 const struct compromises *compromises,
                                                  uint64_t *version);
 /* Does the publication of this policy version depend on a compromised key? */
-TALLY_NODISCARD enum tally_err in_force_doubt(const struct entries *entries,
-                                              const struct doubts *doubts, uint64_t version,
-                                              bool *ret_in_doubt);
+TALLY_NODISCARD enum tally_err in_force_compromise(const struct entries *entries,
+                                                   const struct compromises *compromises,
+                                                   uint64_t version, bool *ret_compromised);
 
 #endif

@@ -11,27 +11,26 @@
 #include "governance/authority/person.h"
 
 /* Update the role's roster after the principal gained or lost the role. */
-TALLY_NODISCARD enum tally_err officers_keep(const struct entries *entries, const char *subject,
-                                             const struct principal *principal,
-                                             struct bytes role);
+TALLY_NODISCARD enum tally_err policy_admins_keep(const struct entries *entries,
+                                                  const char *subject,
+                                                  const struct principal *principal,
+                                                  struct bytes role);
 /* Count the people who hold the admin role without a scope at this time. */
-TALLY_NODISCARD enum tally_err officers_admins(const struct entries *entries,
-                                               const struct doubts *doubts, uint64_t time_ms,
-                                               uint32_t *ret_count);
+TALLY_NODISCARD enum tally_err policy_admins_count_admin_role(
+    const struct entries *entries, const struct compromises *compromises, uint64_t time_ms,
+    uint32_t *ret_count);
 /* Does the principal hold a role that takes part in publishing a policy? */
-bool officers_has(const struct in_force *in_force, const struct principal *principal);
+bool policy_admins_has(const struct in_force *in_force, const struct principal *principal);
 
 /* A change to a principal that is being considered: an event and its record index. */
-struct officers_change {
+struct policy_admins_change {
     const struct event *event;
     uint64_t index;
 };
 /* Could the next policy be published under `policy` (NULL: none is in force), using only roles
  * that do not expire? If `change` is not NULL, answer as if it had been applied. */
-TALLY_NODISCARD enum tally_err officers_could_publish(const struct entries *entries,
-                                                      const struct doubts *doubts,
-                                                      const struct policy *policy,
-                                                      const struct officers_change *change,
-                                                      bool *ret_could);
+TALLY_NODISCARD enum tally_err policy_admins_could_publish(
+    const struct entries *entries, const struct compromises *compromises,
+    const struct policy *policy, const struct policy_admins_change *change, bool *ret_could);
 
 #endif

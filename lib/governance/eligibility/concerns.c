@@ -123,7 +123,8 @@ static enum tally_err is_released(const struct search *search, const struct conc
         if (release->extent != ENDING_IN_SCOPE ||
             (concern->binding && !is_binding(search, concern->item, &release->authority)))
             continue;
-        err = doubt_ending(inquiry->entries, &inquiry->doubts, release->index, &compromised);
+        err = compromise_check_ending(inquiry->entries, &inquiry->compromises, release->index,
+                                      &compromised);
         *ret_released = !compromised;
     }
     return err;

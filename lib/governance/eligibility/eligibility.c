@@ -92,7 +92,8 @@ static enum tally_err put_approval(struct inquiry *inquiry, const struct verdict
         const struct voter *voter = &terms->voters[i];
         bool compromised = false;
 
-        err = doubt_record(inquiry->entries, &inquiry->doubts, voter->index, &compromised);
+        err = compromise_check_record(inquiry->entries, &inquiry->compromises, voter->index,
+                                      &compromised);
         if (!compromised) approvers[check->approvers_count++] = voter->principal;
         inquiry_note(inquiry, voter->index);
     }

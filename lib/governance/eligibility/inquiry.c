@@ -8,10 +8,11 @@ struct inquiry inquiry_of(const struct entries *entries, const struct governance
                           uint64_t time_ms)
 {
     /* Compromised keys count as they do at level 4, whatever the ledger's level is. */
-    return (struct inquiry){.entries = entries,
-                            .governance = *governance,
-                            .doubts = {.from = governance->doubt_from, .answers = true},
-                            .time_ms = time_ms};
+    return (struct inquiry){
+        .entries = entries,
+        .governance = *governance,
+        .compromises = {.from = governance->compromised_from, .answers = true},
+        .time_ms = time_ms};
 }
 
 enum tally_err inquiry_open(const struct entries *entries, uint64_t time_ms,
@@ -82,7 +83,8 @@ enum tally_err inquiry_ended(const struct inquiry *inquiry, const struct finding
         if (ending->extent != extent ||
             (extent == ENDING_FOR_VERSION && strcmp(ending->version, version) != 0))
             continue;
-        err = doubt_ending(inquiry->entries, &inquiry->doubts, ending->index, &compromised);
+        err = compromise_check_ending(inquiry->entries, &inquiry->compromises, ending->index,
+                                      &compromised);
         *ret_ended = !compromised;
     }
     return err;
@@ -99,7 +101,8 @@ enum tally_err inquiry_pass_counts(struct inquiry *inquiry, const struct tally_h
     /* The retraction counts even if its key is compromised, because it may be genuine. */
     if (retracted) inquiry_note(inquiry, retraction);
     if (err == TALLY_OK && !retracted)
-        err = doubt_record(inquiry->entries, &inquiry->doubts, index, &compromised);
+        err = compromise_check_record(inquiry->entries, &inquiry->compromises, index,
+                                      &compromised);
     *ret_counts = !retracted && !compromised;
     return err;
 }

@@ -9,7 +9,7 @@
 struct inquiry {
     const struct entries *entries;
     struct governance governance;
-    struct doubts doubts;
+    struct compromises compromises;
     uint64_t time_ms;
     uint64_t changes_ms; /* as in struct eligibility */
     uint32_t records_count;

@@ -86,7 +86,7 @@ enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict
     const struct tally_hash *root = &verdict->registration.root;
     uint32_t count = 0;
     uint64_t model = 0;
-    enum tally_err err = house_of(entries, verdict->version, &model);
+    enum tally_err err = owning_subject_of(entries, verdict->version, &model);
 
     *ret_pass = (struct result){.index = 0};
     if (err == TALLY_OK) err = results_count(entries, root, &count);
@@ -98,7 +98,7 @@ enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict
         if (err != TALLY_OK || result.verdict != POLICY_VERDICT_PASSED || result.kind != kind ||
             result.index < ret_pass->index ||
             (suite != NULL && !bytes_equal(result.suite, text_bytes(suite))) ||
-            (result.house != model && result.index >= others_before))
+            (result.owning_subject != model && result.index >= others_before))
             continue;
         err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
         if (counts) *ret_pass = result;
@@ -138,10 +138,11 @@ static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *ve
     verdict->valid_until_ms = time_earlier(verdict->valid_until_ms, terms->expires_ms);
     if (verdict->archived_index != 0 && verdict->service.index == 0)
         verdict->reasons |= REASON(MODEL_ARCHIVED);
-    err = doubt_record(inquiry->entries, &inquiry->doubts, verdict->stage.index, &compromised);
+    err = compromise_check_record(inquiry->entries, &inquiry->compromises, verdict->stage.index,
+                                  &compromised);
     if (compromised) verdict->reasons |= REASON(KEY_COMPROMISED);
-    for (uint32_t i = 0; i < terms->grounds_count && err == TALLY_OK; i++)
-        err = judge_ground(inquiry, verdict, &terms->grounds[i]);
+    for (uint32_t i = 0; i < terms->authorisation_count && err == TALLY_OK; i++)
+        err = judge_ground(inquiry, verdict, &terms->authorisation[i]);
     return err;
 }
 

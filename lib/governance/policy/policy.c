@@ -55,7 +55,7 @@ static uint32_t clause_level(const struct policy_clause *clause)
 
 uint32_t policy_level(const struct policy *policy)
 {
-    uint32_t level = policy->keep_withdrawn_ms != 0 ? LEVEL_STANDING : 1;
+    uint32_t level = policy->keep_withdrawn_ms != 0 ? LEVEL_STATUS_PROOFS : 1;
     uint64_t events[2] = {0, 0};
 
     for (uint32_t i = 0; i < policy->rules_count; i++) {

@@ -7,20 +7,21 @@
 #include "governance/rules/govern.h"
 
 /* False when there is no place left. */
-static bool add_item(struct basis *basis, const struct basis_item *item)
+static bool add_item(struct auth_chain *auth_chain, const struct auth_chain_item *item)
 {
     uint32_t at = 0;
 
-    while (at < basis->count && basis->items[at].line < item->line) at++;
-    if (at < basis->count && basis->items[at].line == item->line) {
-        if (basis->items[at].index < item->index) basis->items[at].index = item->index;
+    while (at < auth_chain->count && auth_chain->items[at].line < item->line) at++;
+    if (at < auth_chain->count && auth_chain->items[at].line == item->line) {
+        if (auth_chain->items[at].index < item->index)
+            auth_chain->items[at].index = item->index;
         return true;
     }
-    if (basis->count == BASIS_MAX) return false;
-    memmove(&basis->items[at + 1], &basis->items[at],
-            (basis->count - at) * sizeof *basis->items);
-    basis->items[at] = *item;
-    basis->count++;
+    if (auth_chain->count == AUTH_CHAIN_MAX) return false;
+    memmove(&auth_chain->items[at + 1], &auth_chain->items[at],
+            (auth_chain->count - at) * sizeof *auth_chain->items);
+    auth_chain->items[at] = *item;
+    auth_chain->count++;
     return true;
 }
 
@@ -32,15 +33,15 @@ struct rest {
     uint64_t asked;              /* roles that rules of the policy ask for: bits */
     struct facts *facts;
     struct principal principal; /* of the signer that is looked at */
-    struct basis other;
+    struct auth_chain other;
 };
 
 static enum tally_err add_record(struct rest *rest, uint64_t index)
 {
-    const enum tally_err err = basis_get(rest->entries, index, &rest->other);
+    const enum tally_err err = auth_chain_get(rest->entries, index, &rest->other);
 
     for (uint32_t i = 0; i < rest->other.count && err == TALLY_OK; i++) {
-        if (!add_item(rest->facts->basis, &rest->other.items[i]))
+        if (!add_item(rest->facts->auth_chain, &rest->other.items[i]))
             rest->facts->facts.trust.too_deep = true;
     }
     return err;
@@ -56,19 +57,20 @@ static bool is_asked(const struct rest *rest, const struct held_role *role)
 
 static enum tally_err add_signer(struct rest *rest, const struct tally_hash *key_id)
 {
-    const struct doubts *doubts = &rest->facts->doubts;
-    struct basis_item own = {.index = rest->facts->facts.index};
+    const struct compromises *compromises = &rest->facts->compromises;
+    struct auth_chain_item own = {.index = rest->facts->facts.index};
     struct ledger_key key;
     bool found, known = true;
     enum tally_err err = key_get(rest->entries, key_id->bytes, &found, &key);
 
     if (err != TALLY_OK || !found) return err;
     own.line = key.line;
-    if (!add_item(rest->facts->basis, &own)) rest->facts->facts.trust.too_deep = true;
+    if (!add_item(rest->facts->auth_chain, &own)) rest->facts->facts.trust.too_deep = true;
     err = add_record(rest, key.enrolled_index);
     if (err == TALLY_OK)
         err = principal_get(rest->entries, key.principal, &found, &rest->principal);
-    if (err == TALLY_OK) err = doubt_principal(rest->entries, doubts, &rest->principal, &known);
+    if (err == TALLY_OK)
+        err = compromise_check_principal(rest->entries, compromises, &rest->principal, &known);
     if (!known) rest->facts->facts.trust.unconfirmed = true;
     if (err == TALLY_OK) err = add_record(rest, rest->principal.registered_index);
     for (uint32_t i = 0; i < rest->principal.roles_count && err == TALLY_OK; i++) {
@@ -116,19 +118,19 @@ static bool is_early_release(const struct event *event, const struct facts *fact
            (event->type == EVENT_VERSION_RELEASED || event->type == EVENT_DATASET_RELEASED);
 }
 
-enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
-                              const struct event *event, struct facts *facts)
+enum tally_err authorisation_gather(struct govern *govern, const struct batch *batch,
+                                    const struct event *event, struct facts *facts)
 {
     const struct decide_trust trust = facts->facts.trust;
     struct rest *rest;
     enum tally_err err = TALLY_OK;
 
-    facts->basis = NULL; /* nothing stands above the root keys */
-    if (facts->facts.root.speaks || !is_looked_at(event)) return TALLY_OK;
-    facts->basis = arena_alloc(govern->entries.arena, sizeof *facts->basis);
+    facts->auth_chain = NULL; /* nothing stands above the root keys */
+    if (facts->facts.root.authorised || !is_looked_at(event)) return TALLY_OK;
+    facts->auth_chain = arena_alloc(govern->entries.arena, sizeof *facts->auth_chain);
     rest = arena_alloc(govern->entries.arena, sizeof *rest);
-    if (facts->basis == NULL || rest == NULL) return TALLY_E_NO_MEMORY;
-    facts->basis->count = 0;
+    if (facts->auth_chain == NULL || rest == NULL) return TALLY_E_NO_MEMORY;
+    facts->auth_chain->count = 0;
     rest->entries = &govern->entries;
     rest->event = event;
     rest->policy = govern->policy.version == 0 ? NULL : &govern->policy.policy;
@@ -141,16 +143,17 @@ enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
     for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++)
         err = add_record(rest, facts->approvals[i].index); /* what a transition relies on */
     if (is_early_release(event, facts) ||
-        (!was_looked_at(event) && facts->governance.level < LEVEL_STANDING))
+        (!was_looked_at(event) && facts->governance.level < LEVEL_STATUS_PROOFS))
         facts->facts.trust = trust;
     return err;
 }
 
-enum tally_err grounds_change(const struct govern *govern, const struct event *event,
-                              const struct facts *facts)
+enum tally_err authorisation_change(const struct govern *govern, const struct event *event,
+                                    const struct facts *facts)
 {
-    if (facts->basis == NULL) return TALLY_OK;
+    if (facts->auth_chain == NULL) return TALLY_OK;
     return is_early_release(event, facts)
-               ? basis_of_early_release_put(&govern->entries, govern->index, facts->basis)
-               : basis_put(&govern->entries, govern->index, facts->basis);
+               ? auth_chain_of_early_release_put(&govern->entries, govern->index,
+                                                 facts->auth_chain)
+               : auth_chain_put(&govern->entries, govern->index, facts->auth_chain);
 }

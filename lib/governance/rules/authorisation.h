@@ -13,11 +13,13 @@ struct govern;
 
 /* Set facts->basis, which is NULL if the chain will not be needed. Errors: those of the
  * entries. */
-TALLY_NODISCARD enum tally_err grounds_gather(struct govern *govern, const struct batch *batch,
-                                              const struct event *event, struct facts *facts);
+TALLY_NODISCARD enum tally_err authorisation_gather(struct govern *govern,
+                                                    const struct batch *batch,
+                                                    const struct event *event,
+                                                    struct facts *facts);
 /* Store the authorisation chain of an allowed event. */
-TALLY_NODISCARD enum tally_err grounds_change(const struct govern *govern,
-                                              const struct event *event,
-                                              const struct facts *facts);
+TALLY_NODISCARD enum tally_err authorisation_change(const struct govern *govern,
+                                                    const struct event *event,
+                                                    const struct facts *facts);
 
 #endif

@@ -16,7 +16,7 @@ static void check_actor(const struct decide_facts *facts, const struct event *ev
     fail_if(failures, facts->trust.lock_out, RULE_LOCK_OUT);
     fail_if(failures, facts->trust.unconfirmed, RULE_UNCONFIRMED);
     fail_if(failures, facts->trust.too_deep, RULE_BASIS_LIMIT);
-    if (facts->root.speaks) {
+    if (facts->root.authorised) {
         roots_decide_may(event, failures);
         return;
     }
@@ -47,7 +47,7 @@ void decide(const struct decide_facts *facts, const struct event *event,
     references_decide(facts, event, &failures);
     subjects_decide(facts, event, &failures);
     roots_decide(&facts->root, event, &failures);
-    artifacts_decide(&facts->mark, event, &failures);
+    artifacts_decide(&facts->assertion, event, &failures);
     endings_decide(&facts->objection, &failures);
     stages_decide(&facts->stage, event, &failures);
     deployments_decide(&facts->deploy, event, &failures);

@@ -52,7 +52,7 @@ struct decide_facts {
     struct decide_change change;
     struct decide_publish publish;
     struct decide_governed governed;
-    struct decide_mark mark;
+    struct decide_assertion assertion;
     struct decide_objection objection;
     struct decide_stage stage; /* approval.*, stage.transitioned */
     struct decide_emergency emergency;

@@ -112,8 +112,8 @@ enum tally_err erasures_gather(struct govern *govern, const struct event *event,
         err = retention_get(entries, text_bytes(event->subject), &until_ms);
         if (err != TALLY_OK) return err;
         /* The root keys can correct a mistyped date that would retain data for ever. */
-        facts->facts.erasure.shorter =
-            !facts->facts.root.speaks && keeps_until(event, facts->facts.time_ms) < until_ms;
+        facts->facts.erasure.shorter = !facts->facts.root.authorised &&
+                                       keeps_until(event, facts->facts.time_ms) < until_ms;
     }
     if (event->type == EVENT_ERASURE_REQUESTED) return gather_requested(entries, event, facts);
     if (event->type == EVENT_ERASURE_EXECUTED) return gather_executed(entries, event, facts);

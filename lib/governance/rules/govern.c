@@ -46,13 +46,14 @@ static enum tally_err gather_signers(const struct entries *entries, const struct
     const uint8_t meaning = event_actor_meaning(event->type);
 
     facts->parties.count = 0;
-    if (facts->facts.root.speaks) return TALLY_OK; /* nobody's: no principal stands behind it */
+    if (facts->facts.root.authorised)
+        return TALLY_OK; /* nobody's: no principal stands behind it */
     (void)add_party(&facts->parties, text_bytes(event->actor));
     if (event->on_behalf_of[0] != '\0')
         (void)add_party(&facts->parties, text_bytes(event->on_behalf_of));
     for (uint32_t i = 0; i < batch->signers_count; i++) {
         struct ledger_key key;
-        bool found, in_doubt;
+        bool found, compromised;
         enum tally_err err = key_get(entries, batch->signers[i].key_id.bytes, &found, &key);
 
         if (err != TALLY_OK) return err;
@@ -66,9 +67,10 @@ static enum tally_err gather_signers(const struct entries *entries, const struct
             facts->facts.signer_revoked = true;
             continue;
         }
-        err = doubt_record(entries, &facts->doubts, key.enrolled_index, &in_doubt);
+        err = compromise_check_record(entries, &facts->compromises, key.enrolled_index,
+                                      &compromised);
         if (err != TALLY_OK) return err;
-        if (in_doubt) facts->facts.trust.unconfirmed = true;
+        if (compromised) facts->facts.trust.unconfirmed = true;
     }
     return TALLY_OK;
 }
@@ -83,7 +85,7 @@ static enum tally_err gather_actor(const struct entries *entries, const struct b
 
     if (err != TALLY_OK) return err;
     facts->actor = (struct principal){0};
-    if (!facts->facts.root.speaks) {
+    if (!facts->facts.root.authorised) {
         err = principal_get(entries, event->actor, &found, &facts->actor);
         if (err == TALLY_OK) err = people_gather_parties(entries, event, facts);
     }
@@ -103,7 +105,7 @@ static enum tally_err gather_rooms(struct govern *govern, const struct batch *ba
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_gather(govern, event, facts);
     if (err == TALLY_OK) err = stages_gather(govern, event, facts);
     if (err == TALLY_OK) err = deployments_gather(govern, event, facts);
-    if (err == TALLY_OK) err = grounds_gather(govern, batch, event, facts);
+    if (err == TALLY_OK) err = authorisation_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = people_gather_left(govern, event, facts);
     if (err == TALLY_OK) err = artifacts_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = emergencies_gather(govern, event, facts);
@@ -135,9 +137,9 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     facts->usage = (struct usage){.known = false};
     facts->authority = (struct authority){.count = 0};
     if (err != TALLY_OK) return err;
-    facts->doubts = doubts_of(&facts->governance);
+    facts->compromises = compromises_of(&facts->governance);
     facts->facts.root.level = facts->governance.level;
-    facts->facts.root.speaks = event->actor[0] == '\0';
+    facts->facts.root.authorised = event->actor[0] == '\0';
     err = in_force_find(entries, &facts->governance, govern->time_ms, &govern->policy);
     if (err == TALLY_OK) err = gather_actor(entries, batch, event, facts);
     if (err == TALLY_OK)
@@ -179,7 +181,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (event_type_info(event->type)->effect == EFFECT_RETRACTS)
         err =
             retracted_put(entries, &event_ref(event, REL_CORRECTS)->event_hash, govern->index);
-    if (err == TALLY_OK) err = grounds_change(govern, event, facts);
+    if (err == TALLY_OK) err = authorisation_change(govern, event, facts);
     if (err == TALLY_OK) err = stages_change(govern, event, facts);
     if (err == TALLY_OK) err = endpoints_change(govern, event, facts);
     if (err == TALLY_OK) err = emergencies_change(govern, event, facts);

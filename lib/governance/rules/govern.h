@@ -71,11 +71,11 @@ struct facts {
     struct bytes next_config; /* ledger.member_changed: encoded, when it is valid */
     uint32_t next_member;     /* ledger.member_changed: the next member id before the change */
     struct governance governance;
-    struct doubts doubts;
-    struct basis *basis;         /* its authorisation chain; NULL if it will not be needed */
-    struct parties parties;      /* of the event */
-    struct tally_hash actor_key; /* that signed with the meaning that the type requires */
-    uint32_t result_place;       /* the number of the new result among those of its artifact */
+    struct compromises compromises;
+    struct auth_chain *auth_chain; /* its authorisation chain; NULL if it will not be needed */
+    struct parties parties;        /* of the event */
+    struct tally_hash actor_key;   /* that signed with the meaning that the type requires */
+    uint32_t result_place; /* the number of the new result among those of its artifact */
 
     struct registration registration; /* that the event creates */
     struct usage usage;
@@ -100,7 +100,7 @@ struct facts {
     struct served deployed; /* deployment.*: the item of the endpoint that it names */
 
     struct emergency emergency;     /* that it names, when there is one */
-    struct watch watch;             /* breakglass.opened: of the environment */
+    struct open_emergencies open;   /* breakglass.opened: of the environment */
     struct commitment *commitments; /* erasure.*: of the event that committed ... */
     uint32_t commitments_count;
     struct tally_hash erasure_target; /* ... and erasure.executed: that event */

@@ -65,7 +65,7 @@ static uint32_t event_begins(const struct event *event)
     if (event->type == EVENT_LEDGER_MEMBER_CHANGED &&
         (event->member_changed->new_log_key ||
          sign_key_given(event->member_changed->member.tls_key)))
-        return LEVEL_STANDING;
+        return LEVEL_STATUS_PROOFS;
     if ((event->type == EVENT_DEPLOYMENT_ACTIVATED ||
          event->type == EVENT_DEPLOYMENT_OBSERVED) &&
         event->deployment.mode != 0)

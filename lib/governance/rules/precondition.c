@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "governance/rules/rules.h"
 
-static bool is_slip(enum policy_lack lack, const struct policy_view *view)
+static bool is_precondition_failure(enum policy_lack lack, const struct policy_view *view)
 {
     const uint32_t bad = 1U << POLICY_STATE_REVOKED | 1U << POLICY_STATE_QUARANTINED |
                          1U << POLICY_STATE_TAINTED;
@@ -31,21 +31,22 @@ static bool is_slip(enum policy_lack lack, const struct policy_view *view)
 }
 
 /* Among the PERMITs that fail, it is enough that one fails only on preconditions. */
-static enum tally_err policy_slip(const struct decide_governed *governed, struct arena *arena,
-                                  bool *ret_slip)
+static enum tally_err policy_precondition_failure(const struct decide_governed *governed,
+                                                  struct arena *arena,
+                                                  bool *ret_precondition_failure)
 {
     const struct policy *policy = governed->policy;
     struct policy_misses *misses = arena_alloc(arena, sizeof *misses);
     bool grave[POLICY_RULES_MAX] = {false};
-    bool permit_failed = false, permit_slip = false;
+    bool permit_failed = false, permit_precondition_failure = false;
     struct policy_decision decision;
 
     if (misses == NULL) return TALLY_E_NO_MEMORY;
     policy_decide(policy, governed->view, &decision, misses);
     for (uint32_t i = 0; i < misses->count; i++)
-        if (!is_slip(misses->items[i].lack, governed->view))
+        if (!is_precondition_failure(misses->items[i].lack, governed->view))
             grave[misses->items[i].rule] = true;
-    *ret_slip = false;
+    *ret_precondition_failure = false;
     for (uint32_t i = 0; i < decision.failed_count; i++) {
         const struct policy_rule *rule = policy_rule_of(policy, decision.failed[i]);
         const bool slip = rule != NULL && rule->effect != POLICY_EFFECT_FORBID &&
@@ -53,25 +54,26 @@ static enum tally_err policy_slip(const struct decide_governed *governed, struct
 
         if (rule != NULL && rule->effect == POLICY_EFFECT_PERMIT) {
             permit_failed = true;
-            permit_slip |= slip;
+            permit_precondition_failure |= slip;
         } else if (!slip) {
             return TALLY_OK;
         }
     }
-    *ret_slip = !permit_failed || permit_slip;
+    *ret_precondition_failure = !permit_failed || permit_precondition_failure;
     return TALLY_OK;
 }
 
-enum tally_err slip_alone(const struct decide_facts *facts,
-                          const struct decide_verdict *verdict, struct arena *arena,
-                          bool *ret_slip)
+enum tally_err precondition_failure_alone(const struct decide_facts *facts,
+                                          const struct decide_verdict *verdict,
+                                          struct arena *arena, bool *ret_precondition_failure)
 {
-    *ret_slip = false;
+    *ret_precondition_failure = false;
     for (uint32_t i = 0; i < verdict->failed_count; i++) {
         if (verdict->failed[i] > RULES_OF_POLICY)
-            return policy_slip(&facts->governed, arena, ret_slip); /* they come last */
-        if (rule_info(verdict->failed[i])->kind != SLIP) return TALLY_OK;
+            return policy_precondition_failure(&facts->governed, arena,
+                                               ret_precondition_failure); /* they come last */
+        if (rule_info(verdict->failed[i])->kind != PRECONDITION) return TALLY_OK;
     }
-    *ret_slip = !verdict->allowed;
+    *ret_precondition_failure = !verdict->allowed;
     return TALLY_OK;
 }

@@ -11,8 +11,9 @@
  * and a version that has not reached the required state. These are not: a missing role, a
  * forbid rule, a failed result, an open incident or emergency, and a blocked artifact, base or
  * data set. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err slip_alone(const struct decide_facts *facts,
-                                          const struct decide_verdict *verdict,
-                                          struct arena *arena, bool *ret_slip);
+TALLY_NODISCARD enum tally_err precondition_failure_alone(const struct decide_facts *facts,
+                                                          const struct decide_verdict *verdict,
+                                                          struct arena *arena,
+                                                          bool *ret_precondition_failure);
 
 #endif

@@ -21,8 +21,8 @@ enum tally_err references_gather(const struct entries *entries, const struct eve
         ref->type = (enum event_type)place.type;
         ref->same_subject = facts->subject_found && place.list == facts->subject.list;
         if (event_type_info(event->type)->effect != EFFECT_RETRACTS) continue;
-        err = doubt_retracted(entries, &facts->doubts, &event->refs[i].event_hash,
-                              &ref->retracted);
+        err = compromise_check_retracted(entries, &facts->compromises,
+                                         &event->refs[i].event_hash, &ref->retracted);
         if (err != TALLY_OK) return err;
     }
     facts->facts.refs = facts->refs;

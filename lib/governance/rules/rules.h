@@ -134,7 +134,7 @@ enum {
 /* The kind of a rule determines whether a denial is recorded. Commands check with the node
  * first, and by default do not submit an event that would fail only preconditions. */
 enum rule_kind {
-    SLIP = 1,  /* a precondition that the caller can fix, such as a missing signature */
+    PRECONDITION = 1, /* a precondition that the caller can fix, such as a missing signature */
     AUTHORITY, /* the actor lacks authority or the artifact is blocked; always recorded */
 };
 

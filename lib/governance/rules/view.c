@@ -51,11 +51,13 @@ enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *re
     }
     err = principal_get(maker->entries, id, &found, &to->person);
     if (err == TALLY_OK && found)
-        err = doubt_principal(maker->entries, &maker->facts->doubts, &to->person, &known);
+        err = compromise_check_principal(maker->entries, &maker->facts->compromises,
+                                         &to->person, &known);
     if (err != TALLY_OK || !found) return err;
     if (place == POLICY_PERSONS_MAX) {
         maker->crowded = true;
-        maker->facts->facts.governed.too_many = maker->facts->governance.level < LEVEL_STANDING;
+        maker->facts->facts.governed.too_many =
+            maker->facts->governance.level < LEVEL_STATUS_PROOFS;
         return TALLY_OK;
     }
     person = &to->persons[place];
@@ -78,7 +80,7 @@ enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *re
 enum tally_err view_party(struct view_maker *maker, const char *id, uint64_t *set)
 {
     /* Later it is who signed that answers for it, not whom others named. */
-    const int most = maker->facts->governance.level < LEVEL_STANDING ? 2 : 1;
+    const int most = maker->facts->governance.level < LEVEL_STATUS_PROOFS ? 2 : 1;
     const char *next = id;
     enum tally_err err = TALLY_OK;
 
@@ -140,7 +142,7 @@ static enum tally_err add_voters(struct view_maker *maker)
     enum tally_err err = TALLY_OK;
 
     if (maker->event->type != EVENT_STAGE_TRANSITIONED ||
-        facts->governance.level < LEVEL_STANDING)
+        facts->governance.level < LEVEL_STATUS_PROOFS)
         return TALLY_OK;
     for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++) {
         const char *by = view_text(maker, facts->approvals[i].by, &err);

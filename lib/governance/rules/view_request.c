@@ -41,12 +41,13 @@ enum tally_err view_results(struct view_maker *maker)
         return TALLY_OK;
     err = results_count(maker->entries, &subject->manifest_root, &count);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        const bool newest_first = maker->facts->governance.level >= LEVEL_STANDING;
+        const bool newest_first = maker->facts->governance.level >= LEVEL_STATUS_PROOFS;
         struct result result;
         bool retracted;
 
-        err = doubt_result(maker->entries, &maker->facts->doubts, &subject->manifest_root,
-                           newest_first ? count - 1 - i : i, &result, &retracted);
+        err = compromise_check_result(maker->entries, &maker->facts->compromises,
+                                      &subject->manifest_root, newest_first ? count - 1 - i : i,
+                                      &result, &retracted);
         if (err == TALLY_OK) err = add_result(maker, &result, retracted);
     }
     return err;
@@ -61,7 +62,7 @@ static bool stands(const struct facts *facts, uint32_t place)
 {
     const struct facts_view *view = &facts->view;
     const struct policy_result *result = &view->results[place];
-    const bool for_good = facts->governance.level >= LEVEL_STANDING;
+    const bool for_good = facts->governance.level >= LEVEL_STATUS_PROOFS;
 
     if (result->retracted) return false;
     for (uint32_t i = 0; i < view->view.results_count; i++) {
@@ -98,20 +99,21 @@ static enum tally_err add_approval(struct view_maker *maker, const struct approv
     const char *by = view_text(maker, approval->by, &err);
     uint8_t place = POLICY_NOBODY;
     struct ledger_key key;
-    bool found = false, in_doubt = false, kept = true;
+    bool found = false, compromised = false, kept = true;
 
     if (err == TALLY_OK) err = key_get(maker->entries, approval->key_id.bytes, &found, &key);
     if (err == TALLY_OK)
-        err = doubt_record(maker->entries, &maker->facts->doubts, approval->index, &in_doubt);
+        err = compromise_check_record(maker->entries, &maker->facts->compromises,
+                                      approval->index, &compromised);
     if (err == TALLY_OK) err = view_person(maker, by, &place);
     if (err == TALLY_OK && place != POLICY_NOBODY &&
-        maker->facts->governance.level >= LEVEL_STANDING)
+        maker->facts->governance.level >= LEVEL_STATUS_PROOFS)
         err = votes_kept(maker, approval, place, &kept);
     if (err != TALLY_OK || place == POLICY_NOBODY) return err;
     to->approvals[to->view.approvals_count++] = (struct policy_approval){
         .person = place,
         .meaning = POLICY_MEANING_APPROVE,
-        .stale = stale || in_doubt || !kept || !found || (key.revoked && !key.rotated),
+        .stale = stale || compromised || !kept || !found || (key.revoked && !key.rotated),
         .time_ms = approval->time_ms};
     return TALLY_OK;
 }

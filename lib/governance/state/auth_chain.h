@@ -2,8 +2,8 @@
  * (entry.h). authority/doubt.h explains how they are used.
  *
  *   key               value
- *   'y' record u64    struct basis
- *   'Y' record u64    struct basis of a release from quarantine below feature level 4
+ *   'y' record u64    struct auth_chain
+ *   'Y' record u64    struct auth_chain of a release from quarantine below feature level 4
  *   'y' line u32      u64: the first record that a compromised key of this rotation chain
  *                     may have signed */
 #ifndef STATE_AUTH_CHAIN_H
@@ -11,35 +11,33 @@
 
 #include "governance/state/entry.h"
 
-enum { BASIS_MAX = 256 };
-struct basis_item {
+enum { AUTH_CHAIN_MAX = 256 };
+struct auth_chain_item {
     uint32_t line;  /* a key rotation chain; see struct ledger_key */
     uint64_t index; /* the newest record that it signed and that this record depends on */
 };
-struct basis {
+struct auth_chain {
     uint32_t count;
-    struct basis_item items[BASIS_MAX]; /* sorted by `line`, without duplicates */
+    struct auth_chain_item items[AUTH_CHAIN_MAX]; /* sorted by `line`, without duplicates */
 };
 /* Empty for records that have none, such as genesis. */
-TALLY_NODISCARD enum tally_err basis_get(const struct entries *entries, uint64_t index,
-                                         struct basis *ret_basis);
-TALLY_NODISCARD enum tally_err basis_put(const struct entries *entries, uint64_t index,
-                                         const struct basis *basis);
+TALLY_NODISCARD enum tally_err auth_chain_get(const struct entries *entries, uint64_t index,
+                                              struct auth_chain *ret_auth_chain);
+TALLY_NODISCARD enum tally_err auth_chain_put(const struct entries *entries, uint64_t index,
+                                              const struct auth_chain *auth_chain);
 
 /* The same for a release below feature level 4. The state tree of level 3 has every key with
  * 'y' and no basis of a release, so this one has a key that only level 4 adds to the tree. */
-TALLY_NODISCARD enum tally_err basis_of_early_release_get(const struct entries *entries,
-                                                          uint64_t index,
-                                                          struct basis *ret_basis);
-TALLY_NODISCARD enum tally_err basis_of_early_release_put(const struct entries *entries,
-                                                          uint64_t index,
-                                                          const struct basis *basis);
+TALLY_NODISCARD enum tally_err auth_chain_of_early_release_get(
+    const struct entries *entries, uint64_t index, struct auth_chain *ret_auth_chain);
+TALLY_NODISCARD enum tally_err auth_chain_of_early_release_put(
+    const struct entries *entries, uint64_t index, const struct auth_chain *auth_chain);
 
 /* Read the record from which the keys of this rotation chain count as compromised; UINT64_MAX
  * if they do not. */
-TALLY_NODISCARD enum tally_err theft_get(const struct entries *entries, uint32_t line,
-                                         uint64_t *ret_since);
-TALLY_NODISCARD enum tally_err theft_put(const struct entries *entries, uint32_t line,
-                                         uint64_t since);
+TALLY_NODISCARD enum tally_err key_compromise_get(const struct entries *entries, uint32_t line,
+                                                  uint64_t *ret_since);
+TALLY_NODISCARD enum tally_err key_compromise_put(const struct entries *entries, uint32_t line,
+                                                  uint64_t since);
 
 #endif

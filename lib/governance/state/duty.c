@@ -61,35 +61,35 @@ enum tally_err emergency_put(const struct entries *entries, const struct tally_h
     return entry_put(entries, &key, bytes_of(value, writer.at));
 }
 
-static bool decode_watch(struct bytes value, void *ret)
+static bool decode_open_emergencies(struct bytes value, void *ret)
 {
-    struct watch *watch = ret;
+    struct open_emergencies *open = ret;
 
-    if (value.size % 32 != 0 || value.size > sizeof watch->openings) return false;
-    watch->count = (uint32_t)(value.size / 32);
-    memcpy(watch->openings, value.data, value.size);
+    if (value.size % 32 != 0 || value.size > sizeof open->openings) return false;
+    open->count = (uint32_t)(value.size / 32);
+    memcpy(open->openings, value.data, value.size);
     return true;
 }
 
-enum tally_err watch_get(const struct entries *entries, const char *environment,
-                         struct watch *ret_watch)
+enum tally_err open_emergencies_get(const struct entries *entries, const char *environment,
+                                    struct open_emergencies *ret_open)
 {
     struct entry_key key;
 
-    ret_watch->count = 0;
+    ret_open->count = 0;
     entry_key_make('h', environment, strlen(environment) + 1, &key);
     return entry_read(entries, &key, "list of unreviewed emergencies of an environment",
-                      decode_watch, ret_watch, NULL);
+                      decode_open_emergencies, ret_open, NULL);
 }
 
-enum tally_err watch_put(const struct entries *entries, const char *environment,
-                         const struct watch *watch)
+enum tally_err open_emergencies_put(const struct entries *entries, const char *environment,
+                                    const struct open_emergencies *open)
 {
     struct entry_key key;
 
-    ASSERT(watch->count <= WATCH_MAX);
+    ASSERT(open->count <= OPEN_EMERGENCIES_MAX);
     entry_key_make('h', environment, strlen(environment) + 1, &key);
-    return entry_put(entries, &key, bytes_of(watch->openings, (size_t)watch->count * 32));
+    return entry_put(entries, &key, bytes_of(open->openings, (size_t)open->count * 32));
 }
 
 /* ---- commitments ---- */

@@ -3,7 +3,7 @@
  *
  *   key                        value
  *   'h' opening (event hash)   struct emergency
- *   'h' environment, 0         struct watch: its open and unreviewed emergencies
+ *   'h' environment, 0         struct open_emergencies: its open and unreviewed emergencies
  *   'u' event hash             array of struct commitment: the commitments of that event
  *   'u' event hash, 1          for an erasure.requested: the event whose commitments it names
  *   'o' scope                  struct hold_list: the holds on exactly this scope
@@ -30,15 +30,17 @@ TALLY_NODISCARD enum tally_err emergency_put(const struct entries *entries,
                                              const struct tally_hash *opening,
                                              const struct emergency *emergency);
 
-enum { WATCH_MAX = 4 };
-struct watch {
+enum { OPEN_EMERGENCIES_MAX = 4 };
+struct open_emergencies {
     uint32_t count; /* unreviewed emergencies; the last one may be open */
-    struct tally_hash openings[WATCH_MAX];
+    struct tally_hash openings[OPEN_EMERGENCIES_MAX];
 };
-TALLY_NODISCARD enum tally_err watch_get(const struct entries *entries, const char *environment,
-                                         struct watch *ret_watch);
-TALLY_NODISCARD enum tally_err watch_put(const struct entries *entries, const char *environment,
-                                         const struct watch *watch);
+TALLY_NODISCARD enum tally_err open_emergencies_get(const struct entries *entries,
+                                                    const char *environment,
+                                                    struct open_emergencies *ret_open);
+TALLY_NODISCARD enum tally_err open_emergencies_put(const struct entries *entries,
+                                                    const char *environment,
+                                                    const struct open_emergencies *open);
 
 struct commitment {
     struct tally_hash hash;

@@ -9,7 +9,7 @@ enum { NOTE_SIZE = 8 + 32 + 8 };
  * fail to decode it, or it would answer by the entries of an older level. */
 static uint8_t version_at(uint32_t level)
 {
-    return (uint8_t)(level < LEVEL_STANDING ? LEVEL_STANDING : level);
+    return (uint8_t)(level < LEVEL_STATUS_PROOFS ? LEVEL_STATUS_PROOFS : level);
 }
 
 static bool decode_governance(struct bytes value, void *ret)
@@ -21,8 +21,8 @@ static bool decode_governance(struct bytes value, void *ret)
     governance->level = bytes_get_u32(&reader);
     for (int i = 0; i < 5; i++) governance->incidents[i] = bytes_get_u32(&reader);
     governance->lines = bytes_get_u32(&reader);
-    governance->thefts = bytes_get_u32(&reader);
-    governance->doubt_from = bytes_get_u64(&reader);
+    governance->key_compromises = bytes_get_u32(&reader);
+    governance->compromised_from = bytes_get_u64(&reader);
     governance->unreviewed = bytes_get_u32(&reader);
     governance->holds = bytes_get_u32(&reader);
     governance->newest = bytes_get_u64(&reader);
@@ -58,8 +58,8 @@ enum tally_err governance_put(const struct entries *entries,
     bytes_put_u32(&writer, governance->level);
     for (int i = 0; i < 5; i++) bytes_put_u32(&writer, governance->incidents[i]);
     bytes_put_u32(&writer, governance->lines);
-    bytes_put_u32(&writer, governance->thefts);
-    bytes_put_u64(&writer, governance->doubt_from);
+    bytes_put_u32(&writer, governance->key_compromises);
+    bytes_put_u64(&writer, governance->compromised_from);
     bytes_put_u32(&writer, governance->unreviewed);
     bytes_put_u32(&writer, governance->holds);
     bytes_put_u64(&writer, governance->newest);

@@ -11,13 +11,14 @@
 
 /* The feature level, the newest policy, and counters that affect every event. */
 struct governance {
-    uint32_t level;        /* feature level of the next record: formats/event/level.h */
-    uint32_t incidents[5]; /* open incidents, by Severity */
-    uint32_t unreviewed;   /* emergencies that are not reviewed */
-    uint32_t holds;        /* holds that are not released, even if expired */
-    uint32_t lines;        /* key rotation chains allocated so far */
-    uint32_t thefts;       /* reports of a compromised key so far */
-    uint64_t doubt_from;   /* first record that a compromised key may have signed; 0: none */
+    uint32_t level;           /* feature level of the next record: formats/event/level.h */
+    uint32_t incidents[5];    /* open incidents, by Severity */
+    uint32_t unreviewed;      /* emergencies that are not reviewed */
+    uint32_t holds;           /* holds that are not released, even if expired */
+    uint32_t lines;           /* key rotation chains allocated so far */
+    uint32_t key_compromises; /* reports of a compromised key so far */
+    uint64_t
+        compromised_from;  /* first record that a compromised key may have signed; 0: none */
     uint64_t newest;       /* version; 0: no policy was published */
     uint64_t effective_ms; /* ledger time at which the newest policy takes effect */
     uint64_t config;       /* version of the Config in force */

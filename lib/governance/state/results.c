@@ -35,7 +35,7 @@ static bool decode_result(struct bytes value, void *ret)
     result->verdict = bytes_get_u8(&reader);
     result->time_ms = bytes_get_u64(&reader);
     result->index = bytes_get_u64(&reader);
-    result->house = bytes_get_u64(&reader);
+    result->owning_subject = bytes_get_u64(&reader);
     parties_decode(&reader, &result->by);
     result->suite = entry_text_get(&reader);
     return bytes_reader_done(&reader) && version == RESULT_VERSION && result->verdict >= 1 &&
@@ -74,7 +74,7 @@ enum tally_err result_put(const struct entries *entries, const struct tally_hash
     bytes_put_u8(&writer, result->verdict);
     bytes_put_u64(&writer, result->time_ms);
     bytes_put_u64(&writer, result->index);
-    bytes_put_u64(&writer, result->house);
+    bytes_put_u64(&writer, result->owning_subject);
     parties_encode(&writer, &result->by);
     entry_text_put(&writer, result->suite);
     ASSERT(!writer.bad);

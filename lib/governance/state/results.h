@@ -14,7 +14,7 @@ struct result {
     struct tally_hash event, root; /* root: the exact artifact that was evaluated */
     uint8_t kind, verdict;         /* enum policy_evidence_kind, enum policy_verdict */
     uint64_t time_ms, index;
-    uint64_t house; /* the model of the evaluated version; see house_of() */
+    uint64_t owning_subject; /* the model of the evaluated version; see owning_subject_of() */
     struct parties by;
     struct bytes suite; /* empty: none */
 };

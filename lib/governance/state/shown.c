@@ -37,7 +37,7 @@ static bool shown_at_level_3(struct bytes key)
 
 uint32_t shown_since(struct bytes key)
 {
-    if (shown_at_level_3(key)) return LEVEL_STANDING;
+    if (shown_at_level_3(key)) return LEVEL_STATUS_PROOFS;
     if (key.size < 2) return 0;
     switch (key.data[0]) {
     case 'N':
@@ -75,7 +75,7 @@ struct bytes shown_value(struct bytes key, struct bytes part, struct arena *aren
 }
 
 /* The first two segments of a path. */
-static struct bytes house(struct bytes path)
+static struct bytes owning_subject(struct bytes path)
 {
     size_t size = 0;
 
@@ -101,16 +101,16 @@ static struct bytes group_of(struct bytes key)
         return bytes_of(name.data, TALLY_HASH_BYTES);
     case 'N':
     case 'O':
-        if (bytes_begin_with(name, text_bytes("model/"))) return house(name);
+        if (bytes_begin_with(name, text_bytes("model/"))) return owning_subject(name);
         return text_bytes(ledger);
     case 'x':
         if (name.data[0] == 0) return bytes_of(name.data + 1, TALLY_HASH_BYTES);
-        return house(name);
+        return owning_subject(name);
     case 's':
     case 'V':
     case 'X':
     case 'T':
-        return house(name);
+        return owning_subject(name);
     case 'y':
         if (name.size == 8) return key; /* the basis of a record */
         return bytes_of(ledger, sizeof ledger - 1);

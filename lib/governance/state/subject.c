@@ -156,14 +156,15 @@ bool subject_same_top(const char *a, const char *b)
     return bytes_equal(bytes_of(a, top_size(a)), bytes_of(b, top_size(b)));
 }
 
-enum tally_err house_of(const struct entries *entries, const char *subject, uint64_t *ret_house)
+enum tally_err owning_subject_of(const struct entries *entries, const char *subject,
+                                 uint64_t *ret_owning_subject)
 {
     struct subject_state subject_state;
     bool found;
     const enum tally_err err =
         subject_state_find(entries, subject, top_size(subject), &found, &subject_state);
 
-    *ret_house = subject_state.registered ? subject_state.list : 0;
+    *ret_owning_subject = subject_state.registered ? subject_state.list : 0;
     return err;
 }
 

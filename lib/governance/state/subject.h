@@ -63,8 +63,9 @@ TALLY_NODISCARD enum tally_err subject_state_find(const struct entries *entries,
 /* Find the owning subject of a subject that has an artifact: a base or a data set owns itself,
  * and a model owns its versions. The result is the owner's list number, or 0 if it is not
  * registered. */
-TALLY_NODISCARD enum tally_err house_of(const struct entries *entries, const char *subject,
-                                        uint64_t *ret_house);
+TALLY_NODISCARD enum tally_err owning_subject_of(const struct entries *entries,
+                                                 const char *subject,
+                                                 uint64_t *ret_owning_subject);
 
 /* The first two segments of a path, in the arena: model/m of model/m/version/1. NULL without
  * memory. */

@@ -22,12 +22,13 @@ static void decode_terms(struct value_reader *reader, void *ret)
         terms->voters[i].principal = value_string(reader);
         terms->voters[i].index = bytes_get_u64(bytes);
     }
-    terms->grounds = value_list(reader, sizeof *terms->grounds, &terms->grounds_count);
-    for (uint32_t i = 0; i < terms->grounds_count; i++) {
-        value_hash(reader, &terms->grounds[i].event);
-        terms->grounds[i].index = bytes_get_u64(bytes);
-        terms->grounds[i].kind = bytes_get_u8(bytes);
-        terms->grounds[i].suite = value_string(reader);
+    terms->authorisation =
+        value_list(reader, sizeof *terms->authorisation, &terms->authorisation_count);
+    for (uint32_t i = 0; i < terms->authorisation_count; i++) {
+        value_hash(reader, &terms->authorisation[i].event);
+        terms->authorisation[i].index = bytes_get_u64(bytes);
+        terms->authorisation[i].kind = bytes_get_u8(bytes);
+        terms->authorisation[i].suite = value_string(reader);
     }
     required->items = value_list(reader, sizeof *required->items, &required->count);
     for (uint32_t i = 0; i < required->count; i++) {
@@ -54,12 +55,12 @@ static void encode_terms(struct bytes_writer *writer, const void *from)
         value_put_string(writer, terms->voters[i].principal);
         bytes_put_u64(writer, terms->voters[i].index);
     }
-    value_put_count(writer, terms->grounds_count);
-    for (uint32_t i = 0; i < terms->grounds_count; i++) {
-        value_put_hash(writer, &terms->grounds[i].event);
-        bytes_put_u64(writer, terms->grounds[i].index);
-        bytes_put_u8(writer, terms->grounds[i].kind);
-        value_put_string(writer, terms->grounds[i].suite);
+    value_put_count(writer, terms->authorisation_count);
+    for (uint32_t i = 0; i < terms->authorisation_count; i++) {
+        value_put_hash(writer, &terms->authorisation[i].event);
+        bytes_put_u64(writer, terms->authorisation[i].index);
+        bytes_put_u8(writer, terms->authorisation[i].kind);
+        value_put_string(writer, terms->authorisation[i].suite);
     }
     value_put_count(writer, required->count);
     for (uint32_t i = 0; i < required->count; i++) {

@@ -28,7 +28,7 @@ struct terms {
     uint64_t expires_ms;    /* the approval ends at this time; 0: never */
     uint8_t tier;           /* the risk tier that selected the policy rules */
     bool by_kind; /* rules matched the environment by its kind, too: from feature level 4 on */
-    uint32_t voters_count, grounds_count;
+    uint32_t voters_count, authorisation_count;
     struct voter {
         const char *principal;
         uint64_t index; /* of the vote */
@@ -39,7 +39,7 @@ struct terms {
         uint64_t index;
         uint8_t kind; /* enum policy_evidence_kind */
         const char *suite;
-    } * grounds;
+    } * authorisation;
     struct requirements requirements; /* that the approval met */
 };
 /* Zeros if the version was never approved there. */

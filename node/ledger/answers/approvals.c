@@ -251,7 +251,7 @@ static enum tally_err put_results(struct asking *asking, const struct tally_hash
                                   struct tally_approvals_result *result)
 {
     const struct entries *entries = &asking->gate.govern.entries;
-    const struct doubts doubts = doubts_of(&asking->gate.governance);
+    const struct compromises compromises = compromises_of(&asking->gate.governance);
     struct result *results = arena_alloc(entries->arena, RESULTS_MAX * sizeof *results);
     struct tally_bytes *events = arena_alloc(entries->arena, RESULTS_MAX * sizeof *events);
     uint32_t count = 0, kept = 0;
@@ -262,7 +262,7 @@ static enum tally_err put_results(struct asking *asking, const struct tally_hash
         struct result *one = &results[kept];
         bool retracted = false;
 
-        err = doubt_result(entries, &doubts, root, i - 1, one, &retracted);
+        err = compromise_check_result(entries, &compromises, root, i - 1, one, &retracted);
         for (uint32_t k = 0; k < kept && !retracted; k++) /* a newer one stands for it */
             retracted =
                 results[k].kind == one->kind && bytes_equal(results[k].suite, one->suite);

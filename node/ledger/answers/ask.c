@@ -6,7 +6,8 @@
 enum { TRIES = 8 };
 
 static enum tally_err decide_now(struct govern *govern, const struct batch *batch,
-                                 struct ledger_event_result *result, bool *ret_slip)
+                                 struct ledger_event_result *result,
+                                 bool *ret_precondition_failure)
 {
     struct arena *arena = govern->entries.arena;
     struct facts *facts = arena_zalloc(arena, 1, sizeof *facts);
@@ -21,20 +22,20 @@ static enum tally_err decide_now(struct govern *govern, const struct batch *batc
     result->failed_rules = verdict->failed;
     result->failed_rules_count = verdict->failed_count;
     result->policy_version = govern->policy.version;
-    return slip_alone(&facts->facts, verdict, arena, ret_slip);
+    return precondition_failure_alone(&facts->facts, verdict, arena, ret_precondition_failure);
 }
 
 /* As of `applied`. */
 static enum tally_err ask(struct store *store, const struct batch *batch,
                           const struct applied *applied, uint64_t time_ms, struct arena *arena,
-                          struct ledger_event_result *result, bool *ret_slip,
+                          struct ledger_event_result *result, bool *ret_precondition_failure,
                           struct tally_diag *diag)
 {
     struct govern govern;
     bool known = false;
     enum tally_err err = ledger_ingress(store, batch, arena, &known, result, diag);
 
-    *ret_slip = false;
+    *ret_precondition_failure = false;
     if (err != TALLY_OK || known) return err;
     err = govern_open(&govern);
     if (err != TALLY_OK) return err;
@@ -45,7 +46,7 @@ static enum tally_err ask(struct store *store, const struct batch *batch,
     *result = (struct ledger_event_result){.event_hash = batch->events->hash,
                                            .outcome = LEDGER_RECORDED,
                                            .time_ms = govern.time_ms};
-    err = decide_now(&govern, batch, result, ret_slip);
+    err = decide_now(&govern, batch, result, ret_precondition_failure);
     govern_close(&govern);
     return err;
 }
@@ -64,7 +65,7 @@ static enum tally_err decode(struct store *store, struct bytes bytes, struct are
 
 enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time_ms,
                           struct arena *arena, struct ledger_event_result *ret_result,
-                          bool *ret_slip, struct tally_diag *diag)
+                          bool *ret_precondition_failure, struct tally_diag *diag)
 {
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
     struct applied before = {0}, after = {0};
@@ -78,8 +79,8 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
     /* What is put meanwhile would be seen in part. */
     for (int i = 0; i < TRIES && err == TALLY_OK; i++) {
         before = after;
-        const enum tally_err asked =
-            ask(store, &batch, &before, time_ms, arena, ret_result, ret_slip, diag);
+        const enum tally_err asked = ask(store, &batch, &before, time_ms, arena, ret_result,
+                                         ret_precondition_failure, diag);
 
         err = ledger_read_applied(store, &after, diag);
         if (err == TALLY_OK && after.block == before.block) return asked;

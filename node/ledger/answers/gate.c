@@ -201,12 +201,13 @@ static enum tally_err is_sound(const struct gate *gate, uint32_t i, bool *ret_so
 {
     const struct approval *vote = &gate->facts->approvals[i];
     struct ledger_key key = {.revoked = false};
-    bool found = false, in_doubt = false;
+    bool found = false, compromised = false;
     enum tally_err err = key_get(&gate->govern.entries, vote->key_id.bytes, &found, &key);
 
     if (err == TALLY_OK)
-        err = doubt_record(&gate->govern.entries, &gate->facts->doubts, vote->index, &in_doubt);
-    *ret_sound = err == TALLY_OK && !in_doubt && (!key.revoked || key.rotated);
+        err = compromise_check_record(&gate->govern.entries, &gate->facts->compromises,
+                                      vote->index, &compromised);
+    *ret_sound = err == TALLY_OK && !compromised && (!key.revoked || key.rotated);
     return err;
 }
 

@@ -52,8 +52,8 @@ static enum tally_err add_principal(struct ledger *ledger, const struct event *e
     err = enroll(ledger, subject, from, principal, governance);
     if (err == TALLY_OK) err = principal_put(&ledger->govern.entries, subject, principal);
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++)
-        err = officers_keep(&ledger->govern.entries, subject, principal,
-                            principal->roles[i].name);
+        err = policy_admins_keep(&ledger->govern.entries, subject, principal,
+                                 principal->roles[i].name);
     if (err == TALLY_OK) err = effects_list(ledger, &subject_state, false, 0, event->type);
     subject_state_add_leaf(&subject_state, &ledger->leaf);
     subject_state_key(subject, strlen(subject), &key);

@@ -161,17 +161,19 @@ static enum tally_err ask_may(const struct entries *entries, const void *what, v
     const struct may *may = what;
     struct governance governance = {0};
     struct ledger_key key;
-    bool found = false, known = false, in_doubt = false;
+    bool found = false, known = false, compromised = false;
     enum tally_err err = principal == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     if (err == TALLY_OK) err = key_get(entries, may->key_id, &found, &key);
     if (err != TALLY_OK || !found || key.revoked) return err;
     err = governance_get(entries, &governance);
-    const struct doubts doubts = {.from = governance.doubt_from};
+    const struct compromises compromises = {.from = governance.compromised_from};
     if (err == TALLY_OK) err = principal_get(entries, key.principal, &found, principal);
-    if (err == TALLY_OK) err = doubt_principal(entries, &doubts, principal, &known);
-    if (err == TALLY_OK) err = doubt_record(entries, &doubts, key.enrolled_index, &in_doubt);
-    if (err != TALLY_OK || !found || !known || in_doubt || principal->suspended) return err;
+    if (err == TALLY_OK)
+        err = compromise_check_principal(entries, &compromises, principal, &known);
+    if (err == TALLY_OK)
+        err = compromise_check_record(entries, &compromises, key.enrolled_index, &compromised);
+    if (err != TALLY_OK || !found || !known || compromised || principal->suspended) return err;
     for (uint32_t i = 0; i < principal->roles_count; i++) {
         const struct held_role *held = &principal->roles[i];
 

@@ -284,7 +284,7 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
             diag, "the record names the wrong policy: the policy in force was version %" PRIu64,
             policy->version);
     } else if (policy->version == 0 && facts->facts.actor_roles_count == 0 &&
-               !facts->facts.root.speaks && !failed(said, RULE_ROLE_MISSING) &&
+               !facts->facts.root.authorised && !failed(said, RULE_ROLE_MISSING) &&
                event_subject_kind(event->subject, NULL) != SUBJECT_PRINCIPAL) {
         /* Of principals, there are events that take no role: key.rotated. */
         tally_diag_set(diag,

@@ -126,8 +126,9 @@ TALLY_NODISCARD enum tally_err replay_key_of(struct ledger_replay *replay,
 /* Check whether this record depends on a signature by a key that is known to be compromised.
  * This applies only to records about principals, keys, roles, policies, approvals and results.
  * Call it only between batches. */
-TALLY_NODISCARD enum tally_err replay_in_doubt(struct ledger_replay *replay, uint64_t index,
-                                               bool *ret_in_doubt, struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err replay_compromised(struct ledger_replay *replay, uint64_t index,
+                                                  bool *ret_compromised,
+                                                  struct tally_diag *diag);
 
 /* Return the read-only state after the last leaf. Values read from it are valid until the
  * replay is used again. Call it only between batches. */

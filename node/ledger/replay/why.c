@@ -117,19 +117,19 @@ enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal
     return TALLY_OK;
 }
 
-enum tally_err replay_in_doubt(struct ledger_replay *replay, uint64_t index, bool *ret_in_doubt,
-                               struct tally_diag *diag)
+enum tally_err replay_compromised(struct ledger_replay *replay, uint64_t index,
+                                  bool *ret_compromised, struct tally_diag *diag)
 {
     const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
     struct governance governance;
-    struct doubts doubts = {0};
+    struct compromises compromises = {0};
     enum tally_err err;
 
     arena_reset(replay->ledger->scratch, 0);
     err = governance_get(entries, &governance);
     if (err != TALLY_OK) return err;
-    doubts.from = governance.doubt_from;
-    return doubt_record(entries, &doubts, index, ret_in_doubt);
+    compromises.from = governance.compromised_from;
+    return compromise_check_record(entries, &compromises, index, ret_compromised);
 }
 
 const struct entries *replay_entries(struct ledger_replay *replay, struct tally_diag *diag)

@@ -122,7 +122,7 @@ static enum tally_err find_level(struct ledger *ledger, uint32_t *ret_level,
     enum tally_err err = ledger_read_level(ledger->store, &level, diag);
 
     /* That is written before the state which it is about: a crash may have come between. */
-    if (err == TALLY_OK && level >= LEVEL_STANDING)
+    if (err == TALLY_OK && level >= LEVEL_STATUS_PROOFS)
         err = governance_get(&ledger_govern(ledger, diag)->entries, &governance);
     *ret_level = governance.level;
     return err;
@@ -214,7 +214,7 @@ static void *read_beside(void *context)
 enum tally_err ledger_state_tree_restore(struct ledger *ledger, struct tally_diag *diag)
 {
     enum tally_err err = find_level(ledger, &ledger->state_tree_level, diag);
-    const bool has = ledger->state_tree_level >= LEVEL_STANDING;
+    const bool has = ledger->state_tree_level >= LEVEL_STATUS_PROOFS;
 
     if (err == TALLY_OK && has) err = load_state_tree(ledger, diag);
     if (err != TALLY_OK || !has || ledger->mapped) return err;
@@ -293,7 +293,7 @@ static enum tally_err follow_level(struct ledger *ledger, struct tally_diag *dia
     uint32_t level = 0;
     enum tally_err err = find_level(ledger, &level, diag);
 
-    if (err != TALLY_OK || level < LEVEL_STANDING) return err;
+    if (err != TALLY_OK || level < LEVEL_STATUS_PROOFS) return err;
     if (ledger->mapped && level > ledger->state_tree_level)
         err = raise_state_tree(ledger, level, diag);
     ledger->state_tree_level = level;

@@ -135,7 +135,7 @@ static enum tally_err begin(struct locators *page, const struct entries *entries
 
     if (err == TALLY_OK && first > 0) err = governance_get(entries, &governance);
     page->first = first;
-    page->joined = governance.level >= LEVEL_STANDING;
+    page->joined = governance.level >= LEVEL_STATUS_PROOFS;
     page->size = 0;
     return err;
 }

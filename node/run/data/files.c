@@ -191,7 +191,7 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
             run->config->data);
         return TALLY_E_WRONG_LEDGER;
     }
-    if (run->read_only || ledger_level(run->ledger) < LEVEL_STANDING) return TALLY_OK;
+    if (run->read_only || ledger_level(run->ledger) < LEVEL_STATUS_PROOFS) return TALLY_OK;
     err = run_path(run->config->data, "witness", path, diag);
     return err == TALLY_OK ? safety_file_use_journal(run->safety_file, path, diag) : err;
 }

@@ -103,11 +103,11 @@ void serve_prove_status_proof(struct run *run, struct served_request *request)
     enum tally_err err = ledger_read_size(run->store, &size, &diag);
 
     if (err == TALLY_OK) err = ledger_read_level(run->store, &level, &diag);
-    if (err == TALLY_OK && level < LEVEL_STANDING) {
+    if (err == TALLY_OK && level < LEVEL_STATUS_PROOFS) {
         tally_diag_set(&diag,
                        "the ledger is at feature level %u, but status proofs require level %d; "
                        "run 'tally cluster upgrade'",
-                       (unsigned)level, LEVEL_STANDING);
+                       (unsigned)level, LEVEL_STATUS_PROOFS);
         err = TALLY_E_LEVEL;
     }
     if (err == TALLY_OK)

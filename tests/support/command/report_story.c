@@ -108,7 +108,7 @@ static void tell_access(void)
                                  .expires_ms = FIXTURE_TIME_MS + 3600000});
     append(ROLE_AGAIN, true,
            (struct fixture_spec){.type = EVENT_ROLE_GRANTED, .who = FIXTURE_ADMIN});
-    append(STOLEN, true,
+    append(COMPROMISED, true,
            (struct fixture_spec){
                .type = EVENT_MODEL_CREATED, .who = FIXTURE_STRANGER, .subject = "model/s"});
     append(INCIDENT, true,
@@ -120,7 +120,7 @@ static void tell_access(void)
            (struct fixture_spec){.type = EVENT_KEY_REVOKED,
                                  .who = FIXTURE_ADMIN,
                                  .compromised = true,
-                                 .compromised_since = STOLEN});
+                                 .compromised_since = COMPROMISED});
     append(ROLE_END, true,
            (struct fixture_spec){.type = EVENT_ROLE_REVOKED, .who = FIXTURE_ADMIN});
     report_story.run.chain.time_ms = FIXTURE_TIME_MS + 1000 * STATE;

@@ -33,7 +33,7 @@ enum report_record {
     KEY,
     ROLE,
     ROLE_AGAIN,
-    STOLEN,
+    COMPROMISED,
     INCIDENT,
     REVOKED,
     ROLE_END,

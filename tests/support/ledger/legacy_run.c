@@ -9,8 +9,8 @@
 
 static const enum fixture_who second[] = {FIXTURE_APPROVER, FIXTURE_PEOPLE};
 
-uint16_t standing_run_append(struct stage_run *run, struct fixture_spec spec,
-                             struct tally_hash *ret_hash)
+uint16_t legacy_run_append(struct stage_run *run, struct fixture_spec spec,
+                           struct tally_hash *ret_hash)
 {
     const struct ledger_event_result *result = ledger_run_event(&run->run, &spec, ret_hash);
 
@@ -18,33 +18,33 @@ uint16_t standing_run_append(struct stage_run *run, struct fixture_spec spec,
     return result->failed_rules_count == 0 ? 0 : result->failed_rules[0];
 }
 
-uint16_t standing_run_version(struct stage_run *run, const char *subject, uint64_t bytes,
-                              const struct tally_hash *weights)
+uint16_t legacy_run_version(struct stage_run *run, const char *subject, uint64_t bytes,
+                            const struct tally_hash *weights)
 {
     const struct tally_hash of_bytes = fixture_hash(bytes);
 
-    return standing_run_append(run,
-                               (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
-                                                     .who = FIXTURE_AUTHOR,
-                                                     .subject = subject,
-                                                     .base = &run->base,
-                                                     .manifest_root = &of_bytes,
-                                                     .weights = weights},
-                               NULL);
+    return legacy_run_append(run,
+                             (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
+                                                   .who = FIXTURE_AUTHOR,
+                                                   .subject = subject,
+                                                   .base = &run->base,
+                                                   .manifest_root = &of_bytes,
+                                                   .weights = weights},
+                             NULL);
 }
 
-uint16_t standing_run_model(struct stage_run *run, const char *subject, uint32_t tier)
+uint16_t legacy_run_model(struct stage_run *run, const char *subject, uint32_t tier)
 {
-    return standing_run_append(run,
-                               (struct fixture_spec){.type = EVENT_MODEL_CREATED,
-                                                     .who = FIXTURE_AUTHOR,
-                                                     .subject = subject,
-                                                     .tier = tier},
-                               NULL);
+    return legacy_run_append(run,
+                             (struct fixture_spec){.type = EVENT_MODEL_CREATED,
+                                                   .who = FIXTURE_AUTHOR,
+                                                   .subject = subject,
+                                                   .tier = tier},
+                             NULL);
 }
 
-uint16_t standing_run_test(struct stage_run *run, const char *version, uint64_t bytes,
-                           bool failed, struct tally_hash *ret_hash)
+uint16_t legacy_run_test(struct stage_run *run, const char *version, uint64_t bytes,
+                         bool failed, struct tally_hash *ret_hash)
 {
     const struct tally_hash of_bytes = fixture_hash(bytes);
     struct ledger_subject found;
@@ -53,19 +53,19 @@ uint16_t standing_run_test(struct stage_run *run, const char *version, uint64_t 
     ck_assert_int_eq(ledger_flush(run->run.ledger, NULL), TALLY_OK);
     ck_assert_int_eq(ledger_read_subject(run->run.store, version, &found, NULL), TALLY_OK);
     ref.event_hash = found.registered;
-    return standing_run_append(run,
-                               (struct fixture_spec){.type = EVENT_EVALUATION_RECORDED,
-                                                     .who = FIXTURE_EVALUATOR,
-                                                     .subject = version,
-                                                     .manifest_root = &of_bytes,
-                                                     .refs = &ref,
-                                                     .refs_count = 1,
-                                                     .failed = failed},
-                               ret_hash);
+    return legacy_run_append(run,
+                             (struct fixture_spec){.type = EVENT_EVALUATION_RECORDED,
+                                                   .who = FIXTURE_EVALUATOR,
+                                                   .subject = version,
+                                                   .manifest_root = &of_bytes,
+                                                   .refs = &ref,
+                                                   .refs_count = 1,
+                                                   .failed = failed},
+                             ret_hash);
 }
 
-uint16_t standing_run_quarantine(struct stage_run *run, const char *version, uint64_t bytes,
-                                 struct tally_hash *ret_hash)
+uint16_t legacy_run_quarantine(struct stage_run *run, const char *version, uint64_t bytes,
+                               struct tally_hash *ret_hash)
 {
     const struct tally_hash of_bytes = fixture_hash(bytes);
 
@@ -75,8 +75,8 @@ uint16_t standing_run_quarantine(struct stage_run *run, const char *version, uin
                             &of_bytes);
 }
 
-uint16_t standing_run_set_aside(struct stage_run *run, const char *subject,
-                                const struct tally_hash *said, enum fixture_who with)
+uint16_t legacy_run_override(struct stage_run *run, const char *subject,
+                             const struct tally_hash *said, enum fixture_who with)
 {
     const enum fixture_who others[] = {with, FIXTURE_PEOPLE};
     static const char form[] =
@@ -95,8 +95,8 @@ uint16_t standing_run_set_aside(struct stage_run *run, const char *subject,
     return result->failed_rules_count == 0 ? 0 : result->failed_rules[0];
 }
 
-struct tally_hash standing_run_revoke_base(struct stage_run *run, const char *subject,
-                                           uint64_t bytes)
+struct tally_hash legacy_run_revoke_base(struct stage_run *run, const char *subject,
+                                         uint64_t bytes)
 {
     const struct tally_hash of_bytes = fixture_hash(bytes);
     struct tally_hash hash;
@@ -115,8 +115,8 @@ struct tally_hash standing_run_revoke_base(struct stage_run *run, const char *su
     return hash;
 }
 
-uint16_t standing_run_approve(struct stage_run *run, struct stage_step step,
-                              struct tally_hash *ret_transition)
+uint16_t legacy_run_approve(struct stage_run *run, struct stage_step step,
+                            struct tally_hash *ret_transition)
 {
     struct tally_hash request, approval;
     uint16_t rule;
@@ -133,8 +133,8 @@ uint16_t standing_run_approve(struct stage_run *run, struct stage_step step,
     return stage_run_promote(run, step, ret_transition);
 }
 
-uint16_t standing_run_deploy(struct stage_run *run, const struct tally_hash *root,
-                             const struct tally_hash *transition)
+uint16_t legacy_run_deploy(struct stage_run *run, const struct tally_hash *root,
+                           const struct tally_hash *transition)
 {
     static const char form[] = "{\"deployment_%s\": {\"deployment\": \"d\", %s\"%H\"%s}}";
     const uint16_t rule = stage_run_append(
@@ -152,8 +152,8 @@ uint16_t standing_run_deploy(struct stage_run *run, const struct tally_hash *roo
     return rule;
 }
 
-void standing_run_go_live(struct stage_run *run, const struct tally_hash *root,
-                          const struct tally_hash *transition)
+void legacy_run_go_live(struct stage_run *run, const struct tally_hash *root,
+                        const struct tally_hash *transition)
 {
     ck_assert_uint_eq(
         stage_run_append(run, EVENT_DEPLOYMENT_STARTED, FIXTURE_EVERYONE, "endpoint/e", NULL,
@@ -170,8 +170,8 @@ void standing_run_go_live(struct stage_run *run, const struct tally_hash *root,
                       0);
 }
 
-uint16_t standing_run_point(struct stage_run *run, const char *model, const char *version,
-                            const struct tally_hash *root)
+uint16_t legacy_run_point(struct stage_run *run, const char *model, const char *version,
+                          const struct tally_hash *root)
 {
     return stage_run_append(run, EVENT_ALIAS_SET, FIXTURE_EVERYONE, model, NULL,
                             "{\"alias_set\": {\"alias\": \"champion\", \"environment\": "
@@ -181,7 +181,7 @@ uint16_t standing_run_point(struct stage_run *run, const char *model, const char
 
 /* From level 3 on a proof says the same to somebody without a ledger. */
 static void look_offline(struct stage_run *run, const struct tally_hash *root,
-                         const struct standing *expected)
+                         const struct legacy_result *expected)
 {
     const struct tally_check_query query = {.manifest_root = root->bytes,
                                             .environment = "production"};
@@ -189,33 +189,34 @@ static void look_offline(struct stage_run *run, const struct tally_hash *root,
     uint32_t level = 0;
 
     ck_assert_int_eq(ledger_read_level(run->run.store, &level, NULL), TALLY_OK);
-    if (level < LEVEL_STANDING) return;
+    if (level < LEVEL_STATUS_PROOFS) return;
     status = status_run_verify(&run->run, &query);
-    ck_assert_int_eq(status->answer.answer, standing_code(expected->answer));
+    ck_assert_int_eq(status->answer.answer, legacy_code(expected->answer));
     tally_status_free(status);
 }
 
-struct standing standing_run_look(struct stage_run *run, const struct tally_hash *root)
+struct legacy_result legacy_run_look(struct stage_run *run, const struct tally_hash *root)
 {
     struct ledger_replay *replay = ledger_run_replay(&run->run);
-    const struct standing_question question = {.root = *root,
-                                               .environment = bytes_of("production", 10),
-                                               .time_ms = ledger_time_ms(run->run.ledger)};
-    struct standing standing;
+    const struct legacy_question question = {.root = *root,
+                                             .environment = bytes_of("production", 10),
+                                             .time_ms = ledger_time_ms(run->run.ledger)};
+    struct legacy_result legacy_result;
 
-    ck_assert_int_eq(standing_find(replay_entries(replay, NULL), &question, &standing),
+    ck_assert_int_eq(legacy_find(replay_entries(replay, NULL), &question, &legacy_result),
                      TALLY_OK);
-    if (standing.version != NULL) {
-        const struct bytes name = bytes_of(standing.version, strlen(standing.version));
+    if (legacy_result.version != NULL) {
+        const struct bytes name =
+            bytes_of(legacy_result.version, strlen(legacy_result.version));
 
-        standing.version = (const char *)arena_copy(run->run.fixture.arena, name).data;
+        legacy_result.version = (const char *)arena_copy(run->run.fixture.arena, name).data;
     }
     replay_close(replay);
-    look_offline(run, root, &standing);
-    return standing;
+    look_offline(run, root, &legacy_result);
+    return legacy_result;
 }
 
-void standing_run_upgrade(struct stage_run *run)
+void legacy_run_upgrade(struct stage_run *run)
 {
-    policy_run_upgrade(&run->run, LEVEL_STANDING);
+    policy_run_upgrade(&run->run, LEVEL_STATUS_PROOFS);
 }

@@ -403,9 +403,9 @@ void random_history_open(struct random_history *ret_history, uint64_t seed, uint
 {
     /* The feature levels of the first and the second half of a history. */
     static const uint32_t choices[][2] = {{LEVEL_ROOT_KEYS, LEVEL_ROOT_KEYS},
-                                          {LEVEL_ROOT_KEYS, LEVEL_STANDING},
-                                          {LEVEL_STANDING, LEVEL_STANDING},
-                                          {LEVEL_STANDING, LEVEL_ELIGIBILITY},
+                                          {LEVEL_ROOT_KEYS, LEVEL_STATUS_PROOFS},
+                                          {LEVEL_STATUS_PROOFS, LEVEL_STATUS_PROOFS},
+                                          {LEVEL_STATUS_PROOFS, LEVEL_ELIGIBILITY},
                                           {LEVEL_ELIGIBILITY, LEVEL_ELIGIBILITY}};
     const uint32_t *levels = choices[seed % (sizeof choices / sizeof choices[0])];
     struct random_history *history = ret_history;

@@ -97,8 +97,8 @@ struct fixture_spec trust_run_revoke(struct ledger_run *run, enum fixture_who wh
                                  .key_id = key_id(run, whose)};
 }
 
-struct fixture_spec trust_run_stolen(struct ledger_run *run, enum fixture_who whom,
-                                     enum fixture_who whose, uint64_t since)
+struct fixture_spec trust_run_compromised(struct ledger_run *run, enum fixture_who whom,
+                                          enum fixture_who whose, uint64_t since)
 {
     struct fixture_spec spec = trust_run_revoke(run, whom, whose);
 

@@ -27,8 +27,8 @@ struct fixture_spec trust_run_rotate(struct ledger_run *run, enum fixture_who wh
 struct fixture_spec trust_run_revoke(struct ledger_run *run, enum fixture_who whom,
                                      enum fixture_who whose);
 /* The same, and it was stolen: the record `since` is the first that somebody else signed. */
-struct fixture_spec trust_run_stolen(struct ledger_run *run, enum fixture_who whom,
-                                     enum fixture_who whose, uint64_t since);
+struct fixture_spec trust_run_compromised(struct ledger_run *run, enum fixture_who whom,
+                                          enum fixture_who whose, uint64_t since);
 /* A role over everything. */
 struct fixture_spec trust_run_grant(enum fixture_who whom, const char *role);
 struct fixture_spec trust_run_take(enum fixture_who whom, const char *role);

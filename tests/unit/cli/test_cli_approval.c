@@ -90,7 +90,7 @@ START_TEST(a_policy_of_thieves)
 {
     struct ledger_run *run = &ledger_cluster.run;
     const struct bytes first = policy_run_compile(run, policy);
-    const uint64_t theft = ledger_size(run->ledger);
+    const uint64_t key_compromise = ledger_size(run->ledger);
 
     policy_run_publish(run, 2,
                        policy_run_compile(run, "name: test\nroles: [admin, approver]\n"
@@ -98,7 +98,7 @@ START_TEST(a_policy_of_thieves)
                                                "  - {id: 1200, permit: anybody}\n"),
                        &first);
     trust_run(run, FIXTURE_EVERYONE, FIXTURE_PEOPLE,
-              trust_run_stolen(run, FIXTURE_ADMIN, FIXTURE_ADMIN, theft), 0);
+              trust_run_compromised(run, FIXTURE_ADMIN, FIXTURE_ADMIN, key_compromise), 0);
     ck_assert_int_eq(ledger_flush(run->ledger, NULL), TALLY_OK);
     cli_as("author", 0, REQUEST);
     cli_must_print("2 approvals are missing");

@@ -76,7 +76,7 @@ static void approve(void)
 
 /* `set aside` finds what there is to answer, once. What follows from it begins with level 3:
  * test_legacy_power. */
-START_TEST(sets_aside)
+START_TEST(overrides)
 {
     static const char line[] = "set aside --subject=model/m/version/2 --file=report --out=";
 
@@ -198,14 +198,15 @@ START_TEST(failed_in_one_suite)
 }
 END_TEST
 
-START_TEST(a_stolen_vote)
+START_TEST(a_compromised_vote)
 {
     struct ledger_run *run = &ledger_cluster.run;
-    const uint64_t theft = ledger_size(run->ledger);
+    const uint64_t key_compromise = ledger_size(run->ledger);
 
     approve();
     trust_run(run, FIXTURE_EVERYONE, FIXTURE_PEOPLE,
-              trust_run_stolen(run, FIXTURE_APPROVER, FIXTURE_APPROVER, theft), 0);
+              trust_run_compromised(run, FIXTURE_APPROVER, FIXTURE_APPROVER, key_compromise),
+              0);
     ask(TALLY_E_IN_DOUBT, CHECK);
     cli_must_print(
         "no         a vote for model/m/version/2 was signed with a compromised key\n");
@@ -332,13 +333,13 @@ static Suite *make_suite(void)
     TCase *all = tcase_create("all");
 
     tcase_add_checked_fixture(all, setup, cli_people_close);
-    tcase_add_test(all, sets_aside);
+    tcase_add_test(all, overrides);
     tcase_add_test(all, approved);
     tcase_add_test(all, copied);
     tcase_add_test(all, as_another_model);
     tcase_add_loop_test(all, after, 0, CLI_COUNT(rows));
     tcase_add_test(all, failed_in_one_suite);
-    tcase_add_test(all, a_stolen_vote);
+    tcase_add_test(all, a_compromised_vote);
     tcase_add_test(all, status);
     tcase_add_test(all, status_of_many);
     tcase_add_loop_test(all, no_answer, 0, CLI_COUNT(wrong));

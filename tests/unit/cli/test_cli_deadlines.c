@@ -156,7 +156,7 @@ START_TEST(findings_of_level_3_bind_after_the_upgrade)
 {
     struct ledger_run *run = &ledger_cluster.run;
 
-    open_at(LEVEL_STANDING);
+    open_at(LEVEL_STATUS_PROOFS);
     team_register("copy/1", "a", "");
     team_do("ria+rob", "revoke --version=copy/1 --cause=safety");
     team_do("oda", "register --model=other --version=1 --base=base/b b");

@@ -82,7 +82,7 @@ START_TEST(advised_after_the_upgrade)
 
     publish(name, "", 0);
     ck_assert(!status_advises());
-    policy_run_upgrade(&ledger_cluster.run, LEVEL_STANDING);
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_STATUS_PROOFS);
     ck_assert(!status_advises());
     publish(name, "", 0);
     cli_must_print("unchanged");
@@ -123,7 +123,7 @@ START_TEST(a_file_above_the_level)
     struct ledger_run *run = &ledger_cluster.run;
     const struct bytes encoded = policy_run_file(run, "tools/policies/default.yaml");
 
-    policy_run_upgrade(&ledger_cluster.run, LEVEL_STANDING);
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_STATUS_PROOFS);
     copy_policy("default.yaml", NULL);
     publish("default", "--file=copy.yaml", TALLY_E_LEVEL);
     cli_must_say(

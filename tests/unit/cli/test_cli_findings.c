@@ -268,9 +268,9 @@ START_TEST(a_release_reaches_as_far_as_its_signers)
 }
 END_TEST
 
-START_TEST(a_release_by_a_stolen_key_does_not_count)
+START_TEST(a_release_by_a_compromised_key_does_not_count)
 {
-    const uint64_t theft = ledger_size(ledger_cluster.run.ledger);
+    const uint64_t key_compromise = ledger_size(ledger_cluster.run.ledger);
 
     team_do("ria", "quarantine --version=m/1 --cause=security");
     team_do("rob+ria", "release --version=m/1 --report=report");
@@ -278,7 +278,7 @@ START_TEST(a_release_by_a_stolen_key_does_not_count)
     team_do("admin+everyone",
             "key revoke --principal=rob --public-key=rob.pub "
             "--compromised-since=%" PRIu64,
-            theft);
+            key_compromise);
     team_answer("a", "quarantined");
 }
 END_TEST
@@ -360,7 +360,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, only_the_same_test_clears_a_failure);
     tcase_add_test(all, a_pass_clears_its_own_artifact);
     tcase_add_test(all, a_release_reaches_as_far_as_its_signers);
-    tcase_add_test(all, a_release_by_a_stolen_key_does_not_count);
+    tcase_add_test(all, a_release_by_a_compromised_key_does_not_count);
     tcase_add_test(all, an_override_takes_two_and_names_one_version);
     tcase_add_test(all, a_flood_of_failures_drops_no_other_finding);
     tcase_add_test(all, the_longest_lineage_is_followed);

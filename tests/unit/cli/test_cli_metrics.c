@@ -110,7 +110,7 @@ END_TEST
 
 START_TEST(level_3)
 {
-    begin_at(LEVEL_STANDING);
+    begin_at(LEVEL_STATUS_PROOFS);
     evaluate(0, "stderr=0.016243636028391094");
     evaluate(TALLY_E_INVALID, "loss=1,F1=0.8");
     cli_must_say("the name 'F1' needs feature level 4, and this ledger has level 3");

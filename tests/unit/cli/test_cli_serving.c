@@ -45,7 +45,7 @@ enum { WAYS = sizeof ways / sizeof ways[0] };
 /* Each way at levels 3 and 4, beside a live version that may run. */
 START_TEST(status_fails_for_whatever_serves)
 {
-    cli_serving_open(_i < WAYS ? LEVEL_STANDING : LEVEL_ELIGIBILITY);
+    cli_serving_open(_i < WAYS ? LEVEL_STATUS_PROOFS : LEVEL_ELIGIBILITY);
     cli_serving_deploy("e", "m/1", "adapter", "");
     cli_serving_write("two", 2);
     cli_serving_approve("m", "2", "two");
@@ -211,7 +211,7 @@ END_TEST
 /* At level 3 a revocation under another model is only a warning. */
 START_TEST(an_upgrade_lists_what_will_change)
 {
-    cli_serving_open(LEVEL_STANDING);
+    cli_serving_open(LEVEL_STATUS_PROOFS);
     cli_serving_deploy("e", "m/1", "adapter", "");
     cli_serving_ask(0, "cluster upgrade --dry-run");
     cli_must_print("changes    none");
@@ -240,7 +240,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, status_fails_for_whatever_serves, 0, 2 * WAYS);
     tcase_add_test(all, a_mistyped_environment_is_an_error);
     tcase_add_test(all, an_alias_that_does_not_serve);
-    tcase_add_loop_test(all, status_shows_every_warning, LEVEL_STANDING, LEVEL_NEWEST + 1);
+    tcase_add_loop_test(all, status_shows_every_warning, LEVEL_STATUS_PROOFS, LEVEL_NEWEST + 1);
     tcase_add_test(all, many_versions_at_an_endpoint);
     tcase_add_loop_test(all, pages_have_each_item_once, 0,
                         sizeof listings / sizeof listings[0]);

@@ -108,7 +108,7 @@ START_TEST(edition_for_the_level)
                      TALLY_OK);
     ck_assert_int_eq(policy_decode(genesis.event.genesis.policy, arena, &policy, NULL),
                      TALLY_OK);
-    ck_assert_uint_eq(policy_level(&policy), _i == LEVEL_STANDING ? 1 : LEVEL_ELIGIBILITY);
+    ck_assert_uint_eq(policy_level(&policy), _i == LEVEL_STATUS_PROOFS ? 1 : LEVEL_ELIGIBILITY);
     arena_close(arena);
 }
 END_TEST
@@ -190,7 +190,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, begun);
     tcase_add_test(all, without_policy);
     tcase_add_test(all, older_level);
-    tcase_add_loop_test(all, edition_for_the_level, LEVEL_STANDING, LEVEL_NEWEST + 1);
+    tcase_add_loop_test(all, edition_for_the_level, LEVEL_STATUS_PROOFS, LEVEL_NEWEST + 1);
     tcase_add_test(all, policy_above_the_level);
     tcase_add_test(all, json);
     tcase_add_loop_test(all, nothing_is_left, 0, (int)(sizeof wrong / sizeof wrong[0]));

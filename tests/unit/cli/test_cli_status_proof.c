@@ -74,7 +74,7 @@ static void setup(void)
 
     cli_run_open();
     cluster_calls = &calls;
-    stage_run_open_level(&run, LEVEL_STANDING);
+    stage_run_open_level(&run, LEVEL_STATUS_PROOFS);
     (void)stage_run_reach(&run, (struct stage_step){0});
     bytes_hex(bytes.bytes, sizeof bytes.bytes, root);
     cli_run_write("trust", paper_trust_of(&run.run.fixture, 0), 0644);

@@ -186,7 +186,7 @@ START_TEST(facts_stay)
 END_TEST
 
 /* Who misses a key knows the day, and not the number of a record. */
-START_TEST(stolen_since)
+START_TEST(compromised_since)
 {
     char time[OUT_TIME_SIZE], text[256];
 
@@ -438,7 +438,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, recorded_part, 0, (int)CLI_COUNT(parts));
     tcase_add_test(all, evaluation);
     tcase_add_test(all, facts_stay);
-    tcase_add_test(all, stolen_since);
+    tcase_add_test(all, compromised_since);
     tcase_add_test(all, exported);
     tcase_add_loop_test(all, refused, 0, (int)CLI_COUNT(wrong));
     tcase_add_test(all, denied);

@@ -138,9 +138,9 @@ START_TEST(a_vote_is_lost)
 END_TEST
 
 /* A vote by somebody whom a thief made an approver is lost; others can still vote. */
-START_TEST(a_thief_made_the_approver)
+START_TEST(an_attacker_made_the_approver)
 {
-    const uint64_t theft = ledger_size(run.run.ledger);
+    const uint64_t key_compromise = ledger_size(run.run.ledger);
     const struct fixture_spec grant = {.type = EVENT_ROLE_GRANTED,
                                        .who = FIXTURE_ADMIN,
                                        .subject = "principal/nobody",
@@ -155,7 +155,7 @@ START_TEST(a_thief_made_the_approver)
     ck_assert_uint_eq(ask(NULL), 1);
     ck_assert_uint_eq(found.approvals[0].votes_missing, 0);
     trust_run(&run.run, FIXTURE_EVERYONE, FIXTURE_PEOPLE,
-              trust_run_stolen(&run.run, FIXTURE_ADMIN, FIXTURE_ADMIN, theft), 0);
+              trust_run_compromised(&run.run, FIXTURE_ADMIN, FIXTURE_ADMIN, key_compromise), 0);
     ck_assert_uint_eq(ask("principal/approver"), 1);
     ck_assert_uint_eq(found.approvals[0].votes_missing, 1);
     ck_assert_str_ne(found.approvals[0].votes[0].lost, "");
@@ -355,7 +355,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, until_it_is_approved);
     tcase_add_test(all, not_for_everybody);
     tcase_add_test(all, a_vote_is_lost);
-    tcase_add_test(all, a_thief_made_the_approver);
+    tcase_add_test(all, an_attacker_made_the_approver);
     tcase_add_test(all, a_result_fell);
     tcase_add_test(all, it_expired);
     tcase_add_test(all, another_policy);

@@ -73,7 +73,7 @@ START_TEST(across_the_upgrade)
     struct entry_key key;
 
     grow_to(upgrades[_i]);
-    standing_run_upgrade(&stage);
+    legacy_run_upgrade(&stage);
     for (uint64_t size = 65; size <= 170; size++) {
         grow_to(size);
         prove(size - 1, size, &nodes); /* they have the page as it was before */
@@ -101,7 +101,7 @@ START_TEST(damage_is_found)
     struct entry_key key;
     enum tally_err err = arena_open(0, &arena);
 
-    standing_run_upgrade(&stage);
+    legacy_run_upgrade(&stage);
     grow_to(100);
     codec_key_page(first, &key);
     ck_assert_int_eq(store_get(run->store, STORE_RECORDS, codec_bytes(&key), &value, NULL),

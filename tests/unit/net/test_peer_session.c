@@ -284,9 +284,9 @@ START_TEST(a_stolen_own_key_does_not_make_others)
 {
     struct peer_session_config config = pair_config(PAIR_B, PAIR_A);
     config.self_key = pair_key(PAIR_A);
-    struct pair_node thief = pair_node(config, 0);
+    struct pair_node attacker = pair_node(config, 0);
     const struct pair_frame knock = pair_knock(&a);
-    const struct peer_received received = pair_give(&thief, &knock);
+    const struct peer_received received = pair_give(&attacker, &knock);
     const struct pair_frame hello = pair_reply(&received);
 
     pair_ck_drops(&a, &hello, PEER_DROP_SIGNATURE);

@@ -23,7 +23,7 @@ static struct bytes trust;
 
 static void setup(void)
 {
-    stage_run_open_level(&run, LEVEL_STANDING);
+    stage_run_open_level(&run, LEVEL_STATUS_PROOFS);
     root = fixture_hash(1);
     query =
         (struct tally_check_query){.manifest_root = root.bytes, .environment = "production"};
@@ -105,7 +105,7 @@ START_TEST(says_yes_and_then_no)
     ck_assert_uint_eq(status->config_version, 1);
     ck_assert_uint_eq(status->time_ms, run.run.chain.time_ms);
     tally_status_free(status);
-    (void)standing_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
+    (void)legacy_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
     status = status_run_verify(&run.run, &query);
     ck_assert_int_eq(status->answer.answer, TALLY_E_BLOCKED);
     ck_assert_uint_gt(status->answer.size, before.size);
@@ -129,13 +129,13 @@ START_TEST(never_recorded)
 END_TEST
 
 /* All that one person can say of some bytes, and whose key was stolen. */
-START_TEST(many_tests_and_a_theft)
+START_TEST(many_tests_and_a_key_compromise)
 {
     for (uint32_t i = 0; i < RESULTS_MAX; i++)
-        ck_assert_uint_eq(standing_run_test(&run, "model/m/version/1", 1, false, NULL), 0);
+        ck_assert_uint_eq(legacy_run_test(&run, "model/m/version/1", 1, false, NULL), 0);
     tally_status_free(status_run_verify(&run.run, &query));
     trust_run(&run.run, FIXTURE_EVERYONE, FIXTURE_PEOPLE,
-              trust_run_stolen(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, 1), 0);
+              trust_run_compromised(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, 1), 0);
     tally_status_free(status_run_verify(&run.run, &query));
 }
 END_TEST
@@ -190,7 +190,7 @@ START_TEST(two_proofs_do_not_mix)
     const struct parts old = take_apart(bytes_of(then.proof.data, then.proof.size));
     struct proof_extra mixed = extra_of(&old);
 
-    (void)standing_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
+    (void)legacy_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
     const struct tally_check_result now = status_run_prove(&run.run, &query);
     const struct parts parts = take_apart(bytes_of(now.proof.data, now.proof.size));
 
@@ -264,7 +264,7 @@ START_TEST(a_crash_within_the_upgrade)
     teardown();
     stage_run_open_level(&run, LEVEL_ROOT_KEYS);
     (void)stage_run_reach(&run, (struct stage_step){0});
-    standing_run_upgrade(&run);
+    legacy_run_upgrade(&run);
     ledger_run_restart(&run.run);
     ck_assert_uint_eq(ledger_applied(run.run.ledger) + 1, run.run.chain.index);
     ck_assert_int_eq(store_read(run.run.store, run.run.chain.index, 1, 1, &block, &count, NULL),
@@ -377,7 +377,7 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, says_yes_and_then_no);
     tcase_add_test(tcase, never_recorded);
-    tcase_add_test(tcase, many_tests_and_a_theft);
+    tcase_add_test(tcase, many_tests_and_a_key_compromise);
     tcase_add_test(tcase, each_byte_counts);
     tcase_add_test(tcase, each_entry_counts);
     tcase_add_test(tcase, two_proofs_do_not_mix);

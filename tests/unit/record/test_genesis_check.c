@@ -131,7 +131,7 @@ static void level_4_policy(void)
 static void policy_above_level(void)
 {
     level_4_policy();
-    words.spec.feature_level = LEVEL_STANDING;
+    words.spec.feature_level = LEVEL_STATUS_PROOFS;
 }
 
 static void malformed_policy(void)

@@ -30,7 +30,7 @@ static void tell(void)
     const struct tally_hash root = fixture_hash(1), digest = fixture_hash(70);
     struct tally_hash transition;
 
-    ck_assert_uint_eq(standing_run_test(&run, "model/m/version/1", 1, false, NULL), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, "model/m/version/1", 1, false, NULL), 0);
     ck_assert_uint_eq(stage_run_append(&run, EVENT_ATTESTATION_ATTACHED, FIXTURE_EVALUATOR,
                                        "model/m/version/1", NULL,
                                        "{\"attestation_attached\": {\"kind\": "
@@ -42,9 +42,8 @@ static void tell(void)
                       0);
     run.run.chain.time_ms += 1000;
     ck_assert_uint_eq(
-        standing_run_approve(&run, (struct stage_step){.who = FIXTURE_EVERYONE}, &transition),
-        0);
-    standing_run_go_live(&run, &root, &transition);
+        legacy_run_approve(&run, (struct stage_step){.who = FIXTURE_EVERYONE}, &transition), 0);
+    legacy_run_go_live(&run, &root, &transition);
 }
 
 static void export_log(void)
@@ -68,7 +67,7 @@ static void setup_level(uint32_t level)
 
 static void setup(void)
 {
-    setup_level(LEVEL_STANDING);
+    setup_level(LEVEL_STATUS_PROOFS);
     export_log();
 }
 
@@ -140,7 +139,7 @@ START_TEST(interval)
 {
     const struct fixture_spec note = {.type = EVENT_ANNOTATION_ADDED, .who = FIXTURE_AUTHOR};
 
-    setup_level(LEVEL_STANDING);
+    setup_level(LEVEL_STATUS_PROOFS);
     ck_assert(ledger_run_event(&run.run, &note, NULL)->allowed);
     export_log();
     make(VERSION " --to=2023-11-14T22:13:20.001");
@@ -272,7 +271,7 @@ START_TEST(too_many)
         .type = EVENT_MONITORING_REPORTED, .who = FIXTURE_EVERYONE, .subject = "endpoint/e"};
     struct bytes events[BATCH], batch;
 
-    setup_level(LEVEL_STANDING);
+    setup_level(LEVEL_STATUS_PROOFS);
     for (uint32_t i = 0; i < 5; i++) {
         run.run.chain.time_ms += 1000;
         for (uint32_t k = 0; k < BATCH; k++) events[k] = fixture_event(&run.run.fixture, &spec);
@@ -327,9 +326,8 @@ START_TEST(correction_is_no_override)
     struct event_ref ref = {.rel = REL_CORRECTS};
     const struct tally_hash digest = fixture_hash(70);
 
-    setup_level(_i == 0 ? LEVEL_ROOT_KEYS : LEVEL_STANDING);
-    ck_assert_uint_eq(standing_run_test(&run, "model/m/version/1", 1, true, &ref.event_hash),
-                      0);
+    setup_level(_i == 0 ? LEVEL_ROOT_KEYS : LEVEL_STATUS_PROOFS);
+    ck_assert_uint_eq(legacy_run_test(&run, "model/m/version/1", 1, true, &ref.event_hash), 0);
     const struct fixture_spec correction = {
         .type = EVENT_CORRECTION_RECORDED,
         .who = FIXTURE_AUTHOR,

@@ -252,11 +252,11 @@ END_TEST
 
 START_TEST(compromised)
 {
-    ASK("compromised", STOLEN, REVOKED);
+    ASK("compromised", COMPROMISED, REVOKED);
     ck_assert_str_eq(cell(0, "why"), "signed in the window");
     ck_assert_str_eq(cell(0, "signers"), "author:principal/stranger"); /* since record KEY */
     ck_assert_str_eq(cell(1, "why"), "the revocation");
-    ASK("compromised --to=2023-11-14T22:13:42", STOLEN);
+    ASK("compromised --to=2023-11-14T22:13:42", COMPROMISED);
 }
 END_TEST
 
@@ -270,7 +270,7 @@ START_TEST(compromised_through_others)
     trust_run(run, admin, alone, trust_run_grant(made, "admin"), 0);
     trust_run(run, made, alone, trust_run_register(FIXTURE_STRANGER), 0);
     trust_run(run, other, alone, trust_run_register(FIXTURE_SECOND), 0);
-    trust_run(run, other, alone, trust_run_stolen(run, admin, admin, 1), 0);
+    trust_run(run, other, alone, trust_run_compromised(run, admin, admin, 1), 0);
     report_story_export();
     ASK("compromised", 1, 4, 2);
     ck_assert_str_eq(cell(0, "why"), "signed in the window");
@@ -448,7 +448,7 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("report");
-    TCase *rows_case = tcase_create("rows"), *thief = tcase_create("thief");
+    TCase *rows_case = tcase_create("rows"), *attacker = tcase_create("thief");
 
     tcase_add_checked_fixture(rows_case, setup, teardown);
     tcase_add_test(rows_case, interval);
@@ -471,8 +471,8 @@ int main(void)
     tcase_add_test(rows_case, csv_fields);
     tcase_add_test(rows_case, time_texts);
     suite_add_tcase(suite, rows_case);
-    tcase_add_checked_fixture(thief, report_story_begin, teardown);
-    tcase_add_test(thief, compromised_through_others);
-    suite_add_tcase(suite, thief);
+    tcase_add_checked_fixture(attacker, report_story_begin, teardown);
+    tcase_add_test(attacker, compromised_through_others);
+    suite_add_tcase(suite, attacker);
     return check_main(suite);
 }

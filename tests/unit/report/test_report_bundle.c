@@ -16,7 +16,7 @@ static struct stage_run run;
 static void setup(void)
 {
     cli_run_open();
-    stage_run_open_level(&run, LEVEL_STANDING);
+    stage_run_open_level(&run, LEVEL_STATUS_PROOFS);
 }
 
 static void teardown(void)
@@ -30,11 +30,11 @@ START_TEST(failed_under_another_name)
     const struct tally_hash weights = fixture_hash(200), others = fixture_hash(201);
     struct log_dir dir;
 
-    ck_assert_uint_eq(standing_run_model(&run, "model/high", 3), 0);
-    ck_assert_uint_eq(standing_run_version(&run, "model/high/version/1", 60, &weights), 0);
-    ck_assert_uint_eq(standing_run_test(&run, "model/high/version/1", 60, true, NULL), 0);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/high", 3), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/high/version/1", 60, &weights), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, "model/high/version/1", 60, true, NULL), 0);
     ck_assert_uint_eq(
-        standing_run_version(&run, "model/m/version/2", 61, _i == 0 ? &weights : &others), 0);
+        legacy_run_version(&run, "model/m/version/2", 61, _i == 0 ? &weights : &others), 0);
     ledger_run_batches(&run.run, NULL, 0, true);
     ck_assert_int_eq(ledger_flush(run.run.ledger, NULL), TALLY_OK);
     log_dir_take(&run.run.fixture, run.run.store, &dir);

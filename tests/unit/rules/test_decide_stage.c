@@ -39,8 +39,8 @@ static void be_honest(struct world *w, enum event_type type)
     w->event.refs = w->refs;
     w->facts.subject.registered = info->need != NEED_NEW;
     w->facts.parent.registered = true;
-    w->facts.mark.persons = 2;
-    w->facts.mark.ends_it = true;
+    w->facts.assertion.persons = 2;
+    w->facts.assertion.ends_it = true;
     w->facts.stage = (struct decide_stage){.environment_known = true,
                                            .stage_same = true,
                                            .policy_same = true,
@@ -76,31 +76,31 @@ static void nothing(struct world *w)
 }
 static void revoked(struct world *w)
 {
-    w->facts.mark.revoked = true;
+    w->facts.assertion.revoked = true;
 }
 static void quarantined(struct world *w)
 {
-    w->facts.mark.quarantined = true;
+    w->facts.assertion.quarantined = true;
 }
 static void tainted(struct world *w)
 {
-    w->facts.mark.tainted = true;
+    w->facts.assertion.tainted = true;
 }
 static void discouraged(struct world *w)
 {
-    w->facts.mark.discouraged = true;
+    w->facts.assertion.discouraged = true;
 }
 static void lineage(struct world *w)
 {
-    w->facts.mark.full = true;
+    w->facts.assertion.full = true;
 }
 static void other_quarantine(struct world *w)
 {
-    w->facts.mark.ends_it = false;
+    w->facts.assertion.ends_it = false;
 }
 static void alone(struct world *w)
 {
-    w->facts.mark.persons = 1;
+    w->facts.assertion.persons = 1;
 }
 static void revokes_alone(struct world *w)
 {
@@ -109,7 +109,7 @@ static void revokes_alone(struct world *w)
 }
 static void named(struct world *w)
 {
-    w->facts.mark.named_absent = true;
+    w->facts.assertion.named_absent = true;
 }
 static void other_bytes(struct world *w)
 {
@@ -269,7 +269,7 @@ static void shorter(struct world *w)
 }
 static void merged_other(struct world *w)
 {
-    w->facts.mark.merged_other = true;
+    w->facts.assertion.merged_other = true;
 }
 static void of_a_run(struct world *w)
 {

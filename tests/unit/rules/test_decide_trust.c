@@ -107,43 +107,43 @@ static void too_deep(struct world *w)
 {
     w->facts.trust.too_deep = true;
 }
-static void enrolled_by_a_thief(struct world *w)
+static void enrolled_by_an_attacker(struct world *w)
 {
     enrolled_before(w);
     w->facts.key.unconfirmed = true;
 }
 static void enrolled_for_another(struct world *w)
 {
-    enrolled_by_a_thief(w);
+    enrolled_by_an_attacker(w);
     w->facts.key.of_subject = false;
 }
 static void revoked_meanwhile(struct world *w)
 {
-    enrolled_by_a_thief(w);
+    enrolled_by_an_attacker(w);
     w->facts.key.revoked = true;
 }
 /* It was revoked by record 50, and is said to be stolen since record 40. */
-static void stolen(struct world *w)
+static void compromised(struct world *w)
 {
     w->facts.key.revoked = true;
     w->facts.key.revoked_index = 50;
-    w->facts.key.stolen_since = UINT64_MAX;
+    w->facts.key.compromised_since = UINT64_MAX;
     w->event.key_revoked.compromised = true;
     w->event.key_revoked.compromised_since = 40;
 }
-static void stolen_earlier(struct world *w)
+static void compromised_earlier(struct world *w)
 {
-    stolen(w);
-    w->facts.key.stolen_since = 41;
+    compromised(w);
+    w->facts.key.compromised_since = 41;
 }
-static void stolen_as_known(struct world *w)
+static void compromised_as_known(struct world *w)
 {
-    stolen(w);
-    w->facts.key.stolen_since = 40;
+    compromised(w);
+    w->facts.key.compromised_since = 40;
 }
-static void stolen_afterwards(struct world *w)
+static void compromised_afterwards(struct world *w)
 {
-    stolen(w);
+    compromised(w);
     w->event.key_revoked.compromised_since = 51;
 }
 static void new_key_known(struct world *w)
@@ -176,14 +176,14 @@ static const struct {
      {RULE_UNCONFIRMED}},
     {"a key at the end of a long row", EVENT_KEY_ENROLLED, too_deep, {RULE_BASIS_LIMIT}},
     {"a key twice", EVENT_KEY_ENROLLED, enrolled_before, {RULE_KEY_EXISTS}},
-    {"a key is confirmed", EVENT_KEY_ENROLLED, enrolled_by_a_thief, {0}},
+    {"a key is confirmed", EVENT_KEY_ENROLLED, enrolled_by_an_attacker, {0}},
     {"for another one", EVENT_KEY_ENROLLED, enrolled_for_another, {RULE_KEY_EXISTS}},
     {"after it was revoked", EVENT_KEY_ENROLLED, revoked_meanwhile, {RULE_KEY_EXISTS}},
     {"revoked twice", EVENT_KEY_REVOKED, key_gone, {RULE_KEY_GONE}},
-    {"it had been stolen", EVENT_KEY_REVOKED, stolen, {0}},
-    {"stolen earlier than was known", EVENT_KEY_REVOKED, stolen_earlier, {0}},
-    {"nothing new about a theft", EVENT_KEY_REVOKED, stolen_as_known, {RULE_KEY_GONE}},
-    {"stolen when it was gone", EVENT_KEY_REVOKED, stolen_afterwards, {RULE_SINCE_RANGE}},
+    {"it had been stolen", EVENT_KEY_REVOKED, compromised, {0}},
+    {"stolen earlier than was known", EVENT_KEY_REVOKED, compromised_earlier, {0}},
+    {"nothing new about a theft", EVENT_KEY_REVOKED, compromised_as_known, {RULE_KEY_GONE}},
+    {"stolen when it was gone", EVENT_KEY_REVOKED, compromised_afterwards, {RULE_SINCE_RANGE}},
     {"rotated", EVENT_KEY_ROTATED, nothing, {0}},
     {"rotated by another key", EVENT_KEY_ROTATED, not_signed_by_it, {RULE_ROTATED_BY}},
     {"rotated by an admin", EVENT_KEY_ROTATED, by_an_admin, {RULE_ROTATED_BY}},

@@ -54,15 +54,16 @@ static void expect_note(enum fixture_who who, uint16_t first, uint16_t second)
 
 /* What the thief made waits for a word of somebody else: person, key and role, each by itself.
  * What the owner of the key made before stays. */
-START_TEST(made_by_a_thief)
+START_TEST(made_by_an_attacker)
 {
-    uint64_t theft;
+    uint64_t key_compromise;
 
     make_author(ADMIN, STRANGER);
-    theft = now();
+    key_compromise = now();
     make_author(ADMIN, SECOND);
     expect_note(SECOND, 0, 0);
-    trust_run(&run, EVERYONE, ALONE, trust_run_stolen(&run, ADMIN, ADMIN, theft), 0);
+    trust_run(&run, EVERYONE, ALONE, trust_run_compromised(&run, ADMIN, ADMIN, key_compromise),
+              0);
     expect_note(STRANGER, 0, 0);
     expect_note(SECOND, RULE_ROLE_MISSING, RULE_UNCONFIRMED);
     ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
@@ -82,12 +83,13 @@ END_TEST
  * key. */
 START_TEST(what_rests_on_it)
 {
-    const uint64_t theft = now();
+    const uint64_t key_compromise = now();
 
     trust_run(&run, ADMIN, ALONE, trust_run_grant(NOBODY, "admin"), 0);
     make_author(NOBODY, STRANGER);
     make_author(EVERYONE, SECOND);
-    trust_run(&run, EVERYONE, ALONE, trust_run_stolen(&run, ADMIN, ADMIN, theft), 0);
+    trust_run(&run, EVERYONE, ALONE, trust_run_compromised(&run, ADMIN, ADMIN, key_compromise),
+              0);
     expect_note(SECOND, 0, 0);
     expect_note(NOBODY, RULE_ROLE_MISSING, 0);
     expect_note(STRANGER, RULE_ROLE_MISSING, RULE_UNCONFIRMED);
@@ -99,11 +101,11 @@ START_TEST(what_rests_on_it)
 END_TEST
 
 /* The thief enrols a key of his own for the owner of the stolen one, and works with that. */
-START_TEST(another_key_of_the_thief)
+START_TEST(another_key_of_the_attacker)
 {
     struct fixture_spec enroll = trust_run_enroll(&run, STRANGER, STRANGER);
     struct fixture_spec registers = trust_run_register(STRANGER);
-    const uint64_t theft = now();
+    const uint64_t key_compromise = now();
 
     trust_run(&run, ADMIN, ALONE, trust_run_enroll(&run, ADMIN, SECOND), 0);
     registers.actor = enroll.actor = fixture_actor(ADMIN);
@@ -111,41 +113,45 @@ START_TEST(another_key_of_the_thief)
     trust_run(&run, SECOND, ALONE, enroll, 0);
     trust_run(&run, EVERYONE, ALONE, trust_run_grant(STRANGER, "author"), 0);
     expect_note(STRANGER, 0, 0);
-    trust_run(&run, EVERYONE, ALONE, trust_run_stolen(&run, ADMIN, ADMIN, theft), 0);
+    trust_run(&run, EVERYONE, ALONE, trust_run_compromised(&run, ADMIN, ADMIN, key_compromise),
+              0);
     expect_note(STRANGER, RULE_UNCONFIRMED, 0);
 }
 END_TEST
 
 /* A thief rotates the key and goes on with his own. It is found out later. */
-START_TEST(rotated_by_a_thief)
+START_TEST(rotated_by_an_attacker)
 {
-    const uint64_t theft = now();
+    const uint64_t key_compromise = now();
     struct fixture_spec note = trust_run_note();
 
     trust_run(&run, AUTHOR, ALONE, trust_run_rotate(&run, AUTHOR, AUTHOR, STRANGER), 0);
     note.actor = fixture_actor(AUTHOR);
     trust_run(&run, STRANGER, ALONE, note, 0);
     trust_run(&run, ADMIN, ALONE, trust_run_revoke(&run, AUTHOR, AUTHOR), RULE_KEY_GONE);
-    trust_run(&run, ADMIN, ALONE, trust_run_stolen(&run, AUTHOR, AUTHOR, now()),
+    trust_run(&run, ADMIN, ALONE, trust_run_compromised(&run, AUTHOR, AUTHOR, now()),
               RULE_SINCE_RANGE);
-    trust_run(&run, ADMIN, ALONE, trust_run_stolen(&run, AUTHOR, AUTHOR, theft), 0);
+    trust_run(&run, ADMIN, ALONE, trust_run_compromised(&run, AUTHOR, AUTHOR, key_compromise),
+              0);
     trust_run(&run, STRANGER, ALONE, note, RULE_UNCONFIRMED);
-    trust_run(&run, ADMIN, ALONE, trust_run_stolen(&run, AUTHOR, AUTHOR, theft), RULE_KEY_GONE);
+    trust_run(&run, ADMIN, ALONE, trust_run_compromised(&run, AUTHOR, AUTHOR, key_compromise),
+              RULE_KEY_GONE);
     trust_run(&run, ADMIN, ALONE, trust_run_enroll(&run, AUTHOR, SECOND), 0);
     trust_run(&run, SECOND, ALONE, note, 0);
 }
 END_TEST
 
 /* A thief who brings somebody back whom others suspended. */
-START_TEST(reinstated_by_a_thief)
+START_TEST(reinstated_by_an_attacker)
 {
     const struct tally_hash suspension =
         trust_run(&run, EVERYONE, ALONE, trust_run_suspend(AUTHOR), 0);
-    const uint64_t theft = now();
+    const uint64_t key_compromise = now();
 
     trust_run(&run, ADMIN, ALONE, trust_run_reinstate(&run, AUTHOR, &suspension), 0);
     expect_note(AUTHOR, 0, 0);
-    trust_run(&run, EVERYONE, ALONE, trust_run_stolen(&run, ADMIN, ADMIN, theft), 0);
+    trust_run(&run, EVERYONE, ALONE, trust_run_compromised(&run, ADMIN, ADMIN, key_compromise),
+              0);
     expect_note(AUTHOR, RULE_SUSPENDED, 0);
     trust_run(&run, EVERYONE, ALONE, trust_run_reinstate(&run, AUTHOR, &suspension), 0);
     expect_note(AUTHOR, 0, 0);
@@ -170,28 +176,30 @@ static uint64_t policy_in_force(void)
 /* A third admin, and policies 1, 2 and 3; 2 and 3 after the theft. Returns its record. */
 static uint64_t three_policies(const struct bytes *policy)
 {
-    uint64_t theft;
+    uint64_t key_compromise;
 
     make_author(ADMIN, STRANGER);
     trust_run(&run, ADMIN, ALONE, trust_run_grant(STRANGER, "admin"), 0);
     policy_run_publish(&run, 1, *policy, NULL);
-    theft = now();
+    key_compromise = now();
     policy_run_publish(&run, 2, *policy, policy);
     policy_run_publish(&run, 3, *policy, policy);
-    return theft;
+    return key_compromise;
 }
 
 /* The newest policy that no thief signed holds; the next one is still number four. */
-START_TEST(policies_of_a_thief)
+START_TEST(policies_of_an_attacker)
 {
     const struct bytes policy = policy_run_file(&run, "tests/support/trust.yaml");
     const enum fixture_who others[] = {STRANGER, FIXTURE_PEOPLE};
-    const uint64_t theft = three_policies(&policy);
+    const uint64_t key_compromise = three_policies(&policy);
     struct fixture_spec next = policy_run_spec(&run, 4, policy, &policy);
 
     ck_assert_uint_eq(policy_in_force(), 3);
-    trust_run(&run, EVERYONE, ALONE, trust_run_stolen(&run, ADMIN, ADMIN, theft), RULE_QUORUM);
-    trust_run(&run, EVERYONE, STRANGER, trust_run_stolen(&run, ADMIN, ADMIN, theft), 0);
+    trust_run(&run, EVERYONE, ALONE, trust_run_compromised(&run, ADMIN, ADMIN, key_compromise),
+              RULE_QUORUM);
+    trust_run(&run, EVERYONE, STRANGER,
+              trust_run_compromised(&run, ADMIN, ADMIN, key_compromise), 0);
     ck_assert_uint_eq(policy_in_force(), 1);
     ledger_run_restart(&run);
     ck_assert_uint_eq(policy_in_force(), 1);
@@ -205,13 +213,14 @@ END_TEST
 START_TEST(the_first_policy)
 {
     const struct bytes policy = policy_run_file(&run, "tests/support/trust.yaml");
-    uint64_t theft;
+    uint64_t key_compromise;
 
     make_author(EVERYONE, STRANGER);
     trust_run(&run, EVERYONE, ALONE, trust_run_grant(STRANGER, "admin"), 0);
-    theft = now();
+    key_compromise = now();
     policy_run_publish(&run, 1, policy, NULL);
-    trust_run(&run, EVERYONE, STRANGER, trust_run_stolen(&run, ADMIN, ADMIN, theft), 0);
+    trust_run(&run, EVERYONE, STRANGER,
+              trust_run_compromised(&run, ADMIN, ADMIN, key_compromise), 0);
     ck_assert_uint_eq(policy_in_force(), 1);
 }
 END_TEST
@@ -222,7 +231,8 @@ START_TEST(since_the_beginning)
     const struct bytes policy = policy_run_file(&run, "tests/support/trust.yaml");
 
     (void)three_policies(&policy);
-    trust_run(&run, EVERYONE, STRANGER, trust_run_stolen(&run, ADMIN, ADMIN, 0), RULE_LOCK_OUT);
+    trust_run(&run, EVERYONE, STRANGER, trust_run_compromised(&run, ADMIN, ADMIN, 0),
+              RULE_LOCK_OUT);
     trust_run(&run, EVERYONE, ADMIN, trust_run_register(SECOND), 0);
 }
 END_TEST
@@ -266,12 +276,12 @@ static Suite *make_suite(void)
     TCase *tc = tcase_create("all");
 
     tcase_add_checked_fixture(tc, setup, teardown);
-    tcase_add_test(tc, made_by_a_thief);
+    tcase_add_test(tc, made_by_an_attacker);
     tcase_add_test(tc, what_rests_on_it);
-    tcase_add_test(tc, another_key_of_the_thief);
-    tcase_add_test(tc, rotated_by_a_thief);
-    tcase_add_test(tc, reinstated_by_a_thief);
-    tcase_add_test(tc, policies_of_a_thief);
+    tcase_add_test(tc, another_key_of_the_attacker);
+    tcase_add_test(tc, rotated_by_an_attacker);
+    tcase_add_test(tc, reinstated_by_an_attacker);
+    tcase_add_test(tc, policies_of_an_attacker);
     tcase_add_test(tc, the_first_policy);
     tcase_add_test(tc, since_the_beginning);
     tcase_add_test(tc, a_long_row);

@@ -164,19 +164,19 @@ static void steal(enum fixture_who whose, uint64_t since)
 }
 
 /* What a stolen key found good is no evidence; what it found bad still is. */
-START_TEST(evidence_of_a_thief)
+START_TEST(evidence_of_an_attacker)
 {
     const struct fixture_spec approve = judged_version("");
-    const uint64_t theft = ledger_size(run.ledger);
+    const uint64_t key_compromise = ledger_size(run.ledger);
 
     (void)evaluate(FIXTURE_EVALUATOR, false);
     expect(approve, FIXTURE_APPROVER, 0);
-    steal(FIXTURE_EVALUATOR, theft);
+    steal(FIXTURE_EVALUATOR, key_compromise);
     expect(approve, FIXTURE_APPROVER, 1208);
     (void)evaluate(FIXTURE_EVERYONE, false);
     expect(approve, FIXTURE_APPROVER, 0);
     (void)evaluate(FIXTURE_AUTHOR, true);
-    steal(FIXTURE_AUTHOR, theft);
+    steal(FIXTURE_AUTHOR, key_compromise);
     expect(approve, FIXTURE_APPROVER, 1208);
 }
 END_TEST
@@ -198,7 +198,7 @@ START_TEST(signature_alone)
     struct fixture_spec attest = about(EVENT_ATTESTATION_ATTACHED, "model/m/version/1");
 
     teardown();
-    ledger_run_open_level(&run, _i == 0 ? LEVEL_ROOT_KEYS : LEVEL_STANDING);
+    ledger_run_open_level(&run, _i == 0 ? LEVEL_ROOT_KEYS : LEVEL_STATUS_PROOFS);
     policy_run_publish(&run, 1, policy_run_compile(&run, yaml), NULL);
     ledger_run_version(&run, NULL, NULL);
     attest.payload =
@@ -218,7 +218,7 @@ static Suite *make_suite(void)
 
     tcase_add_checked_fixture(tc, setup, teardown);
     tcase_add_test(tc, evidence);
-    tcase_add_test(tc, evidence_of_a_thief);
+    tcase_add_test(tc, evidence_of_an_attacker);
     tcase_add_test(tc, age_of_evidence);
     tcase_add_test(tc, evidence_of_the_author);
     tcase_add_test(tc, results_are_bounded);

@@ -368,7 +368,7 @@ START_TEST(a_leader_names_the_log_key)
     named = ledger_config_name_log_key(&config, now, key, run.fixture.arena);
     member_run_expect_void(named);
     ledger_run_close(&run);
-    member_run_open_level(&run, LEVEL_STANDING);
+    member_run_open_level(&run, LEVEL_STATUS_PROOFS);
     now = member_run_config_in_force();
     config = member_run_decoded(now);
     named =

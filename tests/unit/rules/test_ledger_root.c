@@ -158,11 +158,11 @@ END_TEST
 START_TEST(the_way_back)
 {
     struct tally_hash suspension;
-    struct fixture_spec thief;
-    uint64_t theft;
+    struct fixture_spec attacker;
+    uint64_t key_compromise;
 
     policy_run_publish(&run, 1, policy_run_file(&run, "tests/support/trust.yaml"), NULL);
-    theft = ledger_size(run.ledger);
+    key_compromise = ledger_size(run.ledger);
     trust_run(&run, ADMIN, EVERYONE, trust_run_register(STRANGER), 0);
     suspension = trust_run(&run, ADMIN, EVERYONE, trust_run_suspend(AUTHOR), 0);
 
@@ -170,15 +170,15 @@ START_TEST(the_way_back)
     alone(trust_run_enroll(&run, SECOND, SECOND), 0);
     alone(trust_run_grant(SECOND, "admin"), 0);
     trust_run(&run, ADMIN, EVERYONE, trust_run_take(SECOND, "admin"), 0); /* they watch */
-    alone(trust_run_stolen(&run, ADMIN, ADMIN, theft), 0);
-    alone(trust_run_stolen(&run, EVERYONE, EVERYONE, theft), 0);
+    alone(trust_run_compromised(&run, ADMIN, ADMIN, key_compromise), 0);
+    alone(trust_run_compromised(&run, EVERYONE, EVERYONE, key_compromise), 0);
     alone(trust_run_grant(SECOND, "admin"), 0);
     alone(trust_run_reinstate(&run, AUTHOR, &suspension), 0);
     alone(trust_run_grant(AUTHOR, "admin"), 0);
 
-    thief = trust_run_note();
-    thief.who = ADMIN;
-    ck_assert(!ledger_run_event(&run, &thief, NULL)->allowed);
+    attacker = trust_run_note();
+    attacker.who = ADMIN;
+    ck_assert(!ledger_run_event(&run, &attacker, NULL)->allowed);
     trust_run(&run, SECOND, AUTHOR, trust_run_register(STRANGER), 0);
     ledger_run_audit(&run);
 }
@@ -190,10 +190,10 @@ START_TEST(a_crowded_way_back)
 {
     struct fixture_spec puppet = trust_run_register(STRANGER), role;
     char subject[32];
-    uint64_t theft;
+    uint64_t key_compromise;
 
     policy_run_publish(&run, 1, policy_run_file(&run, "tests/support/trust.yaml"), NULL);
-    theft = ledger_size(run.ledger);
+    key_compromise = ledger_size(run.ledger);
     for (unsigned i = 0; i < ROSTER_MAX; i++) {
         snprintf(subject, sizeof subject, "principal/puppet-%u", i);
         role = trust_run_grant(STRANGER, "admin");
@@ -203,8 +203,8 @@ START_TEST(a_crowded_way_back)
     }
     alone(trust_run_grant(AUTHOR, "admin"), 0);
     alone(trust_run_grant(FIXTURE_APPROVER, "admin"), 0);
-    alone(trust_run_stolen(&run, ADMIN, ADMIN, theft), 0);
-    alone(trust_run_stolen(&run, EVERYONE, EVERYONE, theft), 0);
+    alone(trust_run_compromised(&run, ADMIN, ADMIN, key_compromise), 0);
+    alone(trust_run_compromised(&run, EVERYONE, EVERYONE, key_compromise), 0);
     role = trust_run_take(STRANGER, "admin");
     role.subject = subject;
     trust_run(&run, AUTHOR, FIXTURE_APPROVER, role, 0);
@@ -220,15 +220,15 @@ START_TEST(a_buried_policy)
         policy_run_compile(&run, "name: test\nroles: [admin]\nenvironments: []\nrules:\n"
                                  "  - id: 1300\n    permit: anybody\n");
     struct fixture_spec note = trust_run_note();
-    uint64_t theft;
+    uint64_t key_compromise;
 
     note.who = FIXTURE_NOBODY;
     policy_run_publish(&run, 1, ours, NULL);
-    theft = ledger_size(run.ledger);
+    key_compromise = ledger_size(run.ledger);
     for (uint64_t version = 2; version < 70; version++)
         policy_run_publish(&run, version, theirs, version == 2 ? &ours : &theirs);
     ck_assert(ledger_run_event(&run, &note, NULL)->allowed);
-    alone(trust_run_stolen(&run, ADMIN, ADMIN, theft), 0);
+    alone(trust_run_compromised(&run, ADMIN, ADMIN, key_compromise), 0);
     ck_assert(!ledger_run_event(&run, &note, NULL)->allowed);
     ledger_run_audit(&run);
 }
@@ -407,7 +407,7 @@ START_TEST(from_level_1_to_2)
     trust_run(&run, ADMIN, ALONE, upgrade(2, 2), RULE_LEVEL_OTHER);
     alone(trust_run_register(STRANGER), 0);
     trust_run(&run, ADMIN, ALONE, upgrade(4, 4), RULE_LEVEL_OTHER);
-    trust_run(&run, ADMIN, ALONE, upgrade(LEVEL_STANDING, LEVEL_STANDING), 0);
+    trust_run(&run, ADMIN, ALONE, upgrade(LEVEL_STATUS_PROOFS, LEVEL_STATUS_PROOFS), 0);
     ledger_run_audit(&run);
 }
 END_TEST

@@ -317,10 +317,11 @@ START_TEST(approver_with_another_key)
     approve_with(NULL);
     after = ledger_size(run.run.ledger);
     trust_run(&run.run, who, nobody, trust_run_rotate(&run.run, who, who, FIXTURE_STRANGER), 0);
-    trust_run(&run.run, FIXTURE_ADMIN, nobody, trust_run_stolen(&run.run, who, who, after), 0);
+    trust_run(&run.run, FIXTURE_ADMIN, nobody, trust_run_compromised(&run.run, who, who, after),
+              0);
     if (_i == 1)
-        trust_run(&run.run, FIXTURE_ADMIN, nobody, trust_run_stolen(&run.run, who, who, before),
-                  0);
+        trust_run(&run.run, FIXTURE_ADMIN, nobody,
+                  trust_run_compromised(&run.run, who, who, before), 0);
     ck_assert_uint_eq(promote_approved(), _i == 1 ? STAGE_NOT_APPROVED_RULE : 0);
 }
 END_TEST

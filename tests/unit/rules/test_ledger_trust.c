@@ -117,7 +117,7 @@ START_TEST(a_person_stays_one)
     third_admin();
     since = ledger_size(run.ledger);
     trust_run(&run, STRANGER, ADMIN, trust_run_register(SECOND), 0);
-    trust_run(&run, ADMIN, EVERYONE, trust_run_stolen(&run, STRANGER, STRANGER, since), 0);
+    trust_run(&run, ADMIN, EVERYONE, trust_run_compromised(&run, STRANGER, STRANGER, since), 0);
     service.kind = POLICY_ACTOR_SERVICE;
     trust_run(&run, ADMIN, EVERYONE, service, RULE_SUBJECT_EXISTS);
     trust_run(&run, ADMIN, EVERYONE, trust_run_register(SECOND), 0);

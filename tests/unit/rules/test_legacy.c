@@ -25,7 +25,7 @@ static void open_at(uint32_t level)
 
 static void setup(void)
 {
-    open_at(LEVEL_STANDING);
+    open_at(LEVEL_STATUS_PROOFS);
 }
 
 static void teardown(void)
@@ -42,13 +42,13 @@ START_TEST(failed_weights)
     const struct tally_hash other = fixture_hash(31);
     const struct stage_step low = {.version = "model/low/version/1", .root = &other};
 
-    ck_assert_uint_eq(standing_run_version(&run, "model/m/version/2", 30, &weights), 0);
-    ck_assert_uint_eq(standing_run_test(&run, "model/m/version/2", 30, true, NULL), 0);
-    ck_assert_uint_eq(standing_run_model(&run, "model/low", 1), 0);
-    ck_assert_uint_eq(standing_run_version(&run, low.version, 31, &weights), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, low, NULL), RULE_BYTES_FAILED);
-    ck_assert_uint_eq(standing_run_test(&run, low.version, 31, false, NULL), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, low, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 30, &weights), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, "model/m/version/2", 30, true, NULL), 0);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/low", 1), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, low.version, 31, &weights), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, low, NULL), RULE_BYTES_FAILED);
+    ck_assert_uint_eq(legacy_run_test(&run, low.version, 31, false, NULL), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, low, NULL), 0);
 }
 END_TEST
 
@@ -60,31 +60,31 @@ START_TEST(a_stranger_revokes_a_base)
     const struct tally_hash approved = stage_run_reach(&run, (struct stage_step){0});
 
     ck_assert_uint_eq(
-        standing_run_append(&run,
-                            (struct fixture_spec){.type = EVENT_BASE_MODEL_REGISTERED,
-                                                  .who = FIXTURE_AUTHOR,
-                                                  .subject = "base/other",
-                                                  .manifest_root = &base},
-                            NULL),
+        legacy_run_append(&run,
+                          (struct fixture_spec){.type = EVENT_BASE_MODEL_REGISTERED,
+                                                .who = FIXTURE_AUTHOR,
+                                                .subject = "base/other",
+                                                .manifest_root = &base},
+                          NULL),
         0);
-    standing_run_revoke_base(&run, "base/other", STAGE_BASE_BYTES);
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), 0);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_APPROVED);
-    ck_assert_str_ne(standing_run_look(&run, &root).warning, "");
-    ck_assert_uint_eq(standing_run_version(&run, "model/m/version/2", 32, NULL), 0);
+    legacy_run_revoke_base(&run, "base/other", STAGE_BASE_BYTES);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), 0);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_str_ne(legacy_run_look(&run, &root).warning, "");
+    ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 32, NULL), 0);
     ck_assert_uint_eq(
-        standing_run_approve(
+        legacy_run_approve(
             &run, (struct stage_step){.version = "model/m/version/2", .root = &newer}, NULL),
         RULE_BYTES_TAINTED);
-    standing_run_revoke_base(&run, "base/b",
-                             STAGE_BASE_BYTES); /* its steward: at once, for all */
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), RULE_BYTES_TAINTED);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_TAINTED);
+    legacy_run_revoke_base(&run, "base/b",
+                           STAGE_BASE_BYTES); /* its steward: at once, for all */
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), RULE_BYTES_TAINTED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_TAINTED);
 }
 END_TEST
 
 /* Two persons with a role over everything answer it, and new work goes on. */
-START_TEST(set_aside)
+START_TEST(override)
 {
     static const char form[] =
         "{\"correction_recorded\": {\"field\": \"set_aside\", \"digest\": \"%H\"}}";
@@ -99,16 +99,16 @@ START_TEST(set_aside)
                                   .payload = fixture_payload(&run.run.fixture, form, &base)};
 
     ck_assert_uint_eq(
-        standing_run_append(&run,
-                            (struct fixture_spec){.type = EVENT_BASE_MODEL_REGISTERED,
-                                                  .who = FIXTURE_AUTHOR,
-                                                  .subject = "base/other",
-                                                  .manifest_root = &base},
-                            &ref.event_hash),
+        legacy_run_append(&run,
+                          (struct fixture_spec){.type = EVENT_BASE_MODEL_REGISTERED,
+                                                .who = FIXTURE_AUTHOR,
+                                                .subject = "base/other",
+                                                .manifest_root = &base},
+                          &ref.event_hash),
         0);
     policy_run_expect(&run.run, answer, second, (const uint16_t[]){RULE_OBJECTION_ABSENT, 0});
-    standing_run_revoke_base(&run, "base/other", STAGE_BASE_BYTES);
-    ck_assert_uint_eq(standing_run_approve(&run, (struct stage_step){0}, NULL),
+    legacy_run_revoke_base(&run, "base/other", STAGE_BASE_BYTES);
+    ck_assert_uint_eq(legacy_run_approve(&run, (struct stage_step){0}, NULL),
                       RULE_BYTES_TAINTED);
     ck_assert_int_eq(ledger_flush(run.run.ledger, NULL), TALLY_OK);
     ck_assert_int_eq(ledger_read_subject(run.run.store, "base/other", &found, NULL), TALLY_OK);
@@ -116,7 +116,7 @@ START_TEST(set_aside)
     policy_run_expect(&run.run, answer, NULL, (const uint16_t[]){RULE_SET_ASIDE_BY_TWO, 0});
     policy_run_expect(&run.run, answer, second, NULL);
     policy_run_expect(&run.run, answer, second, (const uint16_t[]){RULE_OBJECTION_ABSENT, 0});
-    ck_assert_uint_eq(standing_run_approve(&run, (struct stage_step){0}, NULL), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, (struct stage_step){0}, NULL), 0);
 }
 END_TEST
 
@@ -125,16 +125,16 @@ START_TEST(a_stranger_quarantines)
 {
     const struct tally_hash approved = stage_run_reach(&run, (struct stage_step){0});
 
-    ck_assert_uint_eq(standing_run_model(&run, "model/other", 1), 0);
-    ck_assert_uint_eq(standing_run_version(&run, "model/other/version/1", 1, NULL), 0);
-    ck_assert_uint_eq(standing_run_quarantine(&run, "model/other/version/1", 1, NULL), 0);
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), 0);
-    ck_assert_uint_eq(standing_run_version(&run, "model/m/version/2", 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/other", 1), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/other/version/1", 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_quarantine(&run, "model/other/version/1", 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 1, NULL), 0);
     ck_assert_uint_eq(
-        standing_run_approve(&run, (struct stage_step){.version = "model/m/version/2"}, NULL),
+        legacy_run_approve(&run, (struct stage_step){.version = "model/m/version/2"}, NULL),
         RULE_BYTES_QUARANTINED);
-    ck_assert_uint_eq(standing_run_quarantine(&run, "model/m/version/1", 1, NULL), 0);
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), RULE_BYTES_QUARANTINED);
+    ck_assert_uint_eq(legacy_run_quarantine(&run, "model/m/version/1", 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), RULE_BYTES_QUARANTINED);
 }
 END_TEST
 
@@ -146,7 +146,7 @@ START_TEST(an_approval_stands)
     trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
               trust_run_take(FIXTURE_APPROVER, "approver"), 0);
     run.run.chain.time_ms += UINT64_C(400) * DAY_MS;
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), 0);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), 0);
 }
 END_TEST
 
@@ -188,17 +188,16 @@ START_TEST(the_author_under_another_name)
 
     trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
               trust_run_grant(FIXTURE_AUTHOR, "approver"), 0);
-    ck_assert_uint_eq(standing_run_version(&run, "model/m/version/2", 33, &weights), 0);
-    ck_assert_uint_eq(
-        standing_run_append(&run,
-                            (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
-                                                  .who = FIXTURE_EVERYONE,
-                                                  .subject = step.version,
-                                                  .base = &run.base,
-                                                  .manifest_root = &other,
-                                                  .weights = &weights},
-                            NULL),
-        0);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 33, &weights), 0);
+    ck_assert_uint_eq(legacy_run_append(&run,
+                                        (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
+                                                              .who = FIXTURE_EVERYONE,
+                                                              .subject = step.version,
+                                                              .base = &run.base,
+                                                              .manifest_root = &other,
+                                                              .weights = &weights},
+                                        NULL),
+                      0);
     ck_assert_uint_eq(stage_run_request(&run, step, &request), 0);
     step.request = &request;
     step.who = FIXTURE_AUTHOR;
@@ -223,16 +222,15 @@ START_TEST(withdrawn_data)
                                    .refs = &ref,
                                    .refs_count = 1};
 
-    ck_assert_uint_eq(
-        standing_run_append(&run,
-                            (struct fixture_spec){.type = EVENT_DATASET_REGISTERED,
-                                                  .who = FIXTURE_AUTHOR,
-                                                  .subject = "dataset/d",
-                                                  .manifest_root = &data},
-                            &ref.event_hash),
-        0);
-    ck_assert_uint_eq(standing_run_append(&run, version, NULL), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, step, &transition), 0);
+    ck_assert_uint_eq(legacy_run_append(&run,
+                                        (struct fixture_spec){.type = EVENT_DATASET_REGISTERED,
+                                                              .who = FIXTURE_AUTHOR,
+                                                              .subject = "dataset/d",
+                                                              .manifest_root = &data},
+                                        &ref.event_hash),
+                      0);
+    ck_assert_uint_eq(legacy_run_append(&run, version, NULL), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, step, &transition), 0);
     ck_assert_uint_eq(stage_run_append(&run, EVENT_DATASET_CONSENT_WITHDRAWN, FIXTURE_EVERYONE,
                                        "dataset/d", NULL,
                                        "{\"dataset_consent_withdrawn\": {\"manifest_root\": "
@@ -241,44 +239,46 @@ START_TEST(withdrawn_data)
                                        &data),
                       0);
     root = learned;
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_APPROVED);
-    ck_assert_str_ne(standing_run_look(&run, &root).warning, "");
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_str_ne(legacy_run_look(&run, &root).warning, "");
     version.subject = "model/m/version/3";
-    ck_assert_uint_eq(standing_run_append(&run, version, NULL), 0);
+    ck_assert_uint_eq(legacy_run_append(&run, version, NULL), 0);
     ck_assert_uint_eq(
-        standing_run_approve(
+        legacy_run_approve(
             &run, (struct stage_step){.version = "model/m/version/3", .root = &learned}, NULL),
         RULE_INPUT_WITHDRAWN);
     run.run.chain.time_ms += UINT64_C(30) * DAY_MS;
-    ck_assert_uint_eq(standing_run_model(&run, "model/later", 1), 0);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_DATA);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/later", 1), 0);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_DATA);
 }
 END_TEST
 
 /* A theft reaches the deployments that rest on a transition that rests on a stolen vote. */
-START_TEST(a_stolen_vote)
+START_TEST(a_compromised_vote)
 {
-    const uint64_t theft = ledger_size(run.run.ledger);
+    const uint64_t key_compromise = ledger_size(run.run.ledger);
     const struct tally_hash approved = stage_run_reach(&run, (struct stage_step){0});
 
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), 0);
-    trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
-              trust_run_stolen(&run.run, FIXTURE_APPROVER, FIXTURE_APPROVER, theft), 0);
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), RULE_APPROVAL_STOLEN);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_IN_DOUBT);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), 0);
+    trust_run(
+        &run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
+        trust_run_compromised(&run.run, FIXTURE_APPROVER, FIXTURE_APPROVER, key_compromise), 0);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), RULE_APPROVAL_STOLEN);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_COMPROMISED);
 }
 END_TEST
 
 /* The same when a thief carried the transition out, and honest people voted. */
-START_TEST(a_stolen_transition)
+START_TEST(a_compromised_transition)
 {
-    const uint64_t theft = ledger_size(run.run.ledger);
+    const uint64_t key_compromise = ledger_size(run.run.ledger);
 
     (void)stage_run_reach(&run, (struct stage_step){0});
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_APPROVED);
-    trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_APPROVER,
-              trust_run_stolen(&run.run, FIXTURE_EVERYONE, FIXTURE_EVERYONE, theft), 0);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_IN_DOUBT);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    trust_run(
+        &run.run, FIXTURE_ADMIN, FIXTURE_APPROVER,
+        trust_run_compromised(&run.run, FIXTURE_EVERYONE, FIXTURE_EVERYONE, key_compromise), 0);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_COMPROMISED);
 }
 END_TEST
 
@@ -288,10 +288,10 @@ START_TEST(all_approvals_are_kept)
     struct ledger_subject found;
 
     (void)stage_run_reach(&run, (struct stage_step){0});
-    ck_assert_uint_eq(standing_run_model(&run, "model/other", 1), 0);
-    ck_assert_uint_eq(standing_run_version(&run, "model/other/version/1", 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/other", 1), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/other/version/1", 1, NULL), 0);
     (void)stage_run_reach(&run, (struct stage_step){.version = "model/other/version/1"});
-    ck_assert_str_eq(standing_run_look(&run, &root).version, "model/other/version/1");
+    ck_assert_str_eq(legacy_run_look(&run, &root).version, "model/other/version/1");
     ck_assert_int_eq(ledger_read_subject(run.run.store, "model/other/version/1", &found, NULL),
                      TALLY_OK);
     ck_assert_uint_eq(stage_run_append(&run, EVENT_VERSION_RETIRED, FIXTURE_AUTHOR,
@@ -300,8 +300,8 @@ START_TEST(all_approvals_are_kept)
                                        "\"cause\": \"END_CAUSE_REPLACED\"}}",
                                        &root),
                       0);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_APPROVED);
-    ck_assert_str_eq(standing_run_look(&run, &root).version, "model/m/version/1");
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_str_eq(legacy_run_look(&run, &root).version, "model/m/version/1");
 }
 END_TEST
 
@@ -314,15 +314,15 @@ START_TEST(before_and_after_the_upgrade)
     stage_run_close(&run);
     open_at(LEVEL_ROOT_KEYS);
     approved = stage_run_reach(&run, (struct stage_step){0});
-    ck_assert_uint_eq(standing_run_model(&run, "model/other", 1), 0);
-    ck_assert_uint_eq(standing_run_version(&run, "model/other/version/1", 1, NULL), 0);
-    ck_assert_uint_eq(standing_run_test(&run, "model/other/version/1", 1, true, NULL), 0);
-    ck_assert_uint_eq(standing_run_version(&run, two.version, 1, NULL), 0);
-    ck_assert_uint_eq(standing_run_quarantine(&run, "model/other/version/1", 1, NULL), 0);
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), RULE_BYTES_QUARANTINED);
-    standing_run_upgrade(&run);
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, two, NULL), RULE_BYTES_QUARANTINED);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/other", 1), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/other/version/1", 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, "model/other/version/1", 1, true, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, two.version, 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_quarantine(&run, "model/other/version/1", 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), RULE_BYTES_QUARANTINED);
+    legacy_run_upgrade(&run);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, two, NULL), RULE_BYTES_QUARANTINED);
 }
 END_TEST
 
@@ -334,14 +334,14 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(tc, setup, teardown);
     tcase_add_test(tc, failed_weights);
     tcase_add_test(tc, a_stranger_revokes_a_base);
-    tcase_add_test(tc, set_aside);
+    tcase_add_test(tc, override);
     tcase_add_test(tc, a_stranger_quarantines);
     tcase_add_test(tc, an_approval_stands);
     tcase_add_test(tc, votes);
     tcase_add_test(tc, the_author_under_another_name);
     tcase_add_test(tc, withdrawn_data);
-    tcase_add_test(tc, a_stolen_vote);
-    tcase_add_test(tc, a_stolen_transition);
+    tcase_add_test(tc, a_compromised_vote);
+    tcase_add_test(tc, a_compromised_transition);
     tcase_add_test(tc, all_approvals_are_kept);
     tcase_add_test(tc, before_and_after_the_upgrade);
     suite_add_tcase(suite, tc);

@@ -23,12 +23,12 @@ static void open_at(uint32_t level)
 {
     stage_run_open_level(&run, level);
     root = fixture_hash(1);
-    ck_assert_uint_eq(standing_run_model(&run, "model/other", 1), 0);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/other", 1), 0);
 }
 
 static void setup(void)
 {
-    open_at(LEVEL_STANDING);
+    open_at(LEVEL_STATUS_PROOFS);
 }
 
 static void teardown(void)
@@ -44,7 +44,7 @@ static struct tally_hash add(struct fixture_spec spec)
     struct tally_hash hash;
 
     spec.who = FIXTURE_AUTHOR;
-    ck_assert_uint_eq(standing_run_append(&run, spec, &hash), 0);
+    ck_assert_uint_eq(legacy_run_append(&run, spec, &hash), 0);
     return hash;
 }
 
@@ -122,16 +122,16 @@ static uint16_t release(const char *version, const struct tally_hash *quarantine
 /* Whoever names the bytes of others as his weights says nothing of them, at no level. */
 START_TEST(names_others_as_his_weights)
 {
-    static const uint32_t levels[] = {LEVEL_ROOT_KEYS, LEVEL_STANDING};
+    static const uint32_t levels[] = {LEVEL_ROOT_KEYS, LEVEL_STATUS_PROOFS};
     const struct stage_step two = {.version = "model/m/version/2"};
 
     stage_run_close(&run);
     open_at(levels[_i]);
-    ck_assert_uint_eq(standing_run_version(&run, OTHERS, 60, &root), 0);
-    ck_assert_uint_eq(standing_run_test(&run, OTHERS, 60, true, NULL), 0);
-    ck_assert_uint_eq(standing_run_quarantine(&run, OTHERS, 60, NULL), 0);
-    ck_assert_uint_eq(standing_run_version(&run, two.version, 1, NULL), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, two, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, OTHERS, 60, &root), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, OTHERS, 60, true, NULL), 0);
+    ck_assert_uint_eq(legacy_run_quarantine(&run, OTHERS, 60, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, two.version, 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, two, NULL), 0);
 }
 END_TEST
 
@@ -141,11 +141,11 @@ START_TEST(takes_weights_away)
     const struct tally_hash weights = fixture_hash(200), bad = fixture_hash(61);
     const struct stage_step step = {.version = "model/m/version/3", .root = &bad};
 
-    ck_assert_uint_eq(standing_run_version(&run, "model/m/version/2", 60, &weights), 0);
-    ck_assert_uint_eq(standing_run_test(&run, "model/m/version/2", 60, true, NULL), 0);
-    ck_assert_uint_eq(standing_run_version(&run, OTHERS, 62, &bad), 0);
-    ck_assert_uint_eq(standing_run_version(&run, step.version, 61, &weights), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, step, NULL), RULE_BYTES_FAILED);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 60, &weights), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, "model/m/version/2", 60, true, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, OTHERS, 62, &bad), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, step.version, 61, &weights), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, step, NULL), RULE_BYTES_FAILED);
 }
 END_TEST
 
@@ -155,13 +155,13 @@ START_TEST(borrows_a_pass)
     const struct tally_hash weights = fixture_hash(200), bad = fixture_hash(61);
     const struct stage_step step = {.version = OTHERS, .root = &bad};
 
-    ck_assert_uint_eq(standing_run_version(&run, "model/m/version/2", 60, &weights), 0);
-    ck_assert_uint_eq(standing_run_version(&run, OTHERS, 61, &weights), 0);
-    ck_assert_uint_eq(standing_run_test(&run, OTHERS, 61, true, NULL), 0);
-    ck_assert_uint_eq(standing_run_test(&run, "model/m/version/2", 60, false, NULL), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, step, NULL), RULE_BYTES_FAILED);
-    ck_assert_uint_eq(standing_run_test(&run, OTHERS, 61, false, NULL), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, step, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 60, &weights), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, OTHERS, 61, &weights), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, OTHERS, 61, true, NULL), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, "model/m/version/2", 60, false, NULL), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, step, NULL), RULE_BYTES_FAILED);
+    ck_assert_uint_eq(legacy_run_test(&run, OTHERS, 61, false, NULL), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, step, NULL), 0);
 }
 END_TEST
 
@@ -183,11 +183,11 @@ START_TEST(registers_a_public_base_first)
     add_version_of(step.version, 71, "base/steward", &base, NULL);
     (void)stage_run_reach(&run, step);
     if (_i == 0) {
-        standing_run_revoke_base(&run, "base/first", 70);
-        ck_assert_int_eq(standing_run_look(&run, &bytes).answer, STANDING_APPROVED);
+        legacy_run_revoke_base(&run, "base/first", 70);
+        ck_assert_int_eq(legacy_run_look(&run, &bytes).answer, LEGACY_APPROVED);
     }
-    standing_run_revoke_base(&run, "base/steward", 70);
-    ck_assert_int_eq(standing_run_look(&run, &bytes).answer, STANDING_TAINTED);
+    legacy_run_revoke_base(&run, "base/steward", 70);
+    ck_assert_int_eq(legacy_run_look(&run, &bytes).answer, LEGACY_TAINTED);
 }
 END_TEST
 
@@ -200,14 +200,13 @@ START_TEST(says_what_it_is_built_on)
     const struct stage_step three = {.version = "model/m/version/3", .root = &bytes};
 
     if (_i == 1) add_version_of(OTHERS, STAGE_BASE_BYTES, "base/his", &base, NULL);
-    ck_assert_uint_eq(standing_run_version(&run, two.version, 71, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, two.version, 71, NULL), 0);
     (void)stage_run_reach(&run, two);
     if (_i == 0) add_version_of(OTHERS, 71, "base/his", &base, NULL);
-    standing_run_revoke_base(&run, "base/his", 70);
-    ck_assert_int_eq(standing_run_look(&run, &bytes).answer, STANDING_APPROVED);
-    ck_assert_uint_eq(standing_run_version(&run, three.version, 71, NULL), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, three, NULL),
-                      _i == 0 ? RULE_BYTES_TAINTED : 0);
+    legacy_run_revoke_base(&run, "base/his", 70);
+    ck_assert_int_eq(legacy_run_look(&run, &bytes).answer, LEGACY_APPROVED);
+    ck_assert_uint_eq(legacy_run_version(&run, three.version, 71, NULL), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, three, NULL), _i == 0 ? RULE_BYTES_TAINTED : 0);
     (void)add_base("base/steward", STAGE_BASE_BYTES);
 }
 END_TEST
@@ -248,7 +247,7 @@ START_TEST(renames_withdrawn_data)
     (void)add_data("dataset/d", 50);
     (void)withdraw("dataset/d", 50);
     ref.event_hash = add_data("dataset/clean", 50);
-    ck_assert_uint_eq(standing_run_append(&run, spec, NULL), RULE_INPUT_WITHDRAWN);
+    ck_assert_uint_eq(legacy_run_append(&run, spec, NULL), RULE_INPUT_WITHDRAWN);
 }
 END_TEST
 
@@ -279,16 +278,16 @@ START_TEST(blocks_his_own_name)
     struct tally_hash said;
 
     (void)stage_run_reach(&run, (struct stage_step){0});
-    ck_assert_uint_eq(standing_run_version(&run, OTHERS, 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, OTHERS, 1, NULL), 0);
     (void)stage_run_reach(&run, (struct stage_step){.version = OTHERS});
     if (_i == 0)
-        ck_assert_uint_eq(standing_run_quarantine(&run, OTHERS, 1, &said), 0);
+        ck_assert_uint_eq(legacy_run_quarantine(&run, OTHERS, 1, &said), 0);
     else if (_i == 1)
-        ck_assert_uint_eq(standing_run_test(&run, OTHERS, 1, true, &said), 0);
+        ck_assert_uint_eq(legacy_run_test(&run, OTHERS, 1, true, &said), 0);
     else
         revoke(OTHERS, &root);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_APPROVED);
-    ck_assert_str_eq(standing_run_look(&run, &root).version, MINE);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_str_eq(legacy_run_look(&run, &root).version, MINE);
 }
 END_TEST
 
@@ -300,10 +299,10 @@ START_TEST(hides_a_quarantine)
     const struct tally_live_query query = {.endpoint = "endpoint/e"};
     struct tally_live_result result;
 
-    standing_run_go_live(&run, &root, &approved);
-    ck_assert_uint_eq(standing_run_version(&run, OTHERS, 1, NULL), 0);
+    legacy_run_go_live(&run, &root, &approved);
+    ck_assert_uint_eq(legacy_run_version(&run, OTHERS, 1, NULL), 0);
     (void)stage_run_reach(&run, (struct stage_step){.version = OTHERS});
-    ck_assert_uint_eq(standing_run_quarantine(&run, MINE, 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_quarantine(&run, MINE, 1, NULL), 0);
     ck_assert_int_eq(ledger_flush(run.run.ledger, NULL), TALLY_OK);
     ck_assert_int_eq(
         ledger_live(run.run.store, run.run.fixture.arena, &query, 0, &result, NULL), TALLY_OK);
@@ -315,10 +314,10 @@ END_TEST
 /* An alias follows the word of who answers for the version, wherever the weights were first. */
 START_TEST(alias_to_quarantined_bytes)
 {
-    ck_assert_uint_eq(standing_run_version(&run, OTHERS, 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, OTHERS, 1, NULL), 0);
     (void)stage_run_reach(&run, (struct stage_step){.version = OTHERS});
-    ck_assert_uint_eq(standing_run_quarantine(&run, OTHERS, 1, NULL), 0);
-    ck_assert_uint_eq(standing_run_point(&run, "model/other", OTHERS, &root),
+    ck_assert_uint_eq(legacy_run_quarantine(&run, OTHERS, 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_point(&run, "model/other", OTHERS, &root),
                       RULE_BYTES_QUARANTINED);
 }
 END_TEST
@@ -358,7 +357,7 @@ START_TEST(deploys_what_has_a_base)
                   "    clauses: [base_ok: needed]\n");
     policy_run_publish(&run.run, 2, run.policy, &first);
     approved = stage_run_reach(&run, (struct stage_step){0});
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), 0);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), 0);
 }
 END_TEST
 
@@ -369,10 +368,10 @@ START_TEST(answers_an_older_status)
 {
     const struct tally_hash advisory = say_status("base/b", STAGE_BASE_BYTES, "ADVISORY");
 
-    standing_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
-    ck_assert_uint_eq(standing_run_set_aside(&run, "base/b", &advisory, FIXTURE_APPROVER),
+    legacy_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
+    ck_assert_uint_eq(legacy_run_override(&run, "base/b", &advisory, FIXTURE_APPROVER),
                       RULE_OBJECTION_ABSENT);
-    ck_assert_uint_eq(standing_run_approve(&run, (struct stage_step){0}, NULL),
+    ck_assert_uint_eq(legacy_run_approve(&run, (struct stage_step){0}, NULL),
                       RULE_BYTES_TAINTED);
 }
 END_TEST
@@ -387,10 +386,10 @@ START_TEST(answers_one_of_two_withdrawals)
     add_version_of(step.version, 51, NULL, &run.base, &data);
     one = withdraw("dataset/d", 50);
     two = withdraw("dataset/d", 50);
-    ck_assert_uint_eq(standing_run_set_aside(&run, "dataset/d", &one, FIXTURE_APPROVER), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, step, NULL), RULE_INPUT_WITHDRAWN);
-    ck_assert_uint_eq(standing_run_set_aside(&run, "dataset/d", &two, FIXTURE_APPROVER), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, step, NULL), 0);
+    ck_assert_uint_eq(legacy_run_override(&run, "dataset/d", &one, FIXTURE_APPROVER), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, step, NULL), RULE_INPUT_WITHDRAWN);
+    ck_assert_uint_eq(legacy_run_override(&run, "dataset/d", &two, FIXTURE_APPROVER), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, step, NULL), 0);
 }
 END_TEST
 
@@ -399,20 +398,20 @@ START_TEST(answers_what_is_no_objection)
 {
     struct tally_hash first, second, passed;
 
-    ck_assert_uint_eq(standing_run_quarantine(&run, MINE, 1, &first), 0);
+    ck_assert_uint_eq(legacy_run_quarantine(&run, MINE, 1, &first), 0);
     ck_assert_uint_eq(release(MINE, &first), 0);
     ck_assert_uint_eq(release(MINE, &first), RULE_QUARANTINE_OTHER);
-    ck_assert_uint_eq(standing_run_quarantine(&run, MINE, 1, &second), 0);
-    ck_assert_uint_eq(standing_run_set_aside(&run, MINE, &first, FIXTURE_APPROVER),
+    ck_assert_uint_eq(legacy_run_quarantine(&run, MINE, 1, &second), 0);
+    ck_assert_uint_eq(legacy_run_override(&run, MINE, &first, FIXTURE_APPROVER),
                       RULE_OBJECTION_ABSENT);
-    ck_assert_uint_eq(standing_run_approve(&run, (struct stage_step){0}, NULL),
+    ck_assert_uint_eq(legacy_run_approve(&run, (struct stage_step){0}, NULL),
                       RULE_BYTES_QUARANTINED);
-    ck_assert_uint_eq(standing_run_set_aside(&run, MINE, &second, FIXTURE_APPROVER), 0);
+    ck_assert_uint_eq(legacy_run_override(&run, MINE, &second, FIXTURE_APPROVER), 0);
     ck_assert_uint_eq(release(MINE, &second), RULE_QUARANTINE_OTHER);
-    ck_assert_uint_eq(standing_run_test(&run, MINE, 1, false, &passed), 0);
-    ck_assert_uint_eq(standing_run_set_aside(&run, MINE, &passed, FIXTURE_APPROVER),
+    ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, false, &passed), 0);
+    ck_assert_uint_eq(legacy_run_override(&run, MINE, &passed, FIXTURE_APPROVER),
                       RULE_OBJECTION_ABSENT);
-    ck_assert_uint_eq(standing_run_approve(&run, (struct stage_step){0}, NULL), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, (struct stage_step){0}, NULL), 0);
 }
 END_TEST
 
@@ -422,7 +421,7 @@ END_TEST
  * upgrade or after it: others can still test them. */
 START_TEST(fills_the_results)
 {
-    static const uint32_t levels[] = {LEVEL_STANDING, LEVEL_ROOT_KEYS};
+    static const uint32_t levels[] = {LEVEL_STATUS_PROOFS, LEVEL_ROOT_KEYS};
     const struct tally_hash weights = fixture_hash(200);
     struct fixture_spec spec = {.type = EVENT_EVALUATION_RECORDED, .who = FIXTURE_APPROVER};
 
@@ -433,15 +432,15 @@ START_TEST(fills_the_results)
         char version[64];
 
         snprintf(version, sizeof version, "model/other/version/%u", (unsigned)i);
-        ck_assert_uint_eq(standing_run_version(&run, version, 90 + i, &weights), 0);
+        ck_assert_uint_eq(legacy_run_version(&run, version, 90 + i, &weights), 0);
         spec.subject = version;
         spec.manifest_root = &bytes;
         for (int k = 0; k < 64; k++)
-            if (standing_run_append(&run, spec, NULL) != 0) break;
+            if (legacy_run_append(&run, spec, NULL) != 0) break;
     }
-    if (levels[_i] != LEVEL_STANDING) standing_run_upgrade(&run);
-    ck_assert_uint_eq(standing_run_version(&run, "model/m/version/2", 89, &weights), 0);
-    ck_assert_uint_eq(standing_run_test(&run, "model/m/version/2", 89, true, NULL), 0);
+    if (levels[_i] != LEVEL_STATUS_PROOFS) legacy_run_upgrade(&run);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 89, &weights), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, "model/m/version/2", 89, true, NULL), 0);
 }
 END_TEST
 

@@ -20,9 +20,9 @@ static struct tally_hash root; /* of both */
 
 static void setup(void)
 {
-    stage_run_open_level(&run, LEVEL_STANDING);
+    stage_run_open_level(&run, LEVEL_STATUS_PROOFS);
     root = fixture_hash(1);
-    ck_assert_uint_eq(standing_run_version(&run, NEXT, 1, NULL), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, NEXT, 1, NULL), 0);
 }
 
 static void teardown(void)
@@ -33,39 +33,39 @@ static void teardown(void)
 
 static uint16_t approve(const char *version)
 {
-    return standing_run_approve(&run, (struct stage_step){.version = version}, NULL);
+    return legacy_run_approve(&run, (struct stage_step){.version = version}, NULL);
 }
 
 /* ---- a stolen key ---- */
 
 /* The evaluator's key is stolen; since which record, the ledger hears now. */
-static void tell_theft(uint64_t since)
+static void tell_key_compromise(uint64_t since)
 {
     trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
-              trust_run_stolen(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, since), 0);
+              trust_run_compromised(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, since), 0);
 }
 
 /* What a thief set aside counts again, until honest people set it aside. */
-START_TEST(thief_sets_aside)
+START_TEST(attacker_overrides)
 {
     static const uint16_t rules[] = {RULE_BYTES_FAILED, RULE_BYTES_QUARANTINED,
                                      RULE_BYTES_TAINTED};
     const char *subject = _i == 2 ? "base/b" : MINE;
     struct tally_hash said;
-    uint64_t theft;
+    uint64_t key_compromise;
 
-    if (_i == 0) ck_assert_uint_eq(standing_run_test(&run, MINE, 1, true, &said), 0);
-    if (_i == 1) ck_assert_uint_eq(standing_run_quarantine(&run, MINE, 1, &said), 0);
-    if (_i == 2) said = standing_run_revoke_base(&run, subject, STAGE_BASE_BYTES);
-    theft = ledger_size(run.run.ledger);
-    ck_assert_uint_eq(standing_run_set_aside(&run, subject, &said, FIXTURE_EVALUATOR), 0);
+    if (_i == 0) ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, true, &said), 0);
+    if (_i == 1) ck_assert_uint_eq(legacy_run_quarantine(&run, MINE, 1, &said), 0);
+    if (_i == 2) said = legacy_run_revoke_base(&run, subject, STAGE_BASE_BYTES);
+    key_compromise = ledger_size(run.run.ledger);
+    ck_assert_uint_eq(legacy_run_override(&run, subject, &said, FIXTURE_EVALUATOR), 0);
     ck_assert_uint_eq(approve(MINE), 0);
-    tell_theft(theft);
-    ck_assert_int_ne(standing_run_look(&run, &root).answer, STANDING_APPROVED);
+    tell_key_compromise(key_compromise);
+    ck_assert_int_ne(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
     ck_assert_uint_eq(approve(NEXT), rules[_i]);
-    ck_assert_uint_eq(standing_run_set_aside(&run, subject, &said, FIXTURE_APPROVER), 0);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_APPROVED);
-    ck_assert_uint_eq(standing_run_set_aside(&run, subject, &said, FIXTURE_APPROVER),
+    ck_assert_uint_eq(legacy_run_override(&run, subject, &said, FIXTURE_APPROVER), 0);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_uint_eq(legacy_run_override(&run, subject, &said, FIXTURE_APPROVER),
                       RULE_OBJECTION_ABSENT);
     ck_assert_uint_eq(approve(NEXT), 0);
 }
@@ -75,27 +75,27 @@ static uint16_t retract(const struct tally_hash *result, enum fixture_who who)
 {
     const struct event_ref ref = {.rel = REL_CORRECTS, .event_hash = *result};
 
-    return standing_run_append(&run,
-                               (struct fixture_spec){.type = EVENT_EVALUATION_RETRACTED,
-                                                     .who = who,
-                                                     .subject = MINE,
-                                                     .refs = &ref,
-                                                     .refs_count = 1},
-                               NULL);
+    return legacy_run_append(&run,
+                             (struct fixture_spec){.type = EVENT_EVALUATION_RETRACTED,
+                                                   .who = who,
+                                                   .subject = MINE,
+                                                   .refs = &ref,
+                                                   .refs_count = 1},
+                             NULL);
 }
 
 /* The same for a result that he took back; others can take it back. */
-START_TEST(thief_retracts)
+START_TEST(attacker_retracts)
 {
     struct tally_hash failed;
-    uint64_t theft;
+    uint64_t key_compromise;
 
-    ck_assert_uint_eq(standing_run_test(&run, MINE, 1, true, &failed), 0);
-    theft = ledger_size(run.run.ledger);
+    ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, true, &failed), 0);
+    key_compromise = ledger_size(run.run.ledger);
     ck_assert_uint_eq(retract(&failed, FIXTURE_EVALUATOR), 0);
     ck_assert_uint_eq(approve(MINE), 0);
-    tell_theft(theft);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_FAILED);
+    tell_key_compromise(key_compromise);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_FAILED);
     ck_assert_uint_eq(approve(NEXT), RULE_BYTES_FAILED);
     ck_assert_uint_eq(retract(&failed, FIXTURE_EVERYONE), 0);
     ck_assert_uint_eq(retract(&failed, FIXTURE_EVERYONE), RULE_REF_RETRACTED);
@@ -110,7 +110,7 @@ static struct tally_hash add(struct fixture_spec spec, enum fixture_who who)
     struct tally_hash hash;
 
     spec.who = who;
-    ck_assert_uint_eq(standing_run_append(&run, spec, &hash), 0);
+    ck_assert_uint_eq(legacy_run_append(&run, spec, &hash), 0);
     return hash;
 }
 
@@ -170,8 +170,8 @@ START_TEST(readme_washes_a_taint_off)
                                     .root = _i == 0 ? &again : &built};
     struct tally_hash base;
 
-    ck_assert_uint_eq(standing_run_version(&run, "model/m/version/3", 61, &weights), 0);
-    standing_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
+    ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/3", 61, &weights), 0);
+    legacy_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
     base = add((struct fixture_spec){.type = EVENT_BASE_MODEL_REGISTERED,
                                      .subject = "base/clean",
                                      .manifest_root = _i == 0 ? &clean : &again,
@@ -184,7 +184,7 @@ START_TEST(readme_washes_a_taint_off)
                                     .base_subject = "base/clean",
                                     .base = &base},
               FIXTURE_AUTHOR);
-    ck_assert_uint_eq(standing_run_approve(&run, step, NULL), RULE_BYTES_TAINTED);
+    ck_assert_uint_eq(legacy_run_approve(&run, step, NULL), RULE_BYTES_TAINTED);
 }
 END_TEST
 
@@ -202,13 +202,13 @@ START_TEST(fills_the_results)
     for (unsigned i = 0; i < RESULTS_MAX; i++) {
         (void)snprintf(suite, sizeof suite, "suite-%u", i);
         spec.who = four[i % 4];
-        ck_assert_uint_eq(standing_run_append(&run, spec, NULL), 0);
+        ck_assert_uint_eq(legacy_run_append(&run, spec, NULL), 0);
     }
     (void)snprintf(suite, sizeof suite, "one-more");
     spec.who = FIXTURE_EVALUATOR;
-    ck_assert_uint_eq(standing_run_append(&run, spec, NULL), RULE_RESULT_LIMIT);
+    ck_assert_uint_eq(legacy_run_append(&run, spec, NULL), RULE_RESULT_LIMIT);
     spec.failed = true;
-    ck_assert_uint_eq(standing_run_append(&run, spec, NULL), 0);
+    ck_assert_uint_eq(legacy_run_append(&run, spec, NULL), 0);
     ck_assert_uint_eq(approve(MINE), RULE_BYTES_FAILED);
 }
 END_TEST
@@ -235,14 +235,14 @@ START_TEST(makes_an_approver_responsible)
             "  - id: 1300\n    require: approved\n    events: [stage.transitioned]\n"
             "    clauses:\n"
             "      - approvals: {role: [approver], count: 1, exclude: [author, evaluator]}\n");
-    ck_assert_uint_eq(standing_run_test(&run, MINE, 1, false, NULL), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, false, NULL), 0);
     trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE, spec, 0);
     ck_assert_uint_eq(approve(MINE), 0);
 }
 END_TEST
 
 /* To set aside what was said takes roles that could have said it, for good: not any role. */
-START_TEST(sets_aside_with_any_role)
+START_TEST(overrides_with_any_role)
 {
     struct tally_hash said;
 
@@ -250,10 +250,10 @@ START_TEST(sets_aside_with_any_role)
             "  - id: 1200\n    permit: anybody\n"
             "  - id: 1300\n    require: by_approvers\n    events: [version.revoked]\n"
             "    clauses: [actor_role: [approver]]\n");
-    ck_assert_uint_eq(standing_run_test(&run, MINE, 1, true, &said), 0);
-    ck_assert_uint_eq(standing_run_set_aside(&run, MINE, &said, FIXTURE_EVALUATOR),
+    ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, true, &said), 0);
+    ck_assert_uint_eq(legacy_run_override(&run, MINE, &said, FIXTURE_EVALUATOR),
                       RULE_SET_ASIDE_BY_TWO);
-    ck_assert_uint_eq(standing_run_set_aside(&run, MINE, &said, FIXTURE_APPROVER), 0);
+    ck_assert_uint_eq(legacy_run_override(&run, MINE, &said, FIXTURE_APPROVER), 0);
 }
 END_TEST
 
@@ -266,27 +266,25 @@ START_TEST(policy_keeps_withdrawn)
 
     publish("name: test\nroles: [admin]\nenvironments: []\nkeep_withdrawn: 2d\nrules:\n"
             "  - id: 1200\n    permit: anybody\n");
+    ck_assert_uint_eq(legacy_run_append(&run,
+                                        (struct fixture_spec){.type = EVENT_DATASET_REGISTERED,
+                                                              .who = FIXTURE_AUTHOR,
+                                                              .subject = "dataset/d",
+                                                              .manifest_root = &data},
+                                        &ref.event_hash),
+                      0);
+    ck_assert_uint_eq(legacy_run_append(&run,
+                                        (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
+                                                              .who = FIXTURE_AUTHOR,
+                                                              .subject = "model/m/version/3",
+                                                              .base = &run.base,
+                                                              .manifest_root = &learned,
+                                                              .refs = &ref,
+                                                              .refs_count = 1},
+                                        NULL),
+                      0);
     ck_assert_uint_eq(
-        standing_run_append(&run,
-                            (struct fixture_spec){.type = EVENT_DATASET_REGISTERED,
-                                                  .who = FIXTURE_AUTHOR,
-                                                  .subject = "dataset/d",
-                                                  .manifest_root = &data},
-                            &ref.event_hash),
-        0);
-    ck_assert_uint_eq(
-        standing_run_append(&run,
-                            (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
-                                                  .who = FIXTURE_AUTHOR,
-                                                  .subject = "model/m/version/3",
-                                                  .base = &run.base,
-                                                  .manifest_root = &learned,
-                                                  .refs = &ref,
-                                                  .refs_count = 1},
-                            NULL),
-        0);
-    ck_assert_uint_eq(
-        standing_run_approve(
+        legacy_run_approve(
             &run, (struct stage_step){.version = "model/m/version/3", .root = &learned}, NULL),
         0);
     ck_assert_uint_eq(stage_run_append(&run, EVENT_DATASET_CONSENT_WITHDRAWN, FIXTURE_EVERYONE,
@@ -297,14 +295,14 @@ START_TEST(policy_keeps_withdrawn)
                                        &data),
                       0);
     run.run.chain.time_ms += day_ms;
-    ck_assert_uint_eq(standing_run_model(&run, "model/later", 1), 0);
-    ck_assert_int_eq(standing_run_look(&run, &learned).answer, STANDING_APPROVED);
-    ck_assert_str_eq(standing_run_look(&run, &learned).warning,
+    ck_assert_uint_eq(legacy_run_model(&run, "model/later", 1), 0);
+    ck_assert_int_eq(legacy_run_look(&run, &learned).answer, LEGACY_APPROVED);
+    ck_assert_str_eq(legacy_run_look(&run, &learned).warning,
                      "the artifact may run only until 2023-11-16: its training data are "
                      "withdrawn or in quarantine");
     run.run.chain.time_ms += day_ms;
-    ck_assert_uint_eq(standing_run_model(&run, "model/latest", 1), 0);
-    ck_assert_int_eq(standing_run_look(&run, &learned).answer, STANDING_DATA);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/latest", 1), 0);
+    ck_assert_int_eq(legacy_run_look(&run, &learned).answer, LEGACY_DATA);
 }
 END_TEST
 
@@ -319,11 +317,11 @@ START_TEST(tests_grow_old)
             "  - id: 1200\n    permit: anybody\n"
             "  - id: 1300\n    require: tested\n    events: [stage.transitioned]\n"
             "    clauses:\n      - evidence: {kind: safety, max_age: 30d}\n");
-    ck_assert_uint_eq(standing_run_test(&run, MINE, 1, false, NULL), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, false, NULL), 0);
     approved = stage_run_reach(&run, (struct stage_step){0});
-    standing_run_go_live(&run, &root, &approved);
+    legacy_run_go_live(&run, &root, &approved);
     for (int i = 0; i < 2; i++) {
-        ck_assert_uint_eq(standing_run_model(&run, i == 0 ? "model/a" : "model/b", 1), 0);
+        ck_assert_uint_eq(legacy_run_model(&run, i == 0 ? "model/a" : "model/b", 1), 0);
         ck_assert_int_eq(ledger_flush(run.run.ledger, NULL), TALLY_OK);
         ck_assert_int_eq(
             ledger_live(run.run.store, run.run.fixture.arena, &query, 0, &result, NULL),
@@ -344,7 +342,7 @@ START_TEST(request_says_what_failed)
     const struct tally_approvals_query query = {.version = NEXT, .environment = "production"};
     struct tally_approvals_result result;
 
-    ck_assert_uint_eq(standing_run_test(&run, MINE, 1, true, NULL), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, true, NULL), 0);
     ck_assert_int_eq(ledger_flush(run.run.ledger, NULL), TALLY_OK);
     ck_assert_int_eq(
         ledger_approvals(run.run.store, run.run.fixture.arena, &query, 0, &result, NULL),
@@ -361,10 +359,10 @@ START_TEST(tests_every_night)
     const struct tally_hash approved = stage_run_reach(&run, (struct stage_step){0});
 
     for (int i = 0; i < 300; i++)
-        ck_assert_uint_eq(standing_run_test(&run, MINE, 1, i % 7 == 0, NULL), 0);
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), 0);
-    ck_assert_uint_eq(standing_run_test(&run, MINE, 1, true, NULL), 0);
-    ck_assert_uint_eq(standing_run_deploy(&run, &root, &approved), RULE_BYTES_FAILED);
+        ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, i % 7 == 0, NULL), 0);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, true, NULL), 0);
+    ck_assert_uint_eq(legacy_run_deploy(&run, &root, &approved), RULE_BYTES_FAILED);
 }
 END_TEST
 
@@ -389,9 +387,9 @@ START_TEST(a_crowd_of_evaluators)
         policy_run_expect(&run.run, spec, second, NULL);
         spec = (struct fixture_spec){
             .type = EVENT_EVALUATION_RECORDED, .who = who, .actor = name, .subject = MINE};
-        ck_assert_uint_eq(standing_run_append(&run, spec, NULL), 0);
+        ck_assert_uint_eq(legacy_run_append(&run, spec, NULL), 0);
     }
-    ck_assert_uint_eq(standing_run_approve(&run, (struct stage_step){0}, NULL), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, (struct stage_step){0}, NULL), 0);
 }
 END_TEST
 
@@ -401,14 +399,14 @@ static Suite *make_suite(void)
     TCase *tc = tcase_create("all");
 
     tcase_add_checked_fixture(tc, setup, teardown);
-    tcase_add_loop_test(tc, thief_sets_aside, 0, 3);
-    tcase_add_test(tc, thief_retracts);
+    tcase_add_loop_test(tc, attacker_overrides, 0, 3);
+    tcase_add_test(tc, attacker_retracts);
     tcase_add_test(tc, claims_a_public_base);
     tcase_add_loop_test(tc, readme_washes_a_taint_off, 0, 2);
     tcase_add_test(tc, fills_the_results);
     tcase_add_test(tc, tests_every_night);
     tcase_add_test(tc, makes_an_approver_responsible);
-    tcase_add_test(tc, sets_aside_with_any_role);
+    tcase_add_test(tc, overrides_with_any_role);
     tcase_add_test(tc, policy_keeps_withdrawn);
     tcase_add_test(tc, a_crowd_of_evaluators);
     tcase_add_test(tc, request_says_what_failed);

@@ -18,12 +18,12 @@ static void open_at(uint32_t level)
 {
     stage_run_open_level(&run, level);
     root = fixture_hash(1);
-    ck_assert_uint_eq(standing_run_model(&run, "model/other", 1), 0);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/other", 1), 0);
 }
 
 static void setup(void)
 {
-    open_at(LEVEL_STANDING);
+    open_at(LEVEL_STATUS_PROOFS);
 }
 
 static void teardown(void)
@@ -37,7 +37,7 @@ static struct tally_hash add(struct fixture_spec spec)
     struct tally_hash hash;
 
     spec.who = FIXTURE_AUTHOR;
-    ck_assert_uint_eq(standing_run_append(&run, spec, &hash), 0);
+    ck_assert_uint_eq(legacy_run_append(&run, spec, &hash), 0);
     return hash;
 }
 
@@ -66,15 +66,15 @@ START_TEST(votes_for_what_he_trained)
         const struct tally_hash of_bytes = fixture_hash(74 + i);
 
         ck_assert_uint_eq(
-            standing_run_append(&run,
-                                (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
-                                                      .who = FIXTURE_EVERYONE,
-                                                      .subject = i == 0 ? "model/m/version/2"
-                                                                        : "model/m/version/3",
-                                                      .base = &run.base,
-                                                      .manifest_root = &of_bytes,
-                                                      .weights = &weights},
-                                NULL),
+            legacy_run_append(&run,
+                              (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
+                                                    .who = FIXTURE_EVERYONE,
+                                                    .subject = i == 0 ? "model/m/version/2"
+                                                                      : "model/m/version/3",
+                                                    .base = &run.base,
+                                                    .manifest_root = &of_bytes,
+                                                    .weights = &weights},
+                              NULL),
             0);
     }
     step.who = FIXTURE_EVERYONE;
@@ -114,18 +114,18 @@ START_TEST(asks_as_a_lower_tier)
                   "  - id: 1201\n    forbid: high\n    events: [stage.transitioned]\n"
                   "    tiers: [high]\n");
     policy_run_publish(&run.run, 2, run.policy, &first);
-    ck_assert_uint_eq(standing_run_version(&run, "model/m/version/2", 76, &weights), 0);
-    ck_assert_uint_eq(standing_run_append(&run,
-                                          (struct fixture_spec){
-                                              .type = EVENT_MODEL_UPDATED,
-                                              .who = FIXTURE_AUTHOR,
-                                              .payload = "{\"model_updated\": {\"risk_tier\": "
-                                                         "\"RISK_TIER_HIGH\"}}"},
-                                          NULL),
+    ck_assert_uint_eq(legacy_run_version(&run, "model/m/version/2", 76, &weights), 0);
+    ck_assert_uint_eq(legacy_run_append(&run,
+                                        (struct fixture_spec){
+                                            .type = EVENT_MODEL_UPDATED,
+                                            .who = FIXTURE_AUTHOR,
+                                            .payload = "{\"model_updated\": {\"risk_tier\": "
+                                                       "\"RISK_TIER_HIGH\"}}"},
+                                        NULL),
                       0);
-    ck_assert_uint_eq(standing_run_model(&run, "model/low", 1), 0);
-    ck_assert_uint_eq(standing_run_version(&run, low.version, 77, &weights), 0);
-    ck_assert_uint_eq(standing_run_approve(&run, low, NULL), 1201);
+    ck_assert_uint_eq(legacy_run_model(&run, "model/low", 1), 0);
+    ck_assert_uint_eq(legacy_run_version(&run, low.version, 77, &weights), 0);
+    ck_assert_uint_eq(legacy_run_approve(&run, low, NULL), 1201);
 }
 END_TEST
 
@@ -193,49 +193,53 @@ static uint16_t roll_back_to(const struct tally_hash *bytes)
 
 /* A roll-back asks little, but for an approval by thieves: not even when the version is retired
  * or failed a test since. */
-START_TEST(rolls_back_to_stolen_approval)
+START_TEST(rolls_back_to_compromised_approval)
 {
     const struct tally_hash bytes = fixture_hash(80);
     const struct stage_step step = {.version = "model/m/version/2", .root = &bytes};
     struct tally_hash approved;
-    uint64_t theft;
+    uint64_t key_compromise;
 
     approved = stage_run_reach(&run, (struct stage_step){0});
-    standing_run_go_live(&run, &root, &approved);
-    ck_assert_uint_eq(standing_run_version(&run, step.version, 80, NULL), 0);
-    theft = ledger_size(run.run.ledger);
+    legacy_run_go_live(&run, &root, &approved);
+    ck_assert_uint_eq(legacy_run_version(&run, step.version, 80, NULL), 0);
+    key_compromise = ledger_size(run.run.ledger);
     (void)stage_run_reach(&run, step);
     if (_i == 1) ck_assert_uint_eq(retire(step.version, &bytes), 0);
-    if (_i == 2) ck_assert_uint_eq(standing_run_test(&run, step.version, 80, true, NULL), 0);
-    trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
-              trust_run_stolen(&run.run, FIXTURE_APPROVER, FIXTURE_APPROVER, theft), 0);
+    if (_i == 2) ck_assert_uint_eq(legacy_run_test(&run, step.version, 80, true, NULL), 0);
+    trust_run(
+        &run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
+        trust_run_compromised(&run.run, FIXTURE_APPROVER, FIXTURE_APPROVER, key_compromise), 0);
     ck_assert_uint_eq(roll_back_to(&bytes), RULE_APPROVAL_STOLEN);
 }
 END_TEST
 
 /* Nor does a name point to what thieves approved. */
-START_TEST(points_to_stolen_approval)
+START_TEST(points_to_compromised_approval)
 {
-    const uint64_t theft = ledger_size(run.run.ledger);
+    const uint64_t key_compromise = ledger_size(run.run.ledger);
 
     (void)stage_run_reach(&run, (struct stage_step){0});
-    trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
-              trust_run_stolen(&run.run, FIXTURE_APPROVER, FIXTURE_APPROVER, theft), 0);
-    ck_assert_uint_eq(standing_run_point(&run, "model/m", MINE, &root), RULE_APPROVAL_STOLEN);
+    trust_run(
+        &run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
+        trust_run_compromised(&run.run, FIXTURE_APPROVER, FIXTURE_APPROVER, key_compromise), 0);
+    ck_assert_uint_eq(legacy_run_point(&run, "model/m", MINE, &root), RULE_APPROVAL_STOLEN);
 }
 END_TEST
 
 /* A thief's test that the approvers relied on. */
-START_TEST(tests_with_a_stolen_key)
+START_TEST(tests_with_a_compromised_key)
 {
-    const uint64_t theft = ledger_size(run.run.ledger);
+    const uint64_t key_compromise = ledger_size(run.run.ledger);
     struct tally_hash passed;
 
-    ck_assert_uint_eq(standing_run_test(&run, MINE, 1, false, &passed), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, false, &passed), 0);
     (void)stage_run_reach(&run, (struct stage_step){.evidence = &passed});
-    trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
-              trust_run_stolen(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, theft), 0);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_RETRACTED);
+    trust_run(
+        &run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
+        trust_run_compromised(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, key_compromise),
+        0);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_RETRACTED);
 }
 END_TEST
 
@@ -247,7 +251,7 @@ START_TEST(asks_twice)
     struct stage_step step = {.who = FIXTURE_AUTHOR, .evidence = &ref.event_hash};
     struct tally_hash request, approval;
 
-    ck_assert_uint_eq(standing_run_test(&run, MINE, 1, false, &ref.event_hash), 0);
+    ck_assert_uint_eq(legacy_run_test(&run, MINE, 1, false, &ref.event_hash), 0);
     ck_assert_uint_eq(stage_run_request(&run, step, &request), 0);
     step.evidence = NULL;
     ck_assert_uint_eq(stage_run_request(&run, step, NULL), 0);
@@ -257,17 +261,17 @@ START_TEST(asks_twice)
     step.who = FIXTURE_EVERYONE;
     step.approvals[0] = &approval;
     ck_assert_uint_eq(stage_run_promote(&run, step, NULL), 0);
-    ck_assert_uint_eq(standing_run_look(&run, &root).approvers_count, 1);
+    ck_assert_uint_eq(legacy_run_look(&run, &root).approvers_count, 1);
     ck_assert_uint_eq(
-        standing_run_append(&run,
-                            (struct fixture_spec){.type = EVENT_EVALUATION_RETRACTED,
-                                                  .who = FIXTURE_EVALUATOR,
-                                                  .subject = MINE,
-                                                  .refs = &ref,
-                                                  .refs_count = 1},
-                            NULL),
+        legacy_run_append(&run,
+                          (struct fixture_spec){.type = EVENT_EVALUATION_RETRACTED,
+                                                .who = FIXTURE_EVALUATOR,
+                                                .subject = MINE,
+                                                .refs = &ref,
+                                                .refs_count = 1},
+                          NULL),
         0);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_RETRACTED);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_RETRACTED);
 }
 END_TEST
 
@@ -275,7 +279,7 @@ END_TEST
 START_TEST(adds_a_vote)
 {
     struct stage_step step = {.who = FIXTURE_AUTHOR};
-    const uint64_t theft = ledger_size(run.run.ledger);
+    const uint64_t key_compromise = ledger_size(run.run.ledger);
     struct tally_hash request, approval;
 
     trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
@@ -289,10 +293,12 @@ START_TEST(adds_a_vote)
     step.who = FIXTURE_EVERYONE;
     step.approvals[0] = &approval;
     ck_assert_uint_eq(stage_run_promote(&run, step, NULL), 0);
-    trust_run(&run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
-              trust_run_stolen(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, theft), 0);
-    ck_assert_int_eq(standing_run_look(&run, &root).answer, STANDING_APPROVED);
-    ck_assert_uint_eq(standing_run_look(&run, &root).approvers_count, 1);
+    trust_run(
+        &run.run, FIXTURE_ADMIN, FIXTURE_EVERYONE,
+        trust_run_compromised(&run.run, FIXTURE_EVALUATOR, FIXTURE_EVALUATOR, key_compromise),
+        0);
+    ck_assert_int_eq(legacy_run_look(&run, &root).answer, LEGACY_APPROVED);
+    ck_assert_uint_eq(legacy_run_look(&run, &root).approvers_count, 1);
 }
 END_TEST
 
@@ -306,9 +312,9 @@ static Suite *make_suite(void)
     tcase_add_test(tc, asks_as_a_lower_tier);
     tcase_add_loop_test(tc, votes_that_come_back, 0, 2);
     tcase_add_test(tc, votes_with_a_role_that_ended);
-    tcase_add_loop_test(tc, rolls_back_to_stolen_approval, 0, 3);
-    tcase_add_test(tc, points_to_stolen_approval);
-    tcase_add_test(tc, tests_with_a_stolen_key);
+    tcase_add_loop_test(tc, rolls_back_to_compromised_approval, 0, 3);
+    tcase_add_test(tc, points_to_compromised_approval);
+    tcase_add_test(tc, tests_with_a_compromised_key);
     tcase_add_test(tc, asks_twice);
     tcase_add_test(tc, adds_a_vote);
     suite_add_tcase(suite, tc);

@@ -21,7 +21,7 @@ static void teardown(void)
 }
 
 /* Is the denial a slip when this rule of the ledger fails, too? 0: none. */
-static bool slip_with(uint16_t rule)
+static bool precondition_failure_with(uint16_t rule)
 {
     const struct decide_facts facts = {
         .governed = {.policy = &story.policy, .view = &story.view}};
@@ -31,7 +31,7 @@ static bool slip_with(uint16_t rule)
     if (rule != 0) verdict.failed[verdict.failed_count++] = rule;
     for (uint32_t i = 0; i < story.decision.failed_count; i++)
         verdict.failed[verdict.failed_count++] = story.decision.failed[i];
-    ck_assert_int_eq(slip_alone(&facts, &verdict, arena, &slip), TALLY_OK);
+    ck_assert_int_eq(precondition_failure_alone(&facts, &verdict, arena, &slip), TALLY_OK);
     return slip;
 }
 
@@ -132,18 +132,18 @@ START_TEST(by_policy)
 {
     cases[_i].change();
     ck_assert(!story_allowed());
-    ck_assert_msg(slip_with(0) == cases[_i].slip, "%s", cases[_i].name);
+    ck_assert_msg(precondition_failure_with(0) == cases[_i].slip, "%s", cases[_i].name);
     /* With a rule of the ledger beside it. */
-    ck_assert(slip_with(RULE_SUBJECT_EXISTS) == cases[_i].slip);
-    ck_assert(!slip_with(RULE_BYTES_REVOKED));
+    ck_assert(precondition_failure_with(RULE_SUBJECT_EXISTS) == cases[_i].slip);
+    ck_assert(!precondition_failure_with(RULE_BYTES_REVOKED));
 }
 END_TEST
 
 START_TEST(by_the_ledger)
 {
-    ck_assert(!slip_with(0)); /* it is allowed */
-    ck_assert(slip_with(RULE_SUBJECT_EXISTS));
-    ck_assert(!slip_with(RULE_KEY_REVOKED));
+    ck_assert(!precondition_failure_with(0)); /* it is allowed */
+    ck_assert(precondition_failure_with(RULE_SUBJECT_EXISTS));
+    ck_assert(!precondition_failure_with(RULE_KEY_REVOKED));
 }
 END_TEST
 

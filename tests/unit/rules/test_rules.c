@@ -37,7 +37,7 @@ START_TEST(numbers_have_rows)
         ck_assert_msg(rules[found].number == number && strcmp(rules[found].name, name) == 0,
                       "%s (%lu) has no row, or it stands at the wrong place", name, number);
         ck_assert_msg(rules[found].text != NULL, "%s does not say why", name);
-        ck_assert_msg(rules[found].kind == SLIP || rules[found].kind == AUTHORITY,
+        ck_assert_msg(rules[found].kind == PRECONDITION || rules[found].kind == AUTHORITY,
                       "%s does not say what kind of rule it is", name);
         ck_assert_uint_lt(number, RULES_MAX);
     }
@@ -58,7 +58,7 @@ START_TEST(other_numbers)
 END_TEST
 
 /* Whoever may not, and whoever puts bad bytes to use, is put on record. */
-START_TEST(no_slips)
+START_TEST(no_precondition_failures)
 {
     static const uint16_t grave[] = {
         RULE_KEY_REVOKED,   RULE_ROLE_MISSING,      RULE_ROLE_EXPIRED, RULE_SUSPENDED,
@@ -68,8 +68,8 @@ START_TEST(no_slips)
     for (size_t i = 0; i < sizeof grave / sizeof grave[0]; i++)
         ck_assert_msg(rule_info(grave[i])->kind == AUTHORITY, "%s", rule_name(grave[i]));
     ck_assert_int_eq(rule_info(RULES_OF_POLICY)->kind, AUTHORITY);
-    ck_assert_int_eq(rule_info(RULE_SUBJECT_EXISTS)->kind, SLIP);
-    ck_assert_int_ne(rule_info(RULES_OF_POLICY - 1)->kind, SLIP); /* a newer ledger's */
+    ck_assert_int_eq(rule_info(RULE_SUBJECT_EXISTS)->kind, PRECONDITION);
+    ck_assert_int_ne(rule_info(RULES_OF_POLICY - 1)->kind, PRECONDITION); /* a newer ledger's */
 }
 END_TEST
 
@@ -80,7 +80,7 @@ int main(void)
 
     tcase_add_test(all, numbers_have_rows);
     tcase_add_test(all, other_numbers);
-    tcase_add_test(all, no_slips);
+    tcase_add_test(all, no_precondition_failures);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -37,7 +37,7 @@ static void print_rule(const struct rule_info *rule, FILE *out)
         text_put(&text, "%s %u", i == 0 ? " (unless" : " or", rule->unless[i]);
     if (rule->unless[0] != 0) text_put(&text, " fails)");
     if (rule->since > 0) text_put(&text, "; since feature level %u", rule->since);
-    text_put(&text, rule->kind == SLIP ? "." : ". The denial is always recorded.");
+    text_put(&text, rule->kind == PRECONDITION ? "." : ". The denial is always recorded.");
     if (rule->remedy != NULL) text_put(&text, "\nRemedy: %s.", rule->remedy);
     (void)fputs("- ", out);
     cli_wrap(out, line, 2, 2);

@@ -91,7 +91,7 @@ static void print_policy(struct cli *cli, const struct replay_decision *decision
 static bool asks_policy(const struct replay_decision *decision)
 {
     return decision->policy != NULL && !decision->facts->emergency.used &&
-           !decision->facts->root.speaks;
+           !decision->facts->root.authorised;
 }
 
 static void print_decision(struct explain *explain, const struct replay_decision *decision)

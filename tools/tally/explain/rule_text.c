@@ -40,7 +40,7 @@ static void put_asked_roles(struct text *text, const struct replay_decision *why
         before = " or ";
     }
     text_put(text, "%s may record this event; ", before[0] == '\0' ? "nobody" : "");
-    if (why->facts->root.speaks) {
+    if (why->facts->root.authorised) {
         text_put(text, "the root keys may do only what an admin may do");
         return;
     }
@@ -54,7 +54,7 @@ const char *rule_text_permit(const struct replay_decision *why, char to[POLICY_T
     struct text text = text_begin(to, POLICY_TEXT_SIZE);
 
     if (why->event->type == 0) return to;
-    if (facts->root.speaks) {
+    if (facts->root.authorised) {
         if (why->event->type == EVENT_ROOT_ROTATED || role_may(ROLE_ADMIN, why->event->type))
             text_put(&text, "the root keys signed, so roles and the policy are not checked");
         return to;
@@ -169,7 +169,8 @@ static void put_numbers(struct text *text, const struct decide_facts *facts, uin
                  admins < 2 ? admins : 2);
         return;
     default: /* RULE_TWO_PERSONS */
-        text_put(text, "the number of authorised people who signed is %u", facts->mark.persons);
+        text_put(text, "the number of authorised people who signed is %u",
+                 facts->assertion.persons);
         return;
     }
 }

@@ -86,7 +86,7 @@ struct report_kept {
     struct report_kept *next;
     struct bytes leaf;
     uint64_t index;
-    bool in_doubt; /* the kind's own */
+    bool compromised; /* the kind's own */
 };
 TALLY_NODISCARD enum tally_err report_keep(struct report *report,
                                            const struct replay_item *item);

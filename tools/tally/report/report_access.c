@@ -261,7 +261,7 @@ static enum tally_err access_record(struct report *report, const struct replay_i
 
 /* Mark the rows that depend on a compromised key; they do not count until they are
  * confirmed. */
-static enum tally_err access_doubts(struct report *report, struct ledger_replay *replay)
+static enum tally_err access_compromises(struct report *report, struct ledger_replay *replay)
 {
     const struct access *access = report->state;
     enum tally_err err = TALLY_OK;
@@ -271,10 +271,10 @@ static enum tally_err access_doubts(struct report *report, struct ledger_replay 
         const char *note = json_string_value(json_object_get(span->row, "note"));
         const uint64_t index = report_number(json_object_get(span->row, "from_index"));
         struct tally_diag diag;
-        bool in_doubt = false;
+        bool compromised = false;
 
-        err = replay_in_doubt(replay, index, &in_doubt, &diag);
-        if (in_doubt &&
+        err = replay_compromised(replay, index, &compromised, &diag);
+        if (compromised &&
             json_object_set_new(span->row, "note",
                                 json_sprintf("%s%sdepends on a compromised key", note,
                                              note[0] == '\0' ? "" : "; ")) != 0)
@@ -308,13 +308,13 @@ const struct report_kind report_access = {.command = "report access",
                                           .columns = access_columns,
                                           .head = 7,
                                           .record = access_record,
-                                          .state = access_doubts,
+                                          .state = access_compromises,
                                           .end = access_end};
 
 /* ---- compromised ---- */
 
-struct stolen {
-    struct stolen *next;
+struct compromised {
+    struct compromised *next;
     struct tally_hash key_id;
     uint64_t since, revoked;
 };
@@ -322,35 +322,35 @@ struct stolen {
 static enum tally_err compromised(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    struct stolen *stolen, *last = report->state;
+    struct compromised *compromised, *last = report->state;
 
     if (item->record.kind != RECORD_EVENT) return TALLY_OK;
     if (report_allowed(item) && event->type == EVENT_KEY_REVOKED &&
         event->key_revoked.compromised) {
-        stolen = arena_alloc(report->arena, sizeof *stolen);
-        if (stolen == NULL) return TALLY_E_NO_MEMORY;
-        *stolen = (struct stolen){.key_id = event->key_revoked.key_id,
-                                  .since = event->key_revoked.compromised_since,
-                                  .revoked = item->record.index};
+        compromised = arena_alloc(report->arena, sizeof *compromised);
+        if (compromised == NULL) return TALLY_E_NO_MEMORY;
+        *compromised = (struct compromised){.key_id = event->key_revoked.key_id,
+                                            .since = event->key_revoked.compromised_since,
+                                            .revoked = item->record.index};
         while (last != NULL && last->next != NULL) last = last->next;
         if (last == NULL)
-            report->state = stolen;
+            report->state = compromised;
         else
-            last->next = stolen;
+            last->next = compromised;
     }
     return report_keep(report, item);
 }
 
 /* Find the events that depend on an attacker's events, even if their own keys were not
  * compromised. */
-static enum tally_err find_doubts(struct report *report, struct ledger_replay *replay)
+static enum tally_err find_compromises(struct report *report, struct ledger_replay *replay)
 {
     enum tally_err err = TALLY_OK;
     struct tally_diag diag;
 
     for (struct report_kept *kept = report->kept; kept != NULL && err == TALLY_OK;
          kept = kept->next)
-        err = replay_in_doubt(replay, kept->index, &kept->in_doubt, &diag);
+        err = replay_compromised(replay, kept->index, &kept->compromised, &diag);
     return err;
 }
 
@@ -364,33 +364,36 @@ static bool signed_by(const struct record *record, const struct tally_hash *key_
 
 /* `stolen` is NULL when the event only rests on what such a key signed. */
 static enum tally_err add_row(struct report *report, const struct replay_item *item,
-                              const struct stolen *stolen, const char *why)
+                              const struct compromised *compromised, const char *why)
 {
     json_t *row = report_event(report, item);
     char hex[OUT_HEX_SIZE];
 
     if (row == NULL) return TALLY_E_NO_MEMORY;
     (void)json_object_set_new(
-        row, "key", json_string(stolen == NULL ? "" : out_hex(stolen->key_id.bytes, hex)));
-    (void)json_object_set_new(
-        row, "since_index", stolen == NULL ? json_string("") : out_json_number(stolen->since));
+        row, "key",
+        json_string(compromised == NULL ? "" : out_hex(compromised->key_id.bytes, hex)));
+    (void)json_object_set_new(row, "since_index",
+                              compromised == NULL ? json_string("")
+                                                  : out_json_number(compromised->since));
     (void)json_object_set_new(row, "why", json_string(why));
     return report_add(report, row);
 }
 
-static enum tally_err stolen_row(struct report *report, const struct stolen *stolen,
-                                 struct report_kept *kept, struct arena *arena)
+static enum tally_err compromised_row(struct report *report,
+                                      const struct compromised *compromised,
+                                      struct report_kept *kept, struct arena *arena)
 {
-    const bool revocation = kept->index == stolen->revoked;
+    const bool revocation = kept->index == compromised->revoked;
     struct replay_item item;
     enum tally_err err;
 
     arena_reset(arena, 0);
     err = report_item(kept, arena, &item);
     if (err != TALLY_OK) return err;
-    if (!revocation && !signed_by(&item.record, &stolen->key_id)) return TALLY_OK;
-    kept->in_doubt = false; /* it has its row */
-    return add_row(report, &item, stolen,
+    if (!revocation && !signed_by(&item.record, &compromised->key_id)) return TALLY_OK;
+    kept->compromised = false; /* it has its row */
+    return add_row(report, &item, compromised,
                    revocation ? "the revocation" : "signed in the window");
 }
 
@@ -403,7 +406,7 @@ static enum tally_err derived_rows(struct report *report, struct arena *arena)
          kept = kept->next) {
         struct replay_item item;
 
-        if (!kept->in_doubt) continue;
+        if (!kept->compromised) continue;
         arena_reset(arena, 0);
         err = report_item(kept, arena, &item);
         if (err == TALLY_OK)
@@ -418,12 +421,12 @@ static enum tally_err compromised_end(struct report *report)
     struct arena *arena = NULL;
     enum tally_err err = arena_open(0, &arena);
 
-    for (const struct stolen *stolen = report->state; err == TALLY_OK && stolen != NULL;
-         stolen = stolen->next) {
+    for (const struct compromised *compromised = report->state;
+         err == TALLY_OK && compromised != NULL; compromised = compromised->next) {
         for (struct report_kept *kept = report->kept; err == TALLY_OK && kept != NULL;
              kept = kept->next) {
-            if (kept->index >= stolen->since && kept->index <= stolen->revoked)
-                err = stolen_row(report, stolen, kept, arena);
+            if (kept->index >= compromised->since && kept->index <= compromised->revoked)
+                err = compromised_row(report, compromised, kept, arena);
         }
     }
     if (err == TALLY_OK) err = derived_rows(report, arena);
@@ -437,5 +440,5 @@ const struct report_kind report_compromised = {.command = "report compromised",
                                                .columns = compromised_columns,
                                                .head = REPORT_EVENT_HEAD,
                                                .record = compromised,
-                                               .state = find_doubts,
+                                               .state = find_compromises,
                                                .end = compromised_end};

@@ -82,7 +82,7 @@ static void build_member(struct config *config, const struct genesis_config_memb
     *to = (struct ledger_member){.id = id, .voter = true};
     member_line_name(to, &keys);
     (void)snprintf(to->site, sizeof to->site, "%s", from->site.text);
-    if (level < LEVEL_STANDING) memset(to->tls_key, 0, sizeof to->tls_key);
+    if (level < LEVEL_STATUS_PROOFS) memset(to->tls_key, 0, sizeof to->tls_key);
 }
 
 /* Builds a member from the line that `tallyd setup` printed on the node. */
@@ -99,7 +99,7 @@ static void build_node(struct config *config, const struct config_text *line, ui
     }
     to->id = id;
     to->voter = true;
-    if (level < LEVEL_STANDING) memset(to->tls_key, 0, sizeof to->tls_key);
+    if (level < LEVEL_STATUS_PROOFS) memset(to->tls_key, 0, sizeof to->tls_key);
     for (uint32_t i = 0; i + 1 < id; i++)
         if (strcmp(members->members[i].name, to->name) == 0)
             config_fault(config, line->place,
@@ -152,7 +152,7 @@ static enum tally_err load_policy(struct config *config, const struct config_tex
 static void check_level(struct config *config, const struct config_text *path,
                         const struct policy *policy, uint32_t level)
 {
-    if (policy == NULL || level < LEVEL_STANDING || policy_level(policy) <= level) return;
+    if (policy == NULL || level < LEVEL_STATUS_PROOFS || policy_level(policy) <= level) return;
     config_fault(
         config, path->place,
         "the policy %s requires feature level %u, but the ledger starts at level %u; raise the "
@@ -309,7 +309,7 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, uint64
         .time_ms = time_ms,
         .feature_level = level,
         .config = members,
-        .policy = level >= LEVEL_STANDING ? encoded : (struct bytes){0},
+        .policy = level >= LEVEL_STATUS_PROOFS ? encoded : (struct bytes){0},
         .root_threshold = (uint32_t)file.root.threshold.value,
         .stolen_keys = stolen_keys,
         .root_keys_count = file.root.keys.count,

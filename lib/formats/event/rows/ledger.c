@@ -86,14 +86,14 @@ static const char *check_genesis(const Tally__Event *event)
     if (!level_known(genesis->feature_level)) {
         return "ledger_genesis.feature_level is not supported by this version of Tally";
     }
-    if (genesis->policy.len > 0 && genesis->feature_level < LEVEL_STANDING)
+    if (genesis->policy.len > 0 && genesis->feature_level < LEVEL_STATUS_PROOFS)
         return "ledger_genesis.policy needs feature level 3";
     if (genesis->config->log_key.len > 0)
         return "ledger_genesis.config.log_key must be absent, because the first leader "
                "generates it";
     for (size_t i = 0; i < genesis->config->n_members; i++) {
         if (genesis->config->members[i]->tls_key.len > 0 &&
-            genesis->feature_level < LEVEL_STANDING)
+            genesis->feature_level < LEVEL_STATUS_PROOFS)
             return "ledger_genesis.config.members.tls_key needs feature level 3";
     }
     if (genesis->root_threshold > genesis->n_root_keys) {

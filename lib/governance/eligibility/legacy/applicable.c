@@ -4,58 +4,63 @@
 #include "governance/authority/compromise.h"
 
 /* An assertion counts again if its override depends on a compromised key. */
-static void count_again(const struct aside *aside, struct home *home)
+static void count_again(const struct override *override, struct owner_assertion *by_owner)
 {
-    struct mark *mark = &home->mark;
+    struct assertion *assertion = &by_owner->assertion;
 
-    if (aside->withdrawn) mark->withdrawals++;
-    if (aside->quarantined) mark->quarantines++;
-    if (aside->status > mark->status) mark->status = aside->status;
-    if (home->withdrawn_ms == 0 || aside->withdrawn_ms < home->withdrawn_ms)
-        home->withdrawn_ms = aside->withdrawn_ms;
+    if (override->withdrawn) assertion->withdrawals++;
+    if (override->quarantined) assertion->quarantines++;
+    if (override->status > assertion->status) assertion->status = override->status;
+    if (by_owner->withdrawn_ms == 0 || override->withdrawn_ms < by_owner->withdrawn_ms)
+        by_owner->withdrawn_ms = override->withdrawn_ms;
 }
 
 static enum tally_err count_answers(const struct entries *entries,
                                     const struct tally_hash *weights, enum reach reach,
-                                    uint64_t house, struct home *home)
+                                    uint64_t owning_subject, struct owner_assertion *by_owner)
 {
     struct governance governance = {0};
-    struct aside *asides = NULL;
+    struct override *asides = NULL;
     uint32_t count = 0;
-    struct doubts doubts;
+    struct compromises compromises;
     enum tally_err err = governance_get(entries, &governance);
 
-    doubts = doubts_of(&governance);
-    if (err == TALLY_OK && doubts.from > 0) err = asides_get(entries, weights, &count, &asides);
+    compromises = compromises_of(&governance);
+    if (err == TALLY_OK && compromises.from > 0)
+        err = asides_get(entries, weights, &count, &asides);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        bool in_doubt = false;
+        bool compromised = false;
 
-        if (reach == REACH_HOME && asides[i].house != house) continue;
-        err = doubt_record(entries, &doubts, asides[i].index, &in_doubt);
-        if (in_doubt) count_again(&asides[i], home);
+        if (reach == REACH_OWNER && asides[i].owning_subject != owning_subject) continue;
+        err = compromise_check_record(entries, &compromises, asides[i].index, &compromised);
+        if (compromised) count_again(&asides[i], by_owner);
     }
     return err;
 }
 
-enum tally_err words_about(const struct entries *entries, const struct tally_hash *root,
-                           enum reach reach, uint64_t house, struct home *ret_home)
+enum tally_err applicable_assertions(const struct entries *entries,
+                                     const struct tally_hash *root, enum reach reach,
+                                     uint64_t owning_subject,
+                                     struct owner_assertion *ret_by_owner)
 {
     struct tally_hash weights;
     enum tally_err err;
 
-    *ret_home = (struct home){.withdrawn_ms = 0};
-    if (reach == REACH_BYTES) return mark_get(entries, root, &ret_home->mark);
+    *ret_by_owner = (struct owner_assertion){.withdrawn_ms = 0};
+    if (reach == REACH_ARTIFACT) return assertion_get(entries, root, &ret_by_owner->assertion);
     err = weights_in(entries, root, &weights);
     if (err != TALLY_OK) return err;
-    err = reach == REACH_HOME ? home_get(entries, &weights, house, ret_home)
-                              : mark_get(entries, &weights, &ret_home->mark);
-    return err == TALLY_OK && ret_home->mark.answered
-               ? count_answers(entries, &weights, reach, house, ret_home)
+    err = reach == REACH_OWNER
+              ? owner_assertion_get(entries, &weights, owning_subject, ret_by_owner)
+              : assertion_get(entries, &weights, &ret_by_owner->assertion);
+    return err == TALLY_OK && ret_by_owner->assertion.answered
+               ? count_answers(entries, &weights, reach, owning_subject, ret_by_owner)
                : err;
 }
 
-enum tally_err words_lineage(const struct entries *entries, const struct tally_hash *root,
-                             enum reach reach, uint64_t house, struct lineage *ret_lineage)
+enum tally_err applicable_lineage(const struct entries *entries, const struct tally_hash *root,
+                                  enum reach reach, uint64_t owning_subject,
+                                  struct lineage *ret_lineage)
 {
     bool full = false; /* it was kept: it fits */
 
@@ -63,10 +68,11 @@ enum tally_err words_lineage(const struct entries *entries, const struct tally_h
     enum tally_err err = TALLY_OK;
 
     ret_lineage->count = 0;
-    if (reach == REACH_HOME && house == 0) return TALLY_OK; /* it said nothing yet */
+    if (reach == REACH_OWNER && owning_subject == 0) return TALLY_OK; /* it said nothing yet */
     if (reach == REACH_ANYWHERE) err = weights_in(entries, root, &weights);
     if (err == TALLY_OK && !hash_equal(&weights, root))
         err = lineage_add_of(entries, &weights, 0, ret_lineage, &full);
     if (err != TALLY_OK) return err;
-    return lineage_add_of(entries, root, reach == REACH_HOME ? house : 0, ret_lineage, &full);
+    return lineage_add_of(entries, root, reach == REACH_OWNER ? owning_subject : 0, ret_lineage,
+                          &full);
 }

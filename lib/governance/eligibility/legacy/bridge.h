@@ -20,6 +20,6 @@ TALLY_NODISCARD enum tally_err bridge_answer(const struct entries *entries,
 TALLY_NODISCARD enum tally_err bridge_obstacle(const struct entries *entries,
                                                const struct tally_hash *root,
                                                const char **ret_text, bool *ret_final);
-enum reason bridge_reason(enum standing_answer answer);
+enum reason bridge_reason(enum legacy_answer answer);
 
 #endif

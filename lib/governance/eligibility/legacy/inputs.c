@@ -1,13 +1,13 @@
 #include "governance/eligibility/legacy/inputs.h"
 
 /* The worst that was said of one of them. */
-static enum policy_input input_of(const struct mark *mark)
+static enum policy_input input_of(const struct assertion *assertion)
 {
-    if (mark->status == MARK_REVOKED) return POLICY_INPUT_REVOKED;
-    if (mark->withdrawals > 0) return POLICY_INPUT_CONSENT_WITHDRAWN;
-    if (mark->quarantines > 0) return POLICY_INPUT_QUARANTINED;
-    if (mark->status == MARK_DEPRECATED) return POLICY_INPUT_DEPRECATED;
-    return mark->status == MARK_ADVISORY ? POLICY_INPUT_ADVISORY : POLICY_INPUT_FINE;
+    if (assertion->status == ASSERTION_REVOKED) return POLICY_INPUT_REVOKED;
+    if (assertion->withdrawals > 0) return POLICY_INPUT_CONSENT_WITHDRAWN;
+    if (assertion->quarantines > 0) return POLICY_INPUT_QUARANTINED;
+    if (assertion->status == ASSERTION_DEPRECATED) return POLICY_INPUT_DEPRECATED;
+    return assertion->status == ASSERTION_ADVISORY ? POLICY_INPUT_ADVISORY : POLICY_INPUT_FINE;
 }
 
 enum tally_err inputs_judge(const struct entries *entries, enum reach reach,
@@ -20,20 +20,23 @@ enum tally_err inputs_judge(const struct entries *entries, enum reach reach,
     for (uint32_t i = 0; i < inputs->lineage.count && err == TALLY_OK; i++) {
         const struct ancestor *ancestor = &inputs->lineage.items[i];
         enum policy_input *worst = ancestor->data ? &inputs->data : &inputs->base;
-        struct home said;
+        struct owner_assertion own_assertions;
 
-        err = words_about(entries, &ancestor->root, reach, ancestor->house, &said);
+        err = applicable_assertions(entries, &ancestor->root, reach, ancestor->owning_subject,
+                                    &own_assertions);
         if (err != TALLY_OK) return err;
-        if (input_of(&said.mark) > *worst) *worst = input_of(&said.mark);
-        if (said.mark.status == MARK_DEPRECATED) inputs->deprecated = true;
+        if (input_of(&own_assertions.assertion) > *worst)
+            *worst = input_of(&own_assertions.assertion);
+        if (own_assertions.assertion.status == ASSERTION_DEPRECATED) inputs->deprecated = true;
     }
     return err;
 }
 
 enum tally_err inputs_of(const struct entries *entries, const struct tally_hash *root,
-                         enum reach reach, uint64_t house, struct inputs *ret_inputs)
+                         enum reach reach, uint64_t owning_subject, struct inputs *ret_inputs)
 {
-    const enum tally_err err = words_lineage(entries, root, reach, house, &ret_inputs->lineage);
+    const enum tally_err err =
+        applicable_lineage(entries, root, reach, owning_subject, &ret_inputs->lineage);
 
     return err == TALLY_OK ? inputs_judge(entries, reach, ret_inputs) : err;
 }

@@ -19,9 +19,9 @@ struct judged {
 
 struct asking {
     const struct entries *entries;
-    const struct standing_question *question;
-    struct doubts doubts;
-    struct standing *standing;
+    const struct legacy_question *question;
+    struct compromises compromises;
+    struct legacy_result *legacy_result;
     enum reach reach;
     struct tally_hash weights; /* whose results count; the manifest root up to level 2 */
     uint32_t results_count;
@@ -34,27 +34,29 @@ struct asking {
 
 static enum tally_err judge_bytes(struct asking *asking)
 {
-    struct home about;
-    const enum tally_err err = words_about(asking->entries, &asking->question->root,
-                                           asking->reach, asking->version.house, &about);
+    struct owner_assertion about;
+    const enum tally_err err =
+        applicable_assertions(asking->entries, &asking->question->root, asking->reach,
+                              asking->version.owning_subject, &about);
 
-    if (about.mark.quarantines > 0) asking->standing->answer = STANDING_QUARANTINED;
-    if (about.mark.status == MARK_REVOKED) asking->standing->answer = STANDING_REVOKED;
+    if (about.assertion.quarantines > 0) asking->legacy_result->answer = LEGACY_QUARANTINED;
+    if (about.assertion.status == ASSERTION_REVOKED)
+        asking->legacy_result->answer = LEGACY_REVOKED;
     return err;
 }
 
 /* When must these data be gone? 0: they may stay. */
-static enum tally_err find_end(const struct asking *asking, const struct home *about,
+static enum tally_err find_end(const struct asking *asking, const struct owner_assertion *about,
                                uint64_t *ret_ms)
 {
     uint64_t grace_ms = 0;
     enum tally_err err;
 
     *ret_ms = 0;
-    if (about->mark.withdrawals == 0 && about->mark.quarantines == 0) return TALLY_OK;
+    if (about->assertion.withdrawals == 0 && about->assertion.quarantines == 0) return TALLY_OK;
     if (asking->question->back) return TALLY_OK;
     *ret_ms = 1; /* at once */
-    if (asking->reach != REACH_HOME) return TALLY_OK;
+    if (asking->reach != REACH_OWNER) return TALLY_OK;
     err = in_force_grace(asking->entries, asking->question->time_ms, &grace_ms);
     *ret_ms = about->withdrawn_ms + grace_ms;
     return err;
@@ -64,31 +66,31 @@ static enum tally_err find_end(const struct asking *asking, const struct home *a
 static enum tally_err judge_inputs(struct asking *asking)
 {
     struct lineage *lineage = arena_zalloc(asking->entries->arena, 1, sizeof *lineage);
-    struct standing *standing = asking->standing;
+    struct legacy_result *legacy_result = asking->legacy_result;
     enum tally_err err;
 
     if (lineage == NULL) return TALLY_E_NO_MEMORY;
-    err = words_lineage(asking->entries, &asking->question->root, asking->reach,
-                        asking->version.house, lineage);
+    err = applicable_lineage(asking->entries, &asking->question->root, asking->reach,
+                             asking->version.owning_subject, lineage);
     for (uint32_t i = 0; i < lineage->count && err == TALLY_OK; i++) {
         const struct ancestor *ancestor = &lineage->items[i];
-        struct home about;
+        struct owner_assertion about;
         uint64_t end_ms = 0;
 
-        err = words_about(asking->entries, &ancestor->root, asking->reach, ancestor->house,
-                          &about);
+        err = applicable_assertions(asking->entries, &ancestor->root, asking->reach,
+                                    ancestor->owning_subject, &about);
         if (err == TALLY_OK && ancestor->data) err = find_end(asking, &about, &end_ms);
         if (end_ms > asking->question->time_ms &&
-            (standing->end_ms == 0 || end_ms < standing->end_ms))
-            standing->end_ms = end_ms;
-        if (about.mark.status == MARK_REVOKED)
-            standing->answer = STANDING_TAINTED;
+            (legacy_result->end_ms == 0 || end_ms < legacy_result->end_ms))
+            legacy_result->end_ms = end_ms;
+        if (about.assertion.status == ASSERTION_REVOKED)
+            legacy_result->answer = LEGACY_TAINTED;
         else if (end_ms != 0 && end_ms <= asking->question->time_ms)
-            standing->answer = STANDING_DATA;
+            legacy_result->answer = LEGACY_DATA;
         else
             continue;
-        standing->cause = ancestor->root;
-        if (standing->answer == STANDING_TAINTED) break;
+        legacy_result->cause = ancestor->root;
+        if (legacy_result->answer == LEGACY_TAINTED) break;
     }
     return err;
 }
@@ -104,16 +106,17 @@ static enum tally_err load_results(struct asking *asking)
         arena_zalloc(entries->arena, asking->results_count, sizeof *asking->results);
     if (err == TALLY_OK && asking->results == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < asking->results_count && err == TALLY_OK; i++)
-        err = doubt_result(entries, &asking->doubts, &asking->weights, i,
-                           &asking->results[i].result, &asking->results[i].retracted);
+        err =
+            compromise_check_result(entries, &asking->compromises, &asking->weights, i,
+                                    &asking->results[i].result, &asking->results[i].retracted);
     return err;
 }
 
 /* Does result `number` count for what is asked about? */
 static bool reaches(const struct asking *asking, uint32_t number)
 {
-    return asking->reach != REACH_HOME ||
-           asking->results[number].result.house == asking->version.house;
+    return asking->reach != REACH_OWNER ||
+           asking->results[number].result.owning_subject == asking->version.owning_subject;
 }
 
 /* Is there a newer pass of the same kind and suite that counts? For a new approval it must be
@@ -124,7 +127,7 @@ static bool is_answered(const struct asking *asking, const struct result *failed
     for (uint32_t i = 0; i < asking->results_count; i++) {
         const struct result *other = &asking->results[i].result;
         const bool exact = hash_equal(&other->root, &asking->question->root);
-        const bool counts = reaches(asking, i) && (asking->reach == REACH_HOME || exact);
+        const bool counts = reaches(asking, i) && (asking->reach == REACH_OWNER || exact);
 
         if (counts && !asking->results[i].retracted && other->index > failed->index &&
             other->verdict == POLICY_VERDICT_PASSED && other->kind == failed->kind &&
@@ -142,8 +145,8 @@ static enum tally_err judge_results(struct asking *asking)
         if (asking->results[i].retracted || result->verdict != POLICY_VERDICT_FAILED ||
             !reaches(asking, i) || is_answered(asking, result))
             continue;
-        asking->standing->answer = STANDING_FAILED;
-        asking->standing->result = *result;
+        asking->legacy_result->answer = LEGACY_FAILED;
+        asking->legacy_result->result = *result;
         break;
     }
     return TALLY_OK;
@@ -160,9 +163,9 @@ static bool is_listed(const struct consent *consent, const struct tally_hash *ev
 }
 
 /* A result that the approvers relied on was taken back, and no newer one takes its place. */
-static void judge_grounds(struct asking *asking)
+static void judge_authorisation(struct asking *asking)
 {
-    struct standing *standing = asking->standing;
+    struct legacy_result *legacy_result = asking->legacy_result;
 
     for (uint32_t i = 0; i < asking->results_count; i++) {
         const struct result *result = &asking->results[i].result;
@@ -170,8 +173,8 @@ static void judge_grounds(struct asking *asking)
         if (!asking->results[i].retracted || !is_listed(&asking->consent, &result->event) ||
             is_answered(asking, result))
             continue;
-        standing->answer = STANDING_RETRACTED;
-        standing->result = *result;
+        legacy_result->answer = LEGACY_RETRACTED;
+        legacy_result->result = *result;
         return;
     }
 }
@@ -180,22 +183,23 @@ static void judge_grounds(struct asking *asking)
  * level 3 on, the transition's authorisation chain decides. */
 static enum tally_err judge_votes(struct asking *asking)
 {
-    struct standing *standing = asking->standing;
+    struct legacy_result *legacy_result = asking->legacy_result;
     struct consent *consent = &asking->consent;
     enum tally_err err = consent_get(asking->entries, asking->version.name,
                                      asking->question->environment, consent);
 
     for (uint32_t i = 0; i < consent->votes_count && err == TALLY_OK; i++) {
         const struct vote *vote = &consent->votes[i];
-        bool retracted = false, in_doubt = false;
+        bool retracted = false, compromised = false;
 
         err = retracted_get(asking->entries, &vote->event, &retracted, NULL);
         if (err == TALLY_OK)
-            err = doubt_record(asking->entries, &asking->doubts, vote->index, &in_doubt);
-        if (err != TALLY_OK || retracted || (in_doubt && asking->reach != REACH_BYTES))
+            err = compromise_check_record(asking->entries, &asking->compromises, vote->index,
+                                          &compromised);
+        if (err != TALLY_OK || retracted || (compromised && asking->reach != REACH_ARTIFACT))
             continue;
-        standing->approvers[standing->approvers_count++] = vote->by;
-        if (in_doubt) standing->answer = STANDING_IN_DOUBT;
+        legacy_result->approvers[legacy_result->approvers_count++] = vote->by;
+        if (compromised) legacy_result->answer = LEGACY_COMPROMISED;
     }
     return err;
 }
@@ -204,31 +208,31 @@ static enum tally_err judge_votes(struct asking *asking)
  * attacker signed. */
 static enum tally_err judge_transition(struct asking *asking)
 {
-    bool in_doubt = false;
-    const enum tally_err err =
-        doubt_record(asking->entries, &asking->doubts, asking->version.stage.index, &in_doubt);
+    bool compromised = false;
+    const enum tally_err err = compromise_check_record(
+        asking->entries, &asking->compromises, asking->version.stage.index, &compromised);
 
-    if (in_doubt) asking->standing->answer = STANDING_IN_DOUBT;
+    if (compromised) asking->legacy_result->answer = LEGACY_COMPROMISED;
     return err;
 }
 
 static enum tally_err judge_approval(struct asking *asking)
 {
-    struct standing *standing = asking->standing;
+    struct legacy_result *legacy_result = asking->legacy_result;
     const struct version *version = &asking->version;
     const bool ended = version->ended && !asking->question->back;
     enum tally_err err = TALLY_OK;
 
     if (ended || !version->stage.approved) {
-        standing->answer = ended ? STANDING_ENDED : STANDING_NOT_HERE;
+        legacy_result->answer = ended ? LEGACY_ENDED : LEGACY_NOT_HERE;
         return TALLY_OK;
     }
-    standing->stage = version->stage;
+    legacy_result->stage = version->stage;
     err = judge_votes(asking);
-    if (err != TALLY_OK || asking->reach == REACH_BYTES) return err;
+    if (err != TALLY_OK || asking->reach == REACH_ARTIFACT) return err;
     err = judge_transition(asking);
-    if (err == TALLY_OK && standing->answer == STANDING_APPROVED && !asking->question->back)
-        judge_grounds(asking);
+    if (err == TALLY_OK && legacy_result->answer == LEGACY_APPROVED && !asking->question->back)
+        judge_authorisation(asking);
     return err;
 }
 
@@ -241,11 +245,11 @@ static enum tally_err begin(struct asking *asking)
     struct governance governance = {0};
     enum tally_err err = governance_get(asking->entries, &governance);
 
-    *asking->standing = (struct standing){.answer = STANDING_APPROVED};
-    asking->doubts = doubts_of(&governance);
+    *asking->legacy_result = (struct legacy_result){.answer = LEGACY_APPROVED};
+    asking->compromises = compromises_of(&governance);
     asking->reach = reach_at(governance.level, REACH_ANYWHERE);
     asking->weights = *root;
-    if (err == TALLY_OK && asking->reach != REACH_BYTES)
+    if (err == TALLY_OK && asking->reach != REACH_ARTIFACT)
         err = weights_in(asking->entries, root, &asking->weights);
     return err == TALLY_OK ? load_results(asking) : err;
 }
@@ -259,7 +263,7 @@ static enum tally_err judge_all(struct asking *asking, size_t count)
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0;
-         i < count && err == TALLY_OK && asking->standing->answer == STANDING_APPROVED; i++)
+         i < count && err == TALLY_OK && asking->legacy_result->answer == LEGACY_APPROVED; i++)
         err = steps[i](asking);
     return err;
 }
@@ -269,10 +273,10 @@ static enum tally_err judge_all(struct asking *asking, size_t count)
 static enum tally_err judge_as(struct asking *asking, const struct version *version)
 {
     asking->version = *version;
-    *asking->standing =
-        (struct standing){.answer = STANDING_APPROVED, .version = version->name};
-    if (asking->reach != REACH_BYTES)
-        asking->reach = version->stage.approved ? REACH_HOME : REACH_ANYWHERE;
+    *asking->legacy_result =
+        (struct legacy_result){.answer = LEGACY_APPROVED, .version = version->name};
+    if (asking->reach != REACH_ARTIFACT)
+        asking->reach = version->stage.approved ? REACH_OWNER : REACH_ANYWHERE;
     return judge_all(asking, STEPS);
 }
 
@@ -290,20 +294,20 @@ static enum tally_err judge_versions(struct asking *asking)
         err = version_next(asking->entries, asking->question, &next);
         if (err != TALLY_OK || next.name == NULL) break;
         err = judge_as(asking, &next);
-        if (err != TALLY_OK || asking->standing->answer == STANDING_APPROVED) return err;
+        if (err != TALLY_OK || asking->legacy_result->answer == LEGACY_APPROVED) return err;
         if (best.name == NULL || (best.ended && !next.ended)) best = next;
     }
     return err == TALLY_OK ? judge_as(asking, &best) : err;
 }
 
 /* People have to do something by then. */
-static void warn_of_end(struct standing *standing)
+static void warn_of_end(struct legacy_result *legacy_result)
 {
-    const time_t end = (time_t)(standing->end_ms / 1000);
+    const time_t end = (time_t)(legacy_result->end_ms / 1000);
     struct tm date;
 
     (void)gmtime_r(&end, &date);
-    (void)snprintf(standing->warning, sizeof standing->warning,
+    (void)snprintf(legacy_result->warning, sizeof legacy_result->warning,
                    "the artifact may run only until %04d-%02d-%02d: its training data are "
                    "withdrawn or in quarantine",
                    date.tm_year + 1900, date.tm_mon + 1, date.tm_mday);
@@ -312,64 +316,67 @@ static void warn_of_end(struct standing *standing)
 /* What would stop a new approval, and does not end this one. */
 static enum tally_err add_warning(struct asking *asking)
 {
-    struct standing *const found = asking->standing;
-    char text[STANDING_TEXT_SIZE];
+    struct legacy_result *const found = asking->legacy_result;
+    char text[LEGACY_TEXT_SIZE];
     enum tally_err err;
 
     if (found->end_ms != 0) {
         warn_of_end(found);
         return TALLY_OK;
     }
-    asking->standing = arena_zalloc(asking->entries->arena, 1, sizeof *asking->standing);
-    if (asking->standing == NULL) return TALLY_E_NO_MEMORY;
+    asking->legacy_result =
+        arena_zalloc(asking->entries->arena, 1, sizeof *asking->legacy_result);
+    if (asking->legacy_result == NULL) return TALLY_E_NO_MEMORY;
     asking->reach = REACH_ANYWHERE;
     err = judge_all(asking, STEPS - 1);
-    if (err != TALLY_OK || asking->standing->answer == STANDING_APPROVED) return err;
-    standing_text(asking->standing, text);
+    if (err != TALLY_OK || asking->legacy_result->answer == LEGACY_APPROVED) return err;
+    legacy_text(asking->legacy_result, text);
     (void)snprintf(found->warning, sizeof found->warning, "%.150s", text);
     return TALLY_OK;
 }
 
-enum tally_err standing_find(const struct entries *entries,
-                             const struct standing_question *question,
-                             struct standing *ret_standing)
+enum tally_err legacy_find(const struct entries *entries,
+                           const struct legacy_question *question,
+                           struct legacy_result *ret_result)
 {
-    struct asking asking = {.entries = entries, .question = question, .standing = ret_standing};
+    struct asking asking = {
+        .entries = entries, .question = question, .legacy_result = ret_result};
     bool known = false;
     enum tally_err err = begin(&asking);
 
     if (err == TALLY_OK) err = lineage_known(entries, &question->root, &known);
-    if (err == TALLY_OK && !known) ret_standing->answer = STANDING_UNKNOWN;
+    if (err == TALLY_OK && !known) ret_result->answer = LEGACY_UNKNOWN;
     if (err != TALLY_OK || !known) return err;
     err = judge_versions(&asking);
-    if (err != TALLY_OK || ret_standing->answer != STANDING_APPROVED ||
-        asking.reach != REACH_HOME)
+    if (err != TALLY_OK || ret_result->answer != LEGACY_APPROVED || asking.reach != REACH_OWNER)
         return err;
     return add_warning(&asking);
 }
 
-enum tally_err standing_failed(const struct entries *entries, const struct tally_hash *root,
-                               bool *ret_failed)
+enum tally_err legacy_failed(const struct entries *entries, const struct tally_hash *root,
+                             bool *ret_failed)
 {
-    const struct standing_question question = {.root = *root};
-    struct standing *standing = arena_alloc(entries->arena, sizeof *standing);
-    struct asking asking = {.entries = entries, .question = &question, .standing = standing};
+    const struct legacy_question question = {.root = *root};
+    struct legacy_result *legacy_result = arena_alloc(entries->arena, sizeof *legacy_result);
+    struct asking asking = {
+        .entries = entries, .question = &question, .legacy_result = legacy_result};
     enum tally_err err;
 
-    if (standing == NULL) return TALLY_E_NO_MEMORY;
+    if (legacy_result == NULL) return TALLY_E_NO_MEMORY;
     err = begin(&asking);
     if (err == TALLY_OK) err = judge_results(&asking);
-    *ret_failed = standing->answer != STANDING_APPROVED;
+    *ret_failed = legacy_result->answer != LEGACY_APPROVED;
     return err;
 }
 
-enum tally_err standing_obstacle(const struct entries *entries, const struct tally_hash *root,
-                                 struct standing *ret_standing)
+enum tally_err legacy_obstacle(const struct entries *entries, const struct tally_hash *root,
+                               struct legacy_result *ret_result)
 {
-    const struct standing_question question = {.root = *root};
+    const struct legacy_question question = {.root = *root};
     struct asking asking = {
-        .entries = entries, .question = &question, .standing = ret_standing};
+        .entries = entries, .question = &question, .legacy_result = ret_result};
     const enum tally_err err = begin(&asking);
 
-    return err == TALLY_OK && asking.reach != REACH_BYTES ? judge_all(&asking, STEPS - 1) : err;
+    return err == TALLY_OK && asking.reach != REACH_ARTIFACT ? judge_all(&asking, STEPS - 1)
+                                                             : err;
 }

@@ -23,22 +23,22 @@
 #include "governance/state/legacy/assertion.h"
 #include "governance/state/stage.h"
 
-enum standing_answer {
-    STANDING_APPROVED,
-    STANDING_UNKNOWN,     /* no version with this artifact was ever registered */
-    STANDING_REVOKED,     /* under any name */
-    STANDING_QUARANTINED, /* under any name */
-    STANDING_TAINTED,     /* an input is revoked */
-    STANDING_DATA,        /* its training data are withdrawn or in quarantine */
-    STANDING_FAILED,      /* the newest test of some suite failed */
-    STANDING_RETRACTED,   /* a result that its approvers relied on was retracted */
-    STANDING_ENDED,       /* the version is retired */
-    STANDING_NOT_HERE,    /* not approved for this environment, or not as this version */
-    STANDING_IN_DOUBT,    /* a vote for it was signed with a compromised key */
-    STANDING_ANSWERS,
+enum legacy_answer {
+    LEGACY_APPROVED,
+    LEGACY_UNKNOWN,     /* no version with this artifact was ever registered */
+    LEGACY_REVOKED,     /* under any name */
+    LEGACY_QUARANTINED, /* under any name */
+    LEGACY_TAINTED,     /* an input is revoked */
+    LEGACY_DATA,        /* its training data are withdrawn or in quarantine */
+    LEGACY_FAILED,      /* the newest test of some suite failed */
+    LEGACY_RETRACTED,   /* a result that its approvers relied on was retracted */
+    LEGACY_ENDED,       /* the version is retired */
+    LEGACY_NOT_HERE,    /* not approved for this environment, or not as this version */
+    LEGACY_COMPROMISED, /* a vote for it was signed with a compromised key */
+    LEGACY_ANSWERS,
 };
 
-struct standing_question {
+struct legacy_question {
     struct tally_hash root;
     struct bytes environment; /* its name */
     const char *version;      /* only as model/<m>/version/<v>; NULL: as any version */
@@ -47,8 +47,8 @@ struct standing_question {
     bool back;         /* a rollback: at level 3, ignore tests, withdrawn data and retirement */
 };
 
-struct standing {
-    enum standing_answer answer;
+struct legacy_result {
+    enum legacy_answer answer;
     const char *version;     /* the approved or requested version; NULL: none is known */
     struct stage stage;      /* how it was approved; zeros: it is not */
     struct tally_hash cause; /* TAINTED, DATA: the input's manifest root; else zeros */
@@ -60,33 +60,33 @@ struct standing {
 };
 
 /* The answer as a code: TALLY_OK is yes. */
-enum tally_err standing_code(enum standing_answer answer);
+enum tally_err legacy_code(enum legacy_answer answer);
 /* Describe the answer, as in "approved as model/m/version/1" or "the newest safety test
  * failed". The text is truncated to the size of `ret_text`. */
-enum { STANDING_TEXT_SIZE = 512 };
-void standing_text(const struct standing *standing, char ret_text[STANDING_TEXT_SIZE]);
+enum { LEGACY_TEXT_SIZE = 512 };
+void legacy_text(const struct legacy_result *legacy_result, char ret_text[LEGACY_TEXT_SIZE]);
 
 /* Convert the answer to the public struct. Its contents live in the entries' arena, and `size`
  * stays 0. */
-TALLY_NODISCARD enum tally_err standing_tell(const struct entries *entries,
-                                             const struct standing_question *question,
-                                             const struct standing *standing,
-                                             struct tally_check_result *ret_result);
+TALLY_NODISCARD enum tally_err legacy_to_answer(const struct entries *entries,
+                                                const struct legacy_question *question,
+                                                const struct legacy_result *legacy_result,
+                                                struct tally_check_result *ret_result);
 
 /* Did a test of these weights fail, under any name, without a newer pass? From feature level 3
  * on, such a failure blocks every new approval. */
-TALLY_NODISCARD enum tally_err standing_failed(const struct entries *entries,
-                                               const struct tally_hash *root, bool *ret_failed);
+TALLY_NODISCARD enum tally_err legacy_failed(const struct entries *entries,
+                                             const struct tally_hash *root, bool *ret_failed);
 
 /* Find the reason that blocks a new approval of this artifact, regardless of who recorded it;
- * STANDING_APPROVED means that there is none. Requires feature level 3. */
-TALLY_NODISCARD enum tally_err standing_obstacle(const struct entries *entries,
-                                                 const struct tally_hash *root,
-                                                 struct standing *ret_standing);
+ * LEGACY_APPROVED means that there is none. Requires feature level 3. */
+TALLY_NODISCARD enum tally_err legacy_obstacle(const struct entries *entries,
+                                               const struct tally_hash *root,
+                                               struct legacy_result *ret_result);
 
-/* Answer the question. Pointers in *ret_standing refer to the entries' arena. */
-TALLY_NODISCARD enum tally_err standing_find(const struct entries *entries,
-                                             const struct standing_question *question,
-                                             struct standing *ret_standing);
+/* Answer the question. Pointers in *ret_result refer to the entries' arena. */
+TALLY_NODISCARD enum tally_err legacy_find(const struct entries *entries,
+                                           const struct legacy_question *question,
+                                           struct legacy_result *ret_result);
 
 #endif

@@ -5,7 +5,7 @@
 enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
 
 static enum tally_err look_at(const struct entries *entries,
-                              const struct standing_question *question, const char *name,
+                              const struct legacy_question *question, const char *name,
                               struct version *ret_version)
 {
     struct subject_state subject_state;
@@ -19,14 +19,14 @@ static enum tally_err look_at(const struct entries *entries,
         return err;
     ret_version->name = name;
     ret_version->ended = subject_state.ended;
-    err = house_of(entries, name, &ret_version->house);
+    err = owning_subject_of(entries, name, &ret_version->owning_subject);
     return err == TALLY_OK
                ? stage_get(entries, name, question->environment, &ret_version->stage)
                : err;
 }
 
 enum tally_err version_named(const struct entries *entries,
-                             const struct standing_question *question,
+                             const struct legacy_question *question,
                              struct version *ret_version)
 {
     return look_at(entries, question, question->version, ret_version);
@@ -43,7 +43,7 @@ static bool is_of_model(const char *version, const char *model)
 
 /* The one approved before *name; the newest when that is empty. Data is NULL when none was. */
 static enum tally_err step_back(const struct entries *entries,
-                                const struct standing_question *question, struct bytes *name)
+                                const struct legacy_question *question, struct bytes *name)
 {
     const enum tally_err err =
         name->size == 0 ? approved_get(entries, &question->root, question->environment, name)
@@ -55,7 +55,7 @@ static enum tally_err step_back(const struct entries *entries,
 }
 
 enum tally_err version_next(const struct entries *entries,
-                            const struct standing_question *question, struct version *version)
+                            const struct legacy_question *question, struct version *version)
 {
     struct bytes name = text_bytes(version->name);
     enum tally_err err;

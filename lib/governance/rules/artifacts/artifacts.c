@@ -25,7 +25,7 @@ static enum tally_err counts(const struct entries *entries, const struct batch_s
     enum tally_err err = principal_get(entries, principal, &found, person);
 
     if (err == TALLY_OK && found)
-        err = doubt_principal(entries, &facts->doubts, person, &known);
+        err = compromise_check_principal(entries, &facts->compromises, person, &known);
     *ret_counts = known && !person->suspended && person->kind == POLICY_ACTOR_HUMAN &&
                   (signer->meaning == MEANING_AUTHOR || signer->meaning == MEANING_APPROVE);
     return err;
@@ -91,7 +91,7 @@ static enum tally_err gather_named(const struct entries *entries, const struct e
 
     if (named == NULL || named[0] == '\0') return TALLY_OK;
     err = subject_state_find(entries, named, strlen(named), &found, &subject_state);
-    facts->facts.mark.named_absent = !subject_state.registered;
+    facts->facts.assertion.named_absent = !subject_state.registered;
     return err;
 }
 
@@ -106,14 +106,14 @@ enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch
         err = usage_gather(govern, event, facts);
         if (err == TALLY_OK) err = endings_gather(govern, batch, event, facts);
     } else {
-        err = marks_gather(govern, event, facts);
+        err = assertions_gather(govern, event, facts);
         if (err == TALLY_OK) err = objections_gather(govern, batch, event, facts);
     }
     if (err != TALLY_OK || artifacts_asserted(event) == NULL) return err;
     err = gather_named(&govern->entries, event, facts);
     return err == TALLY_OK && artifacts_revokes(event)
                ? artifacts_count_signers(govern, batch, event, facts,
-                                         &facts->facts.mark.persons)
+                                         &facts->facts.assertion.persons)
                : err;
 }
 
@@ -167,47 +167,47 @@ bool artifacts_revokes(const struct event *event)
 }
 
 /* A status assertion must be consistent with the artifact's current status. */
-static void check_said(const struct decide_mark *mark, const struct event *event,
+static void check_said(const struct decide_assertion *assertion, const struct event *event,
                        struct failures *failures)
 {
     switch (event->type) {
     case EVENT_DATASET_QUARANTINED:
     case EVENT_VERSION_QUARANTINED:
-        fail_if(failures, mark->again, RULE_BYTES_QUARANTINED);
+        fail_if(failures, assertion->again, RULE_BYTES_QUARANTINED);
         return;
     case EVENT_DATASET_RELEASED:
     case EVENT_VERSION_RELEASED:
-        fail_if(failures, !mark->ends_it, RULE_QUARANTINE_OTHER);
+        fail_if(failures, !assertion->ends_it, RULE_QUARANTINE_OTHER);
         return;
     case EVENT_BASE_MODEL_STATUS:
     case EVENT_VERSION_REVOKED:
-        fail_if(failures, mark->revoked, RULE_BYTES_REVOKED);
+        fail_if(failures, assertion->revoked, RULE_BYTES_REVOKED);
         return;
     default:
         return;
     }
 }
 
-void artifacts_decide(const struct decide_mark *mark, const struct event *event,
+void artifacts_decide(const struct decide_assertion *assertion, const struct event *event,
                       struct failures *failures)
 {
     const bool starts =
         event->type == EVENT_VERSION_REGISTERED || event->type == EVENT_RUN_STARTED;
 
     if (artifacts_used(event) != NULL) {
-        fail_if(failures, mark->revoked, RULE_BYTES_REVOKED);
-        fail_if(failures, mark->quarantined, RULE_BYTES_QUARANTINED);
+        fail_if(failures, assertion->revoked, RULE_BYTES_REVOKED);
+        fail_if(failures, assertion->quarantined, RULE_BYTES_QUARANTINED);
     }
-    fail_if(failures, mark->tainted, RULE_BYTES_TAINTED);
-    fail_if(failures, mark->withdrawn, RULE_INPUT_WITHDRAWN);
-    fail_if(failures, mark->failed, RULE_BYTES_FAILED);
-    fail_if(failures, starts && mark->discouraged, RULE_BASE_DEPRECATED);
-    fail_if(failures, mark->full, RULE_LINEAGE_LIMIT);
-    fail_if(failures, mark->merged_other, RULE_MERGED_OTHER);
-    fail_if(failures, mark->named_absent, RULE_NAMED_ABSENT);
-    fail_if(failures, artifacts_revokes(event) && mark->persons < PERSONS_TO_REVOKE,
+    fail_if(failures, assertion->tainted, RULE_BYTES_TAINTED);
+    fail_if(failures, assertion->withdrawn, RULE_INPUT_WITHDRAWN);
+    fail_if(failures, assertion->failed, RULE_BYTES_FAILED);
+    fail_if(failures, starts && assertion->discouraged, RULE_BASE_DEPRECATED);
+    fail_if(failures, assertion->full, RULE_LINEAGE_LIMIT);
+    fail_if(failures, assertion->merged_other, RULE_MERGED_OTHER);
+    fail_if(failures, assertion->named_absent, RULE_NAMED_ABSENT);
+    fail_if(failures, artifacts_revokes(event) && assertion->persons < PERSONS_TO_REVOKE,
             RULE_TWO_PERSONS);
-    check_said(mark, event, failures);
+    check_said(assertion, event, failures);
 }
 
 /* ---- what it changes ---- */
@@ -215,7 +215,7 @@ void artifacts_decide(const struct decide_mark *mark, const struct event *event,
 static enum tally_err change_legacy(struct govern *govern, const struct event *event,
                                     struct facts *facts)
 {
-    enum tally_err err = marks_change(govern, event, facts);
+    enum tally_err err = assertions_change(govern, event, facts);
 
     if (err == TALLY_OK) err = objections_change(govern, event, facts);
     return err == TALLY_OK ? weights_change(govern, event) : err;

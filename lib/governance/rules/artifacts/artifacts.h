@@ -21,7 +21,7 @@ enum { PERSONS_TO_REVOKE = 2 };
 
 /* The facts about the artifact that the event registers, approves, deploys or asserts a status
  * for. */
-struct decide_mark {
+struct decide_assertion {
     bool revoked, quarantined;
     bool again;        /* *.quarantined: its subject is in a quarantine already */
     bool tainted;      /* an input is revoked */
@@ -54,7 +54,7 @@ TALLY_NODISCARD enum tally_err artifacts_count_signers(const struct govern *gove
 TALLY_NODISCARD enum tally_err artifacts_gather(struct govern *govern,
                                                 const struct batch *batch,
                                                 const struct event *event, struct facts *facts);
-void artifacts_decide(const struct decide_mark *mark, const struct event *event,
+void artifacts_decide(const struct decide_assertion *assertion, const struct event *event,
                       struct failures *failures);
 /* Call it after subjects_change(), which stores the authors. */
 TALLY_NODISCARD enum tally_err artifacts_change(struct govern *govern,

@@ -14,7 +14,7 @@ struct search {
 /* A subject has one quarantine at a time and is revoked once, and a release names its
  * quarantine. Findings under other names do not count here. */
 static enum tally_err gather_status(struct search *search, const struct event *event,
-                                    struct decide_mark *mark)
+                                    struct decide_assertion *assertion)
 {
     const struct finding *named = NULL;
     enum tally_err err = findings_of_event(search->inquiry.entries, &search->findings,
@@ -27,13 +27,13 @@ static enum tally_err gather_status(struct search *search, const struct event *e
         if (strcmp(finding->subject, event->subject) != 0) continue;
         err = inquiry_ended(&search->inquiry, finding, ENDING_ENTIRELY, "", &ended);
         if (ended) continue;
-        if (finding->kind == FINDING_REVOCATION) mark->revoked = true;
+        if (finding->kind == FINDING_REVOCATION) assertion->revoked = true;
         if (finding->kind != FINDING_QUARANTINE || err != TALLY_OK) continue;
-        if (finding == named) mark->ends_it = true;
+        if (finding == named) assertion->ends_it = true;
         /* A release in a narrower scope frees the subject itself, and another one may
          * follow. */
         err = inquiry_ended(&search->inquiry, finding, ENDING_IN_SCOPE, "", &ended);
-        if (!ended) mark->again = true;
+        if (!ended) assertion->again = true;
     }
     return err;
 }
@@ -115,7 +115,7 @@ enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
     err = findings_of_subject(&govern->entries, event, facts, &search.findings);
     if (err != TALLY_OK) return err;
     if (retracts) return gather_retraction(&search, event, facts);
-    if (!is_override(event)) return gather_status(&search, event, &facts->facts.mark);
+    if (!is_override(event)) return gather_status(&search, event, &facts->facts.assertion);
     err = gather_override(&search, event, facts);
     return err == TALLY_OK ? artifacts_count_signers(govern, batch, event, facts,
                                                      &facts->facts.objection.persons)

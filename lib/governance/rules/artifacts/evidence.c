@@ -35,7 +35,7 @@ uint8_t evidence_verdict(const struct event *event, uint32_t level)
     const uint32_t verdict = event->judged.verdict;
 
     if (event->type == EVENT_RISK_ASSESSED) return POLICY_VERDICT_PASSED;
-    if (attests && level >= LEVEL_STANDING && !event_is_compared(event))
+    if (attests && level >= LEVEL_STATUS_PROOFS && !event_is_compared(event))
         return POLICY_VERDICT_INCONCLUSIVE;
     if (verdict == (attests ? VERIFIED : RESULT_PASSED)) return POLICY_VERDICT_PASSED;
     if (verdict == (attests ? NOT_VERIFIED : RESULT_FAILED)) return POLICY_VERDICT_FAILED;
@@ -75,7 +75,8 @@ static void take_older(struct place *place, uint32_t number, const struct result
 
 static bool is_same_test(const struct result *a, const struct result *b)
 {
-    return a->kind == b->kind && a->house == b->house && bytes_equal(a->suite, b->suite);
+    return a->kind == b->kind && a->owning_subject == b->owning_subject &&
+           bytes_equal(a->suite, b->suite);
 }
 
 /* Twice: what the second pass asks, the first one found. */
@@ -149,7 +150,7 @@ static enum tally_err make_result(const struct govern *govern, const struct even
                                   .index = govern->index,
                                   .by = facts->parties,
                                   .suite = text_bytes(event->judged.suite)};
-    return house_of(&govern->entries, event->subject, &ret_result->house);
+    return owning_subject_of(&govern->entries, event->subject, &ret_result->owning_subject);
 }
 
 enum tally_err evidence_gather(const struct govern *govern, const struct event *event,
@@ -157,7 +158,7 @@ enum tally_err evidence_gather(const struct govern *govern, const struct event *
 {
     const struct entries *entries = &govern->entries;
     const struct tally_hash *root = &event->judged.manifest_root;
-    const bool standing = facts->governance.level >= LEVEL_STANDING;
+    const bool legacy_result = facts->governance.level >= LEVEL_STATUS_PROOFS;
     struct tally_hash weights;
     struct result result;
     uint32_t number;
@@ -165,9 +166,9 @@ enum tally_err evidence_gather(const struct govern *govern, const struct event *
     enum tally_err err = make_result(govern, event, facts, &result);
 
     if (err == TALLY_OK)
-        err = find_place(entries, root, &result, standing, &facts->result_place,
+        err = find_place(entries, root, &result, legacy_result, &facts->result_place,
                          &facts->facts.results_full);
-    if (err != TALLY_OK || facts->governance.level != LEVEL_STANDING) return err;
+    if (err != TALLY_OK || facts->governance.level != LEVEL_STATUS_PROOFS) return err;
     err = weights_in(entries, root, &weights);
     if (err == TALLY_OK) err = find_place(entries, &weights, &result, true, &number, &full);
     if (full) facts->facts.results_full = true;

@@ -58,7 +58,7 @@ static enum tally_err add_version_inputs(const struct entries *entries,
         if (hash_equal(&other.root, &source->manifest_root))
             err = names_add(entries->arena, inputs, source->version);
         else
-            facts->facts.mark.merged_other = true;
+            facts->facts.assertion.merged_other = true;
     }
     if (err != TALLY_OK || !subject_run(event, run)) return err;
     err = registration_get(entries, run, &other);

@@ -41,7 +41,8 @@ static enum tally_err add_signer(struct trial *trial, const struct batch_signer 
     if (signer->id == NULL) return TALLY_E_NO_MEMORY;
     err = principal_get(entries, signer->id, &found, &signer->principal);
     if (err == TALLY_OK)
-        err = doubt_principal(entries, &trial->facts->doubts, &signer->principal, &known);
+        err = compromise_check_principal(entries, &trial->facts->compromises,
+                                         &signer->principal, &known);
     signer->acts = acts;
     if (known && !signer->principal.suspended) trial->signers_count++;
     return err;

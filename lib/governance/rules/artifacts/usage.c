@@ -137,7 +137,7 @@ static enum tally_err gather_new(const struct govern *govern, const struct event
                                  struct facts *facts)
 {
     const bool trains = event->type == EVENT_RUN_STARTED;
-    struct decide_mark *mark = &facts->facts.mark;
+    struct decide_assertion *assertion = &facts->facts.assertion;
     struct concerns concerns;
     uint32_t reasons;
     const enum tally_err err =
@@ -145,18 +145,18 @@ static enum tally_err gather_new(const struct govern *govern, const struct event
 
     if (err != TALLY_OK) return err;
     reasons = concerns_reasons(&concerns, govern->time_ms, !trains);
-    mark->full = concerns.provenance.declared_count - 1 > PROVENANCE_DECLARED_MAX;
-    mark->tainted = (reasons & REASON(INPUT_REVOKED)) != 0;
-    mark->withdrawn = trains && (reasons & unusable_input) != 0;
+    assertion->full = concerns.provenance.declared_count - 1 > PROVENANCE_DECLARED_MAX;
+    assertion->tainted = (reasons & REASON(INPUT_REVOKED)) != 0;
+    assertion->withdrawn = trains && (reasons & unusable_input) != 0;
     for (uint32_t i = 0; i < concerns.count; i++) {
         const struct concern *concern = &concerns.items[i];
 
         if (concern->finding->kind == FINDING_DEPRECATION && concern->binding &&
             concern->item->what == ITEM_BASE)
-            mark->discouraged = true;
+            assertion->discouraged = true;
         if (!subject_same_top(concern->finding->subject, event->subject)) continue;
-        if (concern->reason == REASON_REVOKED) mark->revoked = true;
-        if (concern->reason == REASON_QUARANTINED) mark->quarantined = true;
+        if (concern->reason == REASON_REVOKED) assertion->revoked = true;
+        if (concern->reason == REASON_QUARANTINED) assertion->quarantined = true;
     }
     return usage_describe(govern, &concerns, USAGE_SEES_BINDING, facts);
 }
@@ -166,18 +166,18 @@ static enum tally_err gather_approval(const struct govern *govern, const struct 
                                       struct facts *facts)
 {
     const bool decides = event->type == EVENT_STAGE_TRANSITIONED;
-    struct decide_mark *mark = &facts->facts.mark;
+    struct decide_assertion *assertion = &facts->facts.assertion;
     struct concerns concerns;
     uint32_t reasons;
     const enum tally_err err = describe_subject(govern, event, facts, &concerns);
 
     if (err != TALLY_OK || artifacts_used(event) == NULL) return err;
     reasons = concerns_reasons(&concerns, govern->time_ms, false);
-    mark->revoked = (reasons & REASON(REVOKED)) != 0;
-    mark->quarantined = (reasons & REASON(QUARANTINED)) != 0;
-    mark->tainted = (reasons & REASON(INPUT_REVOKED)) != 0;
-    mark->withdrawn = decides && (reasons & unusable_input) != 0;
-    mark->failed = decides && (reasons & REASON(EVALUATION_FAILED)) != 0;
+    assertion->revoked = (reasons & REASON(REVOKED)) != 0;
+    assertion->quarantined = (reasons & REASON(QUARANTINED)) != 0;
+    assertion->tainted = (reasons & REASON(INPUT_REVOKED)) != 0;
+    assertion->withdrawn = decides && (reasons & unusable_input) != 0;
+    assertion->failed = decides && (reasons & REASON(EVALUATION_FAILED)) != 0;
     return TALLY_OK;
 }
 

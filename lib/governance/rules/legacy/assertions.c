@@ -9,31 +9,33 @@
 
 /* ---- facts ---- */
 
-enum reach marks_reach(const struct facts *facts, const struct event *event)
+enum reach assertions_reach(const struct facts *facts, const struct event *event)
 {
     return reach_at(facts->governance.level,
-                    stages_about(event->type) ? REACH_ANYWHERE : REACH_HOME);
+                    stages_about(event->type) ? REACH_ANYWHERE : REACH_OWNER);
 }
 
 /* Compare the event's status assertion with the earlier assertions of its subject. */
-static enum tally_err gather_said(struct govern *govern, const struct event *event,
-                                  struct facts *facts)
+static enum tally_err gather_own_assertions(struct govern *govern, const struct event *event,
+                                            struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     const struct tally_hash *root = artifacts_asserted(event);
-    struct decide_mark *mark = &facts->facts.mark;
-    struct said said;
-    struct mark known;
-    enum tally_err err = mark_get(entries, root, &known);
+    struct decide_assertion *assertion = &facts->facts.assertion;
+    struct own_assertions own_assertions;
+    struct assertion known;
+    enum tally_err err = assertion_get(entries, root, &known);
 
-    if (err == TALLY_OK) err = said_get(entries, root, facts->subject.list, &said);
+    if (err == TALLY_OK)
+        err = own_assertions_get(entries, root, facts->subject.list, &own_assertions);
     if (err != TALLY_OK) return err;
     /* From level 3 on, a revocation under another subject does not prevent this assertion. */
-    mark->revoked = facts->governance.level < LEVEL_STANDING ? known.status == MARK_REVOKED
-                                                             : said.status == MARK_REVOKED;
-    mark->again = !hash_is_zero(&said.quarantine);
-    mark->ends_it =
-        mark->again && hash_equal(&said.quarantine, &event->bytes_changed.quarantine);
+    assertion->revoked = facts->governance.level < LEVEL_STATUS_PROOFS
+                             ? known.status == ASSERTION_REVOKED
+                             : own_assertions.status == ASSERTION_REVOKED;
+    assertion->again = !hash_is_zero(&own_assertions.quarantine);
+    assertion->ends_it = assertion->again && hash_equal(&own_assertions.quarantine,
+                                                        &event->bytes_changed.quarantine);
     return TALLY_OK;
 }
 
@@ -46,11 +48,12 @@ static enum tally_err gather_start(const struct entries *entries, const struct e
     enum tally_err err = claims_gather(entries, event, root, facts);
 
     if (err != TALLY_OK) return err;
-    if (facts->governance.level < LEVEL_STANDING)
-        return inputs_judge(entries, REACH_BYTES, inputs);
+    if (facts->governance.level < LEVEL_STATUS_PROOFS)
+        return inputs_judge(entries, REACH_ARTIFACT, inputs);
     err = inputs_judge(entries, REACH_ANYWHERE, own);
-    facts->facts.mark.withdrawn = event->type == EVENT_RUN_STARTED && inputs_withdrawn(own);
-    if (err == TALLY_OK) err = inputs_judge(entries, REACH_HOME, own);
+    facts->facts.assertion.withdrawn =
+        event->type == EVENT_RUN_STARTED && inputs_withdrawn(own);
+    if (err == TALLY_OK) err = inputs_judge(entries, REACH_OWNER, own);
     inputs->base = own->base;
     inputs->data = own->data;
     inputs->deprecated = own->deprecated;
@@ -63,7 +66,7 @@ static enum tally_err gather_judged(const struct entries *entries,
                                     const struct tally_hash *root, struct inputs *inputs)
 {
     const enum tally_err err =
-        words_lineage(entries, root, REACH_ANYWHERE, 0, &inputs->lineage);
+        applicable_lineage(entries, root, REACH_ANYWHERE, 0, &inputs->lineage);
 
     for (uint32_t i = 0; i < inputs->lineage.count && err == TALLY_OK; i++)
         *(inputs->lineage.items[i].data ? &inputs->data : &inputs->base) = POLICY_INPUT_FINE;
@@ -73,87 +76,90 @@ static enum tally_err gather_judged(const struct entries *entries,
 static enum tally_err gather_used(const struct entries *entries, const struct event *event,
                                   const struct tally_hash *root, struct facts *facts)
 {
-    const enum reach reach = marks_reach(facts, event);
-    struct decide_mark *mark = &facts->facts.mark;
-    struct home about;
-    uint64_t house;
-    enum tally_err err = house_of(entries, event->subject, &house);
+    const enum reach reach = assertions_reach(facts, event);
+    struct decide_assertion *assertion = &facts->facts.assertion;
+    struct owner_assertion about;
+    uint64_t owning_subject;
+    enum tally_err err = owning_subject_of(entries, event->subject, &owning_subject);
 
-    if (err == TALLY_OK) err = words_about(entries, root, reach, house, &about);
+    if (err == TALLY_OK)
+        err = applicable_assertions(entries, root, reach, owning_subject, &about);
     if (err != TALLY_OK) return err;
-    mark->revoked = about.mark.status == MARK_REVOKED;
-    mark->quarantined = about.mark.quarantines > 0;
+    assertion->revoked = about.assertion.status == ASSERTION_REVOKED;
+    assertion->quarantined = about.assertion.quarantines > 0;
     if (event->type == EVENT_VERSION_REGISTERED || event->type == EVENT_RUN_STARTED)
         return TALLY_OK; /* gather_start() */
-    err = inputs_of(entries, root, reach, house, &facts->inputs);
-    if (err != TALLY_OK || event->type != EVENT_STAGE_TRANSITIONED || reach == REACH_BYTES)
+    err = inputs_of(entries, root, reach, owning_subject, &facts->inputs);
+    if (err != TALLY_OK || event->type != EVENT_STAGE_TRANSITIONED || reach == REACH_ARTIFACT)
         return err;
-    mark->withdrawn = inputs_withdrawn(&facts->inputs);
-    return standing_failed(entries, root, &mark->failed);
+    assertion->withdrawn = inputs_withdrawn(&facts->inputs);
+    return legacy_failed(entries, root, &assertion->failed);
 }
 
-enum tally_err marks_gather(struct govern *govern, const struct event *event,
-                            struct facts *facts)
+enum tally_err assertions_gather(struct govern *govern, const struct event *event,
+                                 struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     const bool starts =
         event->type == EVENT_VERSION_REGISTERED || event->type == EVENT_RUN_STARTED;
     const struct tally_hash *root = artifacts_used(event);
-    struct decide_mark *mark = &facts->facts.mark;
+    struct decide_assertion *assertion = &facts->facts.assertion;
     enum tally_err err = TALLY_OK;
 
     if (event->type == EVENT_RUN_COMPLETED) return claims_gather(entries, event, NULL, facts);
-    if (artifacts_asserted(event) != NULL) return gather_said(govern, event, facts);
+    if (artifacts_asserted(event) != NULL) return gather_own_assertions(govern, event, facts);
     if (root == NULL && !starts) return TALLY_OK;
-    if (facts->governance.level >= LEVEL_STANDING && deployments_judged(event->type))
+    if (facts->governance.level >= LEVEL_STATUS_PROOFS && deployments_judged(event->type))
         return gather_judged(entries, root, &facts->inputs);
     if (root != NULL) err = gather_used(entries, event, root, facts);
     if (err == TALLY_OK && starts) err = gather_start(entries, event, root, facts);
-    mark->tainted = inputs_tainted(&facts->inputs);
-    mark->discouraged = facts->inputs.deprecated;
+    assertion->tainted = inputs_tainted(&facts->inputs);
+    assertion->discouraged = facts->inputs.deprecated;
     return err;
 }
 
 /* ---- what it changes ---- */
 
 /* An artifact has the worst status of any subject that was registered with it. */
-static void change_status(const struct event *event, enum mark_status status, struct mark *mark,
-                          struct said *said)
+static void change_status(const struct event *event, enum assertion_status status,
+                          struct assertion *assertion, struct own_assertions *own_assertions)
 {
-    int worst = MARK_REVOKED;
+    int worst = ASSERTION_REVOKED;
 
-    if (said->status != MARK_NONE) mark->subjects[said->status]--;
-    mark->subjects[status]++;
-    said->status = status;
-    said->stated = event->hash;
-    while (mark->subjects[worst] == 0) worst--;
-    mark->status = (enum mark_status)worst;
+    if (own_assertions->status != ASSERTION_NONE) assertion->subjects[own_assertions->status]--;
+    assertion->subjects[status]++;
+    own_assertions->status = status;
+    own_assertions->stated = event->hash;
+    while (assertion->subjects[worst] == 0) worst--;
+    assertion->status = (enum assertion_status)worst;
 }
 
-static void change_mark(const struct event *event, struct mark *mark, struct said *said)
+static void change_assertion(const struct event *event, struct assertion *assertion,
+                             struct own_assertions *own_assertions)
 {
     switch (event->type) {
     case EVENT_BASE_MODEL_STATUS:
-        change_status(event, (enum mark_status)event->bytes_changed.status, mark, said);
+        change_status(event, (enum assertion_status)event->bytes_changed.status, assertion,
+                      own_assertions);
         return;
     case EVENT_VERSION_REVOKED:
-        change_status(event, MARK_REVOKED, mark, said);
+        change_status(event, ASSERTION_REVOKED, assertion, own_assertions);
         return;
     case EVENT_DATASET_QUARANTINED:
     case EVENT_VERSION_QUARANTINED:
-        mark->quarantines++; /* once for each subject: RULE_BYTES_QUARANTINED, ... */
-        said->quarantine = event->hash;
+        assertion->quarantines++; /* once for each subject: RULE_BYTES_QUARANTINED, ... */
+        own_assertions->quarantine = event->hash;
         return;
     case EVENT_DATASET_RELEASED:
     case EVENT_VERSION_RELEASED:
-        mark->quarantines--; /* ... RULE_QUARANTINE_OTHER */
-        said->quarantine = (struct tally_hash){{0}};
+        assertion->quarantines--; /* ... RULE_QUARANTINE_OTHER */
+        own_assertions->quarantine = (struct tally_hash){{0}};
         return;
     case EVENT_DATASET_CONSENT_WITHDRAWN:
-        mark->withdrawals++;
+        assertion->withdrawals++;
         return;
     case EVENT_CORRECTION_RECORDED: /* of such a withdrawal */
-        mark->withdrawals--;
+        assertion->withdrawals--;
         return;
     default:
         return;
@@ -163,54 +169,59 @@ static void change_mark(const struct event *event, struct mark *mark, struct sai
 /* Apply the same assertion to the artifact's weights, both overall and for this owning
  * subject. */
 static enum tally_err change_weights(const struct govern *govern, const struct event *event,
-                                     const struct tally_hash *root, const struct said *before)
+                                     const struct tally_hash *root,
+                                     const struct own_assertions *before)
 {
     const struct entries *entries = &govern->entries;
     struct tally_hash name;
-    struct home home;
-    struct mark mark;
-    struct said said = *before;
-    uint64_t house;
+    struct owner_assertion by_owner;
+    struct assertion assertion;
+    struct own_assertions own_assertions = *before;
+    uint64_t owning_subject;
     enum tally_err err = weights_in(entries, root, &name);
 
     if (err == TALLY_OK && !hash_equal(&name, root)) {
-        err = mark_get(entries, &name, &mark);
-        change_mark(event, &mark, &said);
-        if (err == TALLY_OK) err = mark_put(entries, &name, &mark);
+        err = assertion_get(entries, &name, &assertion);
+        change_assertion(event, &assertion, &own_assertions);
+        if (err == TALLY_OK) err = assertion_put(entries, &name, &assertion);
     }
-    if (err == TALLY_OK) err = house_of(entries, event->subject, &house);
-    if (err == TALLY_OK) err = home_get(entries, &name, house, &home);
+    if (err == TALLY_OK) err = owning_subject_of(entries, event->subject, &owning_subject);
+    if (err == TALLY_OK) err = owner_assertion_get(entries, &name, owning_subject, &by_owner);
     if (err != TALLY_OK) return err;
-    said = *before;
-    change_mark(event, &home.mark, &said);
-    if (home.mark.withdrawals == 0 && home.mark.quarantines == 0)
-        home.withdrawn_ms = 0;
-    else if (home.withdrawn_ms == 0)
-        home.withdrawn_ms = govern->time_ms;
-    return home_put(entries, &name, house, &home);
+    own_assertions = *before;
+    change_assertion(event, &by_owner.assertion, &own_assertions);
+    if (by_owner.assertion.withdrawals == 0 && by_owner.assertion.quarantines == 0)
+        by_owner.withdrawn_ms = 0;
+    else if (by_owner.withdrawn_ms == 0)
+        by_owner.withdrawn_ms = govern->time_ms;
+    return owner_assertion_put(entries, &name, owning_subject, &by_owner);
 }
 
 /* Apply a subject's status assertion about its artifact. */
-static enum tally_err change_said(struct govern *govern, const struct event *event,
-                                  const struct tally_hash *root, const struct facts *facts)
+static enum tally_err change_own_assertions(struct govern *govern, const struct event *event,
+                                            const struct tally_hash *root,
+                                            const struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    struct mark mark;
-    struct said said;
-    enum tally_err err = mark_get(entries, root, &mark);
+    struct assertion assertion;
+    struct own_assertions own_assertions;
+    enum tally_err err = assertion_get(entries, root, &assertion);
 
-    if (err == TALLY_OK) err = said_get(entries, root, facts->subject.list, &said);
-    if (err == TALLY_OK) err = change_weights(govern, event, root, &said);
+    if (err == TALLY_OK)
+        err = own_assertions_get(entries, root, facts->subject.list, &own_assertions);
+    if (err == TALLY_OK) err = change_weights(govern, event, root, &own_assertions);
     if (err != TALLY_OK) return err;
-    change_mark(event, &mark, &said);
-    err = mark_put(entries, root, &mark);
-    return err == TALLY_OK ? said_put(entries, root, facts->subject.list, &said) : err;
+    change_assertion(event, &assertion, &own_assertions);
+    err = assertion_put(entries, root, &assertion);
+    return err == TALLY_OK
+               ? own_assertions_put(entries, root, facts->subject.list, &own_assertions)
+               : err;
 }
 
 /* As what it is taken back. */
-static enum event_type undoes(enum event_type said)
+static enum event_type undoes(enum event_type own_assertions)
 {
-    switch (said) {
+    switch (own_assertions) {
     case EVENT_DATASET_QUARANTINED:
     case EVENT_VERSION_QUARANTINED:
         return EVENT_VERSION_RELEASED;
@@ -225,59 +236,62 @@ static enum event_type undoes(enum event_type said)
 /* Flag the marks as overridden, so that governance/eligibility/legacy/applicable.c also reads their
  * overrides. */
 static enum tally_err say_answered(const struct entries *entries,
-                                   const struct tally_hash *weights, uint64_t house)
+                                   const struct tally_hash *weights, uint64_t owning_subject)
 {
-    struct mark mark;
-    struct home home;
-    enum tally_err err = mark_get(entries, weights, &mark);
+    struct assertion assertion;
+    struct owner_assertion by_owner;
+    enum tally_err err = assertion_get(entries, weights, &assertion);
 
-    mark.answered = true;
-    if (err == TALLY_OK) err = mark_put(entries, weights, &mark);
-    if (err == TALLY_OK) err = home_get(entries, weights, house, &home);
-    home.mark.answered = true;
-    return err == TALLY_OK ? home_put(entries, weights, house, &home) : err;
+    assertion.answered = true;
+    if (err == TALLY_OK) err = assertion_put(entries, weights, &assertion);
+    if (err == TALLY_OK) err = owner_assertion_get(entries, weights, owning_subject, &by_owner);
+    by_owner.assertion.answered = true;
+    return err == TALLY_OK ? owner_assertion_put(entries, weights, owning_subject, &by_owner)
+                           : err;
 }
 
 /* The first override removes the assertion from the marks. It can be repeated if the earlier
  * override depends on a compromised key. */
-enum tally_err marks_take_back(struct govern *govern, const struct event *event,
-                               const struct tally_hash *said, struct facts *facts)
+enum tally_err assertions_take_back(struct govern *govern, const struct event *event,
+                                    const struct tally_hash *own_assertions,
+                                    struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     const struct tally_hash *root = &facts->subject.manifest_root;
     const struct event undone = {.type = undoes(facts->objection), .subject = event->subject};
-    struct aside *asides = NULL, *aside;
+    struct override *asides = NULL, *override;
     struct tally_hash weights;
-    struct said before;
-    struct home home;
+    struct own_assertions before;
+    struct owner_assertion by_owner;
     uint32_t count = 0, at = 0;
     enum tally_err err = weights_in(entries, root, &weights);
 
     if (err == TALLY_OK) err = asides_get(entries, &weights, &count, &asides);
     if (err != TALLY_OK) return err;
-    while (at < count && !hash_equal(&asides[at].event, said)) at++;
-    aside = &asides[at];
-    aside->index = govern->index;
+    while (at < count && !hash_equal(&asides[at].event, own_assertions)) at++;
+    override = &asides[at];
+    override->index = govern->index;
     if (at < count) return asides_put(entries, &weights, asides, count);
-    aside->event = *said;
-    aside->withdrawn = undone.type == EVENT_CORRECTION_RECORDED;
-    aside->quarantined = undone.type == EVENT_VERSION_RELEASED;
-    err = house_of(entries, event->subject, &aside->house);
-    if (err == TALLY_OK) err = home_get(entries, &weights, aside->house, &home);
-    if (err == TALLY_OK) err = said_get(entries, root, facts->subject.list, &before);
+    override->event = *own_assertions;
+    override->withdrawn = undone.type == EVENT_CORRECTION_RECORDED;
+    override->quarantined = undone.type == EVENT_VERSION_RELEASED;
+    err = owning_subject_of(entries, event->subject, &override->owning_subject);
+    if (err == TALLY_OK)
+        err = owner_assertion_get(entries, &weights, override->owning_subject, &by_owner);
+    if (err == TALLY_OK) err = own_assertions_get(entries, root, facts->subject.list, &before);
     if (err != TALLY_OK) return err;
-    aside->withdrawn_ms = home.withdrawn_ms;
-    if (undone.type == EVENT_BASE_MODEL_STATUS) aside->status = before.status;
+    override->withdrawn_ms = by_owner.withdrawn_ms;
+    if (undone.type == EVENT_BASE_MODEL_STATUS) override->status = before.status;
     err = asides_put(entries, &weights, asides, count + 1);
-    if (err == TALLY_OK) err = change_said(govern, &undone, root, facts);
-    return err == TALLY_OK ? say_answered(entries, &weights, aside->house) : err;
+    if (err == TALLY_OK) err = change_own_assertions(govern, &undone, root, facts);
+    return err == TALLY_OK ? say_answered(entries, &weights, override->owning_subject) : err;
 }
 
-enum tally_err marks_change(struct govern *govern, const struct event *event,
-                            struct facts *facts)
+enum tally_err assertions_change(struct govern *govern, const struct event *event,
+                                 struct facts *facts)
 {
     const struct tally_hash *says = artifacts_asserted(event);
 
     return says == NULL ? claims_change(&govern->entries, event, facts)
-                        : change_said(govern, event, says, facts);
+                        : change_own_assertions(govern, event, says, facts);
 }

@@ -20,19 +20,22 @@ struct facts;
 struct govern;
 
 /* Return the reach of the status assertions that apply to this event. */
-enum reach marks_reach(const struct facts *facts, const struct event *event);
+enum reach assertions_reach(const struct facts *facts, const struct event *event);
 
 /* Override the assertion that the event `said`, of type facts->objection, made about the
  * subject's artifact. The override stops counting if `event` turns out to be signed with a
  * compromised key. */
-TALLY_NODISCARD enum tally_err marks_take_back(struct govern *govern, const struct event *event,
-                                               const struct tally_hash *said,
-                                               struct facts *facts);
+TALLY_NODISCARD enum tally_err assertions_take_back(struct govern *govern,
+                                                    const struct event *event,
+                                                    const struct tally_hash *own_assertions,
+                                                    struct facts *facts);
 
-/* Gather struct decide_mark, and apply an allowed event. Errors: those of the entries. */
-TALLY_NODISCARD enum tally_err marks_gather(struct govern *govern, const struct event *event,
-                                            struct facts *facts);
-TALLY_NODISCARD enum tally_err marks_change(struct govern *govern, const struct event *event,
-                                            struct facts *facts);
+/* Gather struct decide_assertion, and apply an allowed event. Errors: those of the entries. */
+TALLY_NODISCARD enum tally_err assertions_gather(struct govern *govern,
+                                                 const struct event *event,
+                                                 struct facts *facts);
+TALLY_NODISCARD enum tally_err assertions_change(struct govern *govern,
+                                                 const struct event *event,
+                                                 struct facts *facts);
 
 #endif

@@ -9,7 +9,7 @@
 /* Selects whose declarations are gathered: those of one owning subject, or of all. */
 struct claims {
     const struct entries *entries;
-    uint64_t house; /* 0: of everybody */
+    uint64_t owning_subject; /* 0: of everybody */
     uint32_t level;
     struct lineage *lineage;
     bool full, merged_other;
@@ -36,14 +36,15 @@ static enum tally_err weights_of(const struct entries *entries, const struct eve
 
 /* Add the declared inputs of this artifact. When gathering all declarations, include those of
  * other artifacts with the same weights. */
-static enum tally_err add_said(struct claims *claims, const struct event *event,
-                               const struct tally_hash *root, uint64_t house)
+static enum tally_err add_own_assertions(struct claims *claims, const struct event *event,
+                                         const struct tally_hash *root, uint64_t owning_subject)
 {
     struct tally_hash name;
     enum tally_err err =
-        lineage_add_of(claims->entries, root, house, claims->lineage, &claims->full);
+        lineage_add_of(claims->entries, root, owning_subject, claims->lineage, &claims->full);
 
-    if (err != TALLY_OK || house != 0 || claims->level < LEVEL_STANDING) return err;
+    if (err != TALLY_OK || owning_subject != 0 || claims->level < LEVEL_STATUS_PROOFS)
+        return err;
     err = weights_of(claims->entries, event, root, &name);
     return err != TALLY_OK || hash_equal(&name, root)
                ? err
@@ -54,11 +55,11 @@ static enum tally_err add_said(struct claims *claims, const struct event *event,
  * its artifact as a version with enough inputs to fill a lineage. */
 static enum tally_err add_root(struct claims *claims, const struct ancestor *ancestor)
 {
-    const uint64_t house = claims->house == 0 ? 0 : ancestor->house;
+    const uint64_t owning_subject = claims->owning_subject == 0 ? 0 : ancestor->owning_subject;
 
     lineage_add(claims->lineage, ancestor, &claims->full);
-    if (!ancestor->made && claims->level >= LEVEL_STANDING) return TALLY_OK;
-    return add_said(claims, NULL, &ancestor->root, house);
+    if (!ancestor->made && claims->level >= LEVEL_STATUS_PROOFS) return TALLY_OK;
+    return add_own_assertions(claims, NULL, &ancestor->root, owning_subject);
 }
 
 /* Add the artifact that the referenced event registered, if it registered one. */
@@ -84,7 +85,8 @@ static enum tally_err add_merged(struct claims *claims, const struct event_merge
     enum tally_err err = subject_state_find(claims->entries, source->version,
                                             strlen(source->version), &found, &subject_state);
 
-    if (err == TALLY_OK) err = house_of(claims->entries, source->version, &merged.house);
+    if (err == TALLY_OK)
+        err = owning_subject_of(claims->entries, source->version, &merged.owning_subject);
     if (err != TALLY_OK) return err;
     if (!subject_state.registered || !hash_equal(&subject_state.manifest_root, &merged.root))
         claims->merged_other = true;
@@ -106,21 +108,22 @@ static enum tally_err add_begun(struct claims *claims, const struct event *event
     for (uint32_t i = 0; i < event->version_registered.merged_count && err == TALLY_OK; i++)
         err = add_merged(claims, &event->version_registered.merged[i]);
     if (err == TALLY_OK && subject_run(event, run))
-        err = lineage_add_run(claims->entries, run, claims->house, claims->lineage,
+        err = lineage_add_run(claims->entries, run, claims->owning_subject, claims->lineage,
                               &claims->full);
     if (err != TALLY_OK || root == NULL) return err; /* a run has no artifact yet */
-    return add_said(claims, event, root, claims->house);
+    return add_own_assertions(claims, event, root, claims->owning_subject);
 }
 
 /* The output of a run is built on what the run was, whoever registers it, and as what. */
 static enum tally_err add_output(struct claims *claims, const struct event *event)
 {
-    const enum tally_err err = lineage_add_run(claims->entries, event->subject, claims->house,
-                                               claims->lineage, &claims->full);
+    const enum tally_err err =
+        lineage_add_run(claims->entries, event->subject, claims->owning_subject,
+                        claims->lineage, &claims->full);
 
     if (err != TALLY_OK) return err;
-    return lineage_add_of(claims->entries, &event->run_completed.output_root, claims->house,
-                          claims->lineage, &claims->full);
+    return lineage_add_of(claims->entries, &event->run_completed.output_root,
+                          claims->owning_subject, claims->lineage, &claims->full);
 }
 
 static enum tally_err add_claims(struct claims *claims, const struct event *event,
@@ -138,13 +141,13 @@ enum tally_err claims_gather(const struct entries *entries, const struct event *
                          .lineage = &facts->inputs.lineage};
     struct claims own = {
         .entries = entries, .level = all.level, .lineage = &facts->own.lineage};
-    enum tally_err err = house_of(entries, event->subject, &own.house);
+    enum tally_err err = owning_subject_of(entries, event->subject, &own.owning_subject);
 
     facts->own.lineage.count = 0;
     if (err == TALLY_OK) err = add_claims(&all, event, root);
     if (err == TALLY_OK) err = add_claims(&own, event, root);
-    facts->facts.mark.full = all.full;
-    facts->facts.mark.merged_other = all.merged_other;
+    facts->facts.assertion.full = all.full;
+    facts->facts.assertion.merged_other = all.merged_other;
     return err;
 }
 
@@ -168,24 +171,26 @@ static enum tally_err put_of_weights(const struct entries *entries, const struct
 static enum tally_err put_lineage(const struct entries *entries, const struct event *event,
                                   const struct tally_hash *root, const struct facts *facts)
 {
-    uint64_t house;
-    enum tally_err err = house_of(entries, event->subject, &house);
+    uint64_t owning_subject;
+    enum tally_err err = owning_subject_of(entries, event->subject, &owning_subject);
 
     if (err == TALLY_OK) err = put_of_weights(entries, event, root, facts);
 
     if (err == TALLY_OK) err = lineage_put(entries, root, 0, &facts->inputs.lineage);
-    return err == TALLY_OK ? lineage_put(entries, root, house, &facts->own.lineage) : err;
+    return err == TALLY_OK ? lineage_put(entries, root, owning_subject, &facts->own.lineage)
+                           : err;
 }
 
 static enum tally_err put_run(const struct entries *entries, const struct event *event,
                               const struct facts *facts)
 {
     const char *run = event->subject;
-    uint64_t house;
-    enum tally_err err = house_of(entries, run, &house);
+    uint64_t owning_subject;
+    enum tally_err err = owning_subject_of(entries, run, &owning_subject);
 
     if (err == TALLY_OK) err = lineage_put_run(entries, run, 0, &facts->inputs.lineage);
-    return err == TALLY_OK ? lineage_put_run(entries, run, house, &facts->own.lineage) : err;
+    return err == TALLY_OK ? lineage_put_run(entries, run, owning_subject, &facts->own.lineage)
+                           : err;
 }
 
 /* Is a principal registering its own output as a base or a data set? If so, the new subject
@@ -216,7 +221,7 @@ static enum tally_err put_registered(const struct entries *entries, const struct
 {
     struct ancestor bytes = {.root = facts->subject.manifest_root,
                              .data = event->type == EVENT_DATASET_REGISTERED};
-    enum tally_err err = house_of(entries, event->subject, &bytes.house);
+    enum tally_err err = owning_subject_of(entries, event->subject, &bytes.owning_subject);
 
     if (err == TALLY_OK) err = is_made(entries, event, &bytes.root, facts, &bytes.made);
     if (err == TALLY_OK) err = registered_put(entries, &event->hash, &bytes);

@@ -9,22 +9,23 @@ enum tally_err deployed_gather(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     const bool back = event->type == EVENT_DEPLOYMENT_ROLLED_BACK;
-    const struct standing_question question = {.root = *artifacts_used(event),
-                                               .environment = facts->environment,
-                                               .version = back ? NULL : facts->version,
-                                               .time_ms = govern->time_ms,
-                                               .back = back || event->type == EVENT_ALIAS_SET};
+    const struct legacy_question question = {.root = *artifacts_used(event),
+                                             .environment = facts->environment,
+                                             .version = back ? NULL : facts->version,
+                                             .time_ms = govern->time_ms,
+                                             .back = back || event->type == EVENT_ALIAS_SET};
     struct decide_deploy *deploy = &facts->facts.deploy;
-    struct standing *standing = arena_alloc(govern->entries.arena, sizeof *standing);
+    struct legacy_result *legacy_result =
+        arena_alloc(govern->entries.arena, sizeof *legacy_result);
     enum tally_err err = TALLY_E_NO_MEMORY;
 
-    if (standing != NULL) err = standing_find(&govern->entries, &question, standing);
+    if (legacy_result != NULL) err = legacy_find(&govern->entries, &question, legacy_result);
     if (err != TALLY_OK) return err;
-    if (standing->answer != STANDING_APPROVED)
-        deploy->reasons = UINT32_C(1) << bridge_reason(standing->answer);
+    if (legacy_result->answer != LEGACY_APPROVED)
+        deploy->reasons = UINT32_C(1) << bridge_reason(legacy_result->answer);
     if (!back) return TALLY_OK;
-    facts->version = standing->version;
+    facts->version = legacy_result->version;
     deploy->version_ended = false;
-    deploy->approved = standing->version != NULL;
+    deploy->approved = legacy_result->version != NULL;
     return TALLY_OK;
 }

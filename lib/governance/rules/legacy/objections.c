@@ -22,28 +22,30 @@ static enum tally_err has_failed(const struct entries *entries, const struct tal
 }
 
 /* Does this event's assertion still apply to the subject's artifact? */
-static enum tally_err speaks(const struct entries *entries, const struct subject_state *subject,
-                             const struct tally_hash *event, enum event_type type,
-                             bool *ret_speaks)
+static enum tally_err authorised(const struct entries *entries,
+                                 const struct subject_state *subject,
+                                 const struct tally_hash *event, enum event_type type,
+                                 bool *ret_authorised)
 {
-    struct said now;
-    enum tally_err err = said_get(entries, &subject->manifest_root, subject->list, &now);
+    struct own_assertions now;
+    enum tally_err err =
+        own_assertions_get(entries, &subject->manifest_root, subject->list, &now);
 
     switch (type) {
     case EVENT_DATASET_QUARANTINED:
     case EVENT_VERSION_QUARANTINED:
-        *ret_speaks = hash_equal(&now.quarantine, event);
+        *ret_authorised = hash_equal(&now.quarantine, event);
         return err;
     case EVENT_BASE_MODEL_STATUS:
     case EVENT_VERSION_REVOKED:
-        *ret_speaks = now.status != MARK_NONE && hash_equal(&now.stated, event);
+        *ret_authorised = now.status != ASSERTION_NONE && hash_equal(&now.stated, event);
         return err;
     case EVENT_DATASET_CONSENT_WITHDRAWN:
-        *ret_speaks = true;
+        *ret_authorised = true;
         return err;
     case EVENT_EVALUATION_RECORDED:
     case EVENT_ATTESTATION_ATTACHED:
-        return has_failed(entries, &subject->manifest_root, event, ret_speaks);
+        return has_failed(entries, &subject->manifest_root, event, ret_authorised);
     default:
         return TALLY_OK;
     }
@@ -57,19 +59,22 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
     bool found = false, answered = false, retracted = false, holds = false;
     enum tally_err err;
 
-    if (event->type != EVENT_CORRECTION_RECORDED || facts->governance.level < LEVEL_STANDING ||
+    if (event->type != EVENT_CORRECTION_RECORDED ||
+        facts->governance.level < LEVEL_STATUS_PROOFS ||
         strcmp(event->correction_recorded.field, EVENT_OVERRIDE) != 0)
         return TALLY_OK;
-    const struct tally_hash *said = &event_ref(event, REL_CORRECTS)->event_hash;
+    const struct tally_hash *own_assertions = &event_ref(event, REL_CORRECTS)->event_hash;
 
-    err = event_place_get(&govern->entries, said, &found, &place);
-    if (err == TALLY_OK) err = retracted_get(&govern->entries, said, &answered, NULL);
+    err = event_place_get(&govern->entries, own_assertions, &found, &place);
+    if (err == TALLY_OK) err = retracted_get(&govern->entries, own_assertions, &answered, NULL);
     if (err == TALLY_OK)
-        err = doubt_retracted(&govern->entries, &facts->doubts, said, &retracted);
+        err = compromise_check_retracted(&govern->entries, &facts->compromises, own_assertions,
+                                         &retracted);
     facts->objection = (enum event_type)place.type;
     /* An assertion applies again if its override depends on a compromised key. */
     if (err == TALLY_OK && place.allowed && !answered)
-        err = speaks(&govern->entries, &facts->subject, said, facts->objection, &holds);
+        err = authorised(&govern->entries, &facts->subject, own_assertions, facts->objection,
+                         &holds);
     if (answered && !retracted) holds = true;
     if (err != TALLY_OK) return err;
     objection->answered = true;
@@ -82,14 +87,14 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
 enum tally_err objections_change(struct govern *govern, const struct event *event,
                                  struct facts *facts)
 {
-    const struct tally_hash *said;
+    const struct tally_hash *own_assertions;
     enum tally_err err;
 
     if (!facts->facts.objection.answered) return TALLY_OK;
-    said = &event_ref(event, REL_CORRECTS)->event_hash;
-    err = retracted_put(&govern->entries, said, govern->index);
+    own_assertions = &event_ref(event, REL_CORRECTS)->event_hash;
+    err = retracted_put(&govern->entries, own_assertions, govern->index);
     if (err != TALLY_OK || facts->objection == EVENT_EVALUATION_RECORDED ||
         facts->objection == EVENT_ATTESTATION_ATTACHED)
         return err;
-    return marks_take_back(govern, event, said, facts);
+    return assertions_take_back(govern, event, own_assertions, facts);
 }

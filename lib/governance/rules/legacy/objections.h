@@ -1,6 +1,6 @@
 /* objections - Implements overrides of status assertions at feature level 3.
  *
- * An override is a correction.recorded event for the field "set_aside". It is signed by two
+ * An override is a correction.recorded event for the field "override". It is signed by two
  * people who hold a role without a scope that may revoke versions. Without overrides, anyone
  * could block a public base permanently by registering it under another name and revoking
  * it. */

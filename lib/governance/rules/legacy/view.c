@@ -14,7 +14,7 @@ enum tally_err legacy_view_weights(struct view_maker *maker)
     bool found;
     enum tally_err err;
 
-    if (!subject->registered || maker->facts->governance.level < LEVEL_STANDING)
+    if (!subject->registered || maker->facts->governance.level < LEVEL_STATUS_PROOFS)
         return TALLY_OK;
     err = weights_in(maker->entries, &subject->manifest_root, &name);
     if (err == TALLY_OK) err = weights_get(maker->entries, &name, &found, &weights);
@@ -30,13 +30,14 @@ enum tally_err legacy_view_inputs(struct view_maker *maker)
 {
     struct facts *facts = maker->facts;
     struct policy_view *view = &maker->to->view;
-    uint64_t house;
-    enum tally_err err = house_of(maker->entries, maker->event->subject, &house);
+    uint64_t owning_subject;
+    enum tally_err err =
+        owning_subject_of(maker->entries, maker->event->subject, &owning_subject);
 
     if (err == TALLY_OK && facts->inputs.lineage.count == 0 && maker->version != NULL &&
         facts->facts.subject.registered)
         err = inputs_of(maker->entries, &facts->facts.subject.manifest_root,
-                        marks_reach(facts, maker->event), house, &facts->inputs);
+                        assertions_reach(facts, maker->event), owning_subject, &facts->inputs);
     view->base = facts->inputs.base;
     view->data = facts->inputs.data;
     return err;
@@ -46,18 +47,19 @@ enum tally_err legacy_view_states(struct view_maker *maker)
 {
     const struct facts *facts = maker->facts;
     struct policy_view *view = &maker->to->view;
-    struct home about;
-    uint64_t house;
+    struct owner_assertion about;
+    uint64_t owning_subject;
     enum tally_err err;
 
     if (event_subject_kind(maker->event->subject, NULL) != SUBJECT_VERSION) return TALLY_OK;
-    err = house_of(maker->entries, maker->version, &house);
+    err = owning_subject_of(maker->entries, maker->version, &owning_subject);
     if (err == TALLY_OK)
-        err = words_about(maker->entries, &facts->facts.subject.manifest_root,
-                          marks_reach(facts, maker->event), house, &about);
+        err = applicable_assertions(maker->entries, &facts->facts.subject.manifest_root,
+                                    assertions_reach(facts, maker->event), owning_subject,
+                                    &about);
     if (err != TALLY_OK) return err;
-    if (about.mark.quarantines > 0) view->states |= 1U << POLICY_STATE_QUARANTINED;
-    if (about.mark.status == MARK_REVOKED) view->states |= 1U << POLICY_STATE_REVOKED;
+    if (about.assertion.quarantines > 0) view->states |= 1U << POLICY_STATE_QUARANTINED;
+    if (about.assertion.status == ASSERTION_REVOKED) view->states |= 1U << POLICY_STATE_REVOKED;
     if (inputs_tainted(&facts->inputs)) view->states |= 1U << POLICY_STATE_TAINTED;
     return TALLY_OK;
 }

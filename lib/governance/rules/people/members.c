@@ -135,7 +135,7 @@ static enum tally_err names_log_key(const struct entries *entries,
     enum tally_err err = governance_get(entries, &governance);
 
     *ret_names = false;
-    if (err != TALLY_OK || governance.level < LEVEL_STANDING) return err;
+    if (err != TALLY_OK || governance.level < LEVEL_STATUS_PROOFS) return err;
     if (now == NULL || named == NULL) return TALLY_E_NO_MEMORY;
     err = ledger_config_decode(identity->config, entries->arena, now, entries->diag);
     if (err != TALLY_OK) return err == TALLY_E_MALFORMED ? TALLY_E_CORRUPT : err;

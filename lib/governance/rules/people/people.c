@@ -30,13 +30,15 @@ enum tally_err people_gather_parties(const struct entries *entries, const struct
 {
     struct decide_trust *trust = &facts->facts.trust;
     bool found, known;
-    enum tally_err err = doubt_principal(entries, &facts->doubts, &facts->actor, &known);
+    enum tally_err err =
+        compromise_check_principal(entries, &facts->compromises, &facts->actor, &known);
 
     if (!known) trust->unconfirmed = true;
     trust->suspended = facts->actor.suspended;
     if (err != TALLY_OK || event->on_behalf_of[0] == '\0') return err;
     err = principal_get(entries, event->on_behalf_of, &found, &facts->target);
-    if (err == TALLY_OK) err = doubt_principal(entries, &facts->doubts, &facts->target, &known);
+    if (err == TALLY_OK)
+        err = compromise_check_principal(entries, &facts->compromises, &facts->target, &known);
     if (!known) trust->unconfirmed = true;
     if (facts->target.suspended) trust->suspended = true;
     return err;
@@ -69,9 +71,10 @@ static enum tally_err gather_key(const struct entries *entries, const struct eve
                                .of_subject = strcmp(facts->key.principal, event->subject) == 0,
                                .enrolled_index = facts->key.enrolled_index,
                                .revoked_index = facts->key.revoked_index};
-    err = doubt_record(entries, &facts->doubts, key->enrolled_index, &key->unconfirmed);
+    err = compromise_check_record(entries, &facts->compromises, key->enrolled_index,
+                                  &key->unconfirmed);
     if (err != TALLY_OK || event->type != EVENT_KEY_REVOKED) return err;
-    return theft_get(entries, facts->key.line, &key->stolen_since);
+    return key_compromise_get(entries, facts->key.line, &key->compromised_since);
 }
 
 /* Did one of the principal's valid keys sign? */
@@ -101,7 +104,7 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
                              struct facts *facts)
 {
     struct decide_trust *trust = &facts->facts.trust;
-    bool in_doubt;
+    bool compromised;
     enum tally_err err;
 
     if (event->type != EVENT_PRINCIPAL_REGISTERED && !is_about_trust(event->type))
@@ -110,15 +113,17 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
     if (err != TALLY_OK) return err;
     switch (event->type) {
     case EVENT_PRINCIPAL_REGISTERED: /* again, the same: it confirms */
-        err = doubt_record(entries, &facts->doubts, facts->target.registered_index, &in_doubt);
-        if (in_doubt && facts->target.kind == event->principal_registered.kind)
+        err = compromise_check_record(entries, &facts->compromises,
+                                      facts->target.registered_index, &compromised);
+        if (compromised && facts->target.kind == event->principal_registered.kind)
             facts->facts.subject.registered = false;
         return err;
     case EVENT_PRINCIPAL_SUSPENDED:
     case EVENT_PRINCIPAL_REINSTATED:
-        err = doubt_record(entries, &facts->doubts, facts->target.reinstated_index, &in_doubt);
+        err = compromise_check_record(entries, &facts->compromises,
+                                      facts->target.reinstated_index, &compromised);
         if (err != TALLY_OK) return err;
-        trust->subject_is = facts->target.suspended || in_doubt;
+        trust->subject_is = facts->target.suspended || compromised;
         trust->subject_by_it =
             trust->subject_is &&
             hash_equal(&facts->target.suspension, &event->principal_reinstated.suspension);
@@ -145,30 +150,33 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
 /* ---- who would be left ---- */
 
 /* The compromised keys as they would be after the event. */
-static struct doubts doubts_after(const struct event *event, const struct facts *facts)
+static struct compromises compromises_after(const struct event *event,
+                                            const struct facts *facts)
 {
     const uint64_t since = event->key_revoked.compromised_since;
-    struct doubts doubts = facts->doubts;
+    struct compromises compromises = facts->compromises;
 
-    if (event->type != EVENT_KEY_REVOKED || !event->key_revoked.compromised) return doubts;
-    doubts.line = facts->facts.key.enrolled ? facts->key.line : 0;
-    doubts.since = since;
-    if (doubts.from == 0 || since < doubts.from) doubts.from = since == 0 ? 1 : since;
-    return doubts;
+    if (event->type != EVENT_KEY_REVOKED || !event->key_revoked.compromised) return compromises;
+    compromises.line = facts->facts.key.enrolled ? facts->key.line : 0;
+    compromises.since = since;
+    if (compromises.from == 0 || since < compromises.from)
+        compromises.from = since == 0 ? 1 : since;
+    return compromises;
 }
 
 /* Could a policy be published after the event, when this version or its stand-in is in force?
  */
 static enum tally_err is_left(struct govern *govern, const struct event *event,
-                              const struct doubts *doubts, uint64_t version, bool *ret_left)
+                              const struct compromises *compromises, uint64_t version,
+                              bool *ret_left)
 {
-    const struct officers_change change = {.event = event, .index = govern->index};
+    const struct policy_admins_change change = {.event = event, .index = govern->index};
     const struct entries *entries = &govern->entries;
     const struct policy *policy = &govern->policy.policy;
     struct policy other;
     struct tally_hash digest;
     struct bytes bytes;
-    enum tally_err err = in_force_stand_in(entries, doubts, &version);
+    enum tally_err err = in_force_stand_in(entries, compromises, &version);
 
     if (err == TALLY_OK && version == 0) policy = NULL;
     if (err == TALLY_OK && version != 0 && version != govern->policy.version) {
@@ -177,20 +185,20 @@ static enum tally_err is_left(struct govern *govern, const struct event *event,
         policy = &other;
     }
     if (err != TALLY_OK) return err;
-    return officers_could_publish(entries, doubts, policy, &change, ret_left);
+    return policy_admins_could_publish(entries, compromises, policy, &change, ret_left);
 }
 
 enum tally_err people_gather_left(struct govern *govern, const struct event *event,
                                   struct facts *facts)
 {
     const uint64_t now = govern->policy.version, newest = facts->governance.newest;
-    const struct doubts doubts = doubts_after(event, facts);
+    const struct compromises compromises = compromises_after(event, facts);
     bool left = true;
     enum tally_err err;
 
     /* The root keys can always appoint new administrators. Without this exemption, an attacker
      * could remove the others and so make a compromised key irrevocable. */
-    if (facts->facts.root.speaks) return TALLY_OK;
+    if (facts->facts.root.authorised) return TALLY_OK;
     switch (event->type) {
     case EVENT_PRINCIPAL_UPDATED:
     case EVENT_PRINCIPAL_SUSPENDED:
@@ -202,10 +210,11 @@ enum tally_err people_gather_left(struct govern *govern, const struct event *eve
         return TALLY_OK;
     }
     /* A compromised key may have been used to appoint administrators. */
-    if (doubts.line == 0 && !officers_has(&govern->policy, &facts->target)) return TALLY_OK;
-    err = is_left(govern, event, &doubts, now, &left);
+    if (compromises.line == 0 && !policy_admins_has(&govern->policy, &facts->target))
+        return TALLY_OK;
+    err = is_left(govern, event, &compromises, now, &left);
     if (err == TALLY_OK && left && newest != now)
-        err = is_left(govern, event, &doubts, newest, &left);
+        err = is_left(govern, event, &compromises, newest, &left);
     facts->facts.trust.lock_out = !left;
     return err;
 }
@@ -220,13 +229,13 @@ static void check_revoked(const struct decide_facts *facts, const struct event *
     const struct decide_key *key = &facts->key;
     const uint64_t since = event->key_revoked.compromised_since;
     const uint64_t last = key->revoked ? key->revoked_index : facts->index;
-    const bool stolen = event->key_revoked.compromised;
+    const bool compromised = event->key_revoked.compromised;
     const bool ours = key->enrolled && key->of_subject;
 
     fail_if(failures, !ours, RULE_KEY_ABSENT);
-    fail_if(failures, ours && key->revoked && !(stolen && since < key->stolen_since),
+    fail_if(failures, ours && key->revoked && !(compromised && since < key->compromised_since),
             RULE_KEY_GONE);
-    fail_if(failures, ours && stolen && (since < key->enrolled_index || since > last),
+    fail_if(failures, ours && compromised && (since < key->enrolled_index || since > last),
             RULE_SINCE_RANGE);
 }
 
@@ -339,10 +348,10 @@ static enum tally_err steal(struct govern *govern, uint32_t line, uint64_t since
     enum tally_err err;
 
     if (since == 0) since = 1; /* nobody signed genesis with such a key */
-    err = theft_put(&govern->entries, line, since);
-    governance->thefts++;
-    if (governance->doubt_from == 0 || since < governance->doubt_from)
-        governance->doubt_from = since;
+    err = key_compromise_put(&govern->entries, line, since);
+    governance->key_compromises++;
+    if (governance->compromised_from == 0 || since < governance->compromised_from)
+        governance->compromised_from = since;
     return err == TALLY_OK ? governance_put(&govern->entries, governance) : err;
 }
 
@@ -403,8 +412,8 @@ enum tally_err people_change(struct govern *govern, const struct event *event,
     if (err != TALLY_OK) return err;
     person_change(event, govern->index, &facts->target);
     if (event->type == EVENT_ROLE_GRANTED || event->type == EVENT_ROLE_REVOKED)
-        err = officers_keep(&govern->entries, event->subject, &facts->target,
-                            text_bytes(event->role.role));
+        err = policy_admins_keep(&govern->entries, event->subject, &facts->target,
+                                 text_bytes(event->role.role));
     return err == TALLY_OK ? principal_put(&govern->entries, event->subject, &facts->target)
                            : err;
 }

@@ -19,7 +19,7 @@ struct decide_key {
     bool of_subject;  /* its principal is the subject of the event */
     bool unconfirmed; /* its enrolment depends on a compromised key */
     uint64_t enrolled_index, revoked_index;
-    uint64_t stolen_since; /* the record from which it is compromised; UINT64_MAX: none */
+    uint64_t compromised_since; /* the record from which it is compromised; UINT64_MAX: none */
 };
 
 /* A principal that the event is about. */
@@ -38,7 +38,7 @@ struct decide_trust {
     bool unasked;       /* key.enrolled: the person has had a key and did not sign */
     bool lock_out;      /* too few policy administrators would remain */
     bool unconfirmed;   /* any event: the actor or a signing key depends on a compromised key */
-    bool too_deep;      /* its authorisation chain is longer than BASIS_MAX */
+    bool too_deep;      /* its authorisation chain is longer than AUTH_CHAIN_MAX */
 };
 
 /* Check that the event's parties may act. Anything that depends on a compromised key is

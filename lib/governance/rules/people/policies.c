@@ -107,7 +107,7 @@ static enum tally_err gather_publish(struct govern *govern, const struct batch *
     struct decide_publish *publish = &facts->facts.publish;
     const struct entries *entries = &govern->entries;
     struct policy policy;
-    bool lasting = false, in_doubt = false;
+    bool lasting = false, compromised = false;
     enum tally_err err;
 
     publish->version_next = event->policy_published.version == governance->newest + 1;
@@ -121,8 +121,9 @@ static enum tally_err gather_publish(struct govern *govern, const struct batch *
     publish->valid = err == TALLY_OK && is_known(&policy, governance->level);
     if (!publish->valid) return TALLY_OK;
     publish->named = strcmp(event->subject + strlen("policy/"), policy.name) == 0;
-    err = officers_admins(entries, &facts->doubts, govern->time_ms, &publish->admins_all);
-    if (facts->facts.root.speaks) {
+    err = policy_admins_count_admin_role(entries, &facts->compromises, govern->time_ms,
+                                         &publish->admins_all);
+    if (facts->facts.root.authorised) {
         publish->admins = publish->admins_all;
         publish->renewable = true;
     } else if (err == TALLY_OK) {
@@ -130,11 +131,13 @@ static enum tally_err gather_publish(struct govern *govern, const struct batch *
         publish->admins = admins_of(&facts->view, facts->view.is_admin);
     }
     if (err == TALLY_OK)
-        err = officers_could_publish(entries, &facts->doubts, &policy, NULL, &lasting);
+        err =
+            policy_admins_could_publish(entries, &facts->compromises, &policy, NULL, &lasting);
     publish->renewable = publish->renewable && lasting;
     if (err == TALLY_OK && publish->pending) { /* a compromised policy never takes effect */
-        err = in_force_doubt(entries, &facts->doubts, governance->newest, &in_doubt);
-        publish->pending = !in_doubt;
+        err =
+            in_force_compromise(entries, &facts->compromises, governance->newest, &compromised);
+        publish->pending = !compromised;
     }
     return err;
 }
@@ -165,9 +168,9 @@ static bool asks_quorum(const struct in_force *policy, const struct event *event
     case EVENT_KEY_ENROLLED:
         return other;
     case EVENT_PRINCIPAL_SUSPENDED:
-        return other && officers_has(policy, target);
+        return other && policy_admins_has(policy, target);
     case EVENT_KEY_REVOKED: /* reporting a compromise affects others too */
-        return event->key_revoked.compromised || (other && officers_has(policy, target));
+        return event->key_revoked.compromised || (other && policy_admins_has(policy, target));
     case EVENT_ROLE_REVOKED:
         return other && (policy_role_bit(&policy->policy, event->role.role) &
                          policy_gate_publishers(&policy->policy)) != 0;
@@ -206,7 +209,7 @@ enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
     if (event->type == EVENT_ROLE_GRANTED) {
         governed->role_known = policy_role_bit(&policy->policy, event->role.role) != 0;
     }
-    if (facts->facts.root.speaks) return TALLY_OK; /* no policy is asked */
+    if (facts->facts.root.authorised) return TALLY_OK; /* no policy is asked */
     governed->policy = &policy->policy;
     governed->view = &facts->view.view;
     if (asks_quorum(policy, event, &facts->target)) {

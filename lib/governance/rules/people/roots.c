@@ -119,7 +119,7 @@ void roots_decide(const struct decide_root *root, const struct event *event,
                   struct failures *failures)
 {
     if (event->type == EVENT_ROOT_ROTATED) {
-        fail_if(failures, !root->speaks, RULE_ROOT_KEYS);
+        fail_if(failures, !root->authorised, RULE_ROOT_KEYS);
         fail_if(failures, !root->previous_is, RULE_ROOT_PREVIOUS);
         fail_if(failures, !root->signed_by_new, RULE_ROOT_SIGNERS);
     }

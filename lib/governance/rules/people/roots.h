@@ -21,7 +21,7 @@ struct failures;
 struct govern;
 
 struct decide_root {
-    bool speaks;        /* any event: it has no actor, and enough root keys signed it */
+    bool authorised;    /* any event: it has no actor, and enough root keys signed it */
     uint32_t level;     /* any event: the feature level in force */
     bool previous_is;   /* root.rotated: it names the event that set the current keys */
     bool signed_by_new; /* root.rotated: enough of the new keys also signed it */

@@ -36,28 +36,29 @@ static bool is_listed(const struct request *request, const struct tally_hash *ev
 
 /* A pass under another model is no ground, or that model's team could end this approval by
  * retracting it. */
-static enum tally_err add_grounds(const struct entries *entries, const struct event *event,
-                                  const struct request *request, struct terms *terms)
+static enum tally_err add_authorisation(const struct entries *entries,
+                                        const struct event *event,
+                                        const struct request *request, struct terms *terms)
 {
     const struct tally_hash *root = &event->transition.manifest_root;
     uint32_t count = 0;
     uint64_t model = 0;
-    enum tally_err err = house_of(entries, event->subject, &model);
+    enum tally_err err = owning_subject_of(entries, event->subject, &model);
 
     if (err == TALLY_OK) err = results_count(entries, root, &count);
-    terms->grounds = arena_zalloc(entries->arena, count, sizeof *terms->grounds);
-    if (terms->grounds == NULL) return TALLY_E_NO_MEMORY;
+    terms->authorisation = arena_zalloc(entries->arena, count, sizeof *terms->authorisation);
+    if (terms->authorisation == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         struct result result;
 
         err = result_get(entries, root, i, &result);
         if (err != TALLY_OK || result.verdict != POLICY_VERDICT_PASSED ||
-            result.house != model || !is_listed(request, &result.event))
+            result.owning_subject != model || !is_listed(request, &result.event))
             continue;
         const char *suite = (const char *)arena_copy(entries->arena, result.suite).data;
 
         if (suite == NULL) return TALLY_E_NO_MEMORY;
-        terms->grounds[terms->grounds_count++] =
+        terms->authorisation[terms->authorisation_count++] =
             (struct ground){result.event, result.index, result.kind, suite};
     }
     return err;
@@ -76,7 +77,7 @@ enum tally_err approval_terms_put(const struct govern *govern, const struct even
 
     if (err == TALLY_OK && !hash_is_zero(&event->transition.request)) {
         err = add_voters(entries, event, &facts->request, &terms);
-        if (err == TALLY_OK) err = add_grounds(entries, event, &facts->request, &terms);
+        if (err == TALLY_OK) err = add_authorisation(entries, event, &facts->request, &terms);
     }
     if (err == TALLY_OK && governed->policy != NULL) {
         terms.tier = (uint8_t)governed->view->tier;

@@ -241,7 +241,8 @@ enum tally_err deployments_gather(struct govern *govern, const struct event *eve
         return err;
     if (facts->governance.level >= LEVEL_ELIGIBILITY)
         return gather_verdict(govern, event, facts);
-    if (facts->governance.level < LEVEL_STANDING || (sets && event->environment[0] == '\0'))
+    if (facts->governance.level < LEVEL_STATUS_PROOFS ||
+        (sets && event->environment[0] == '\0'))
         return TALLY_OK;
     return deployed_gather(govern, event, facts);
 }

@@ -31,14 +31,14 @@ static enum tally_err gather_opened(const struct entries *entries, const struct 
                           said->expires_ms - now_ms > EMERGENCY_MS_MAX ||
                           said->review_due_ms - said->expires_ms > EMERGENCY_REVIEW_MS_MAX ||
                           said->uses_max > EMERGENCY_USES_MAX;
-    if (err == TALLY_OK) err = watch_get(entries, event->environment, &facts->watch);
-    for (uint32_t i = 0; i < facts->watch.count && err == TALLY_OK; i++) {
-        err = emergency_get(entries, &facts->watch.openings[i], &found, &other);
+    if (err == TALLY_OK) err = open_emergencies_get(entries, event->environment, &facts->open);
+    for (uint32_t i = 0; i < facts->open.count && err == TALLY_OK; i++) {
+        err = emergency_get(entries, &facts->open.openings[i], &found, &other);
         if (err != TALLY_OK || !found) continue;
         if (!is_over(&other, now_ms)) emergency->open_there = true;
         if (now_ms >= other.review_due_ms) emergency->review_overdue = true;
     }
-    if (facts->watch.count == WATCH_MAX) emergency->review_overdue = true;
+    if (facts->open.count == OPEN_EMERGENCIES_MAX) emergency->review_overdue = true;
     return err;
 }
 
@@ -162,8 +162,8 @@ static enum tally_err open_emergency(struct govern *govern, const struct event *
     enum tally_err err = emergency_put(&govern->entries, &event->hash, &emergency);
 
     if (err != TALLY_OK) return err;
-    facts->watch.openings[facts->watch.count++] = event->hash; /* RULE_REVIEW_OVERDUE */
-    err = watch_put(&govern->entries, event->environment, &facts->watch);
+    facts->open.openings[facts->open.count++] = event->hash; /* RULE_REVIEW_OVERDUE */
+    err = open_emergencies_put(&govern->entries, event->environment, &facts->open);
     facts->governance.unreviewed++;
     return err == TALLY_OK ? governance_put(&govern->entries, &facts->governance) : err;
 }
@@ -180,14 +180,14 @@ static enum tally_err review_emergency(struct govern *govern, const struct event
     memcpy(environment, facts->emergency.environment.data, facts->emergency.environment.size);
     facts->emergency.reviewed = true;
     err = emergency_put(&govern->entries, opening, &facts->emergency);
-    if (err == TALLY_OK) err = watch_get(entries, environment, &facts->watch);
+    if (err == TALLY_OK) err = open_emergencies_get(entries, environment, &facts->open);
     if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < facts->watch.count; i++) {
-        if (!hash_equal(&facts->watch.openings[i], opening))
-            facts->watch.openings[kept++] = facts->watch.openings[i];
+    for (uint32_t i = 0; i < facts->open.count; i++) {
+        if (!hash_equal(&facts->open.openings[i], opening))
+            facts->open.openings[kept++] = facts->open.openings[i];
     }
-    facts->watch.count = kept;
-    err = watch_put(&govern->entries, environment, &facts->watch);
+    facts->open.count = kept;
+    err = open_emergencies_put(&govern->entries, environment, &facts->open);
     facts->governance.unreviewed--;
     return err == TALLY_OK ? governance_put(&govern->entries, &facts->governance) : err;
 }

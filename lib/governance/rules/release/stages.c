@@ -62,7 +62,7 @@ static enum tally_err is_outdated(const struct govern *govern, const struct tall
     enum tally_err err;
 
     *ret_outdated = false;
-    if (facts->governance.level < LEVEL_STANDING || govern->policy.version == 0)
+    if (facts->governance.level < LEVEL_STATUS_PROOFS || govern->policy.version == 0)
         return TALLY_OK;
     err = event_place_get(&govern->entries, request, &found, &place);
     if (err == TALLY_OK)
@@ -200,8 +200,8 @@ static enum tally_err gather_evidence(const struct entries *entries, const struc
         struct result result;
         bool retracted = false;
 
-        err =
-            doubt_result(entries, &facts->doubts, &said->manifest_root, i, &result, &retracted);
+        err = compromise_check_result(entries, &facts->compromises, &said->manifest_root, i,
+                                      &result, &retracted);
         for (uint32_t k = 0; err == TALLY_OK && k < said->named_count; k++) {
             if (!retracted && hash_equal(&said->named[k], &result.event)) known++;
         }

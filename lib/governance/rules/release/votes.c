@@ -14,7 +14,8 @@ enum tally_err votes_gather(const struct govern *govern, const struct batch *bat
     struct event transition = *event;
     enum tally_err err;
 
-    if (event->type != EVENT_APPROVAL_GRANTED || facts->governance.level < LEVEL_STANDING ||
+    if (event->type != EVENT_APPROVAL_GRANTED ||
+        facts->governance.level < LEVEL_STATUS_PROOFS ||
         facts->facts.stage.request != DECIDE_REQUEST_OPEN || govern->policy.version == 0)
         return TALLY_OK;
     transition.type = EVENT_STAGE_TRANSITIONED;
@@ -41,7 +42,8 @@ enum tally_err votes_kept(struct view_maker *maker, const struct approval *appro
     enum tally_err err = principal_get(maker->entries, person->id, &found, principal);
 
     if (err == TALLY_OK)
-        err = doubt_principal(maker->entries, &maker->facts->doubts, principal, &known);
+        err = compromise_check_principal(maker->entries, &maker->facts->compromises, principal,
+                                         &known);
     person->roles = 0;
     for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
         const struct held_role *role = &principal->roles[i];

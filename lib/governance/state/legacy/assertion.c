@@ -4,102 +4,105 @@
 #include "crypto/hash.h"
 
 enum {
-    MARK_VERSION = 4,
-    ASIDE_SIZE = 32 + 3 * 8 + 2,
-    SAID_SIZE = 2 * 32 + 1,
+    ASSERTION_VERSION = 4,
+    OVERRIDE_SIZE = 32 + 3 * 8 + 2,
+    OWN_ASSERTIONS_SIZE = 2 * 32 + 1,
     ANCESTOR_SIZE = 32 + 2 + 8
 };
 
 /* ---- marks ---- */
 
-void mark_decode(struct bytes_reader *reader, struct mark *ret_mark)
+void assertion_decode(struct bytes_reader *reader, struct assertion *ret_assertion)
 {
     const uint8_t version = bytes_get_u8(reader), status = bytes_get_u8(reader);
 
-    ret_mark->status = (enum mark_status)status;
-    ret_mark->withdrawals = bytes_get_u32(reader);
-    ret_mark->quarantines = bytes_get_u32(reader);
-    ret_mark->subjects[MARK_NONE] = 0;
-    for (int i = MARK_ADVISORY; i <= MARK_REVOKED; i++)
-        ret_mark->subjects[i] = bytes_get_u32(reader);
-    ret_mark->answered = bytes_get_u8(reader) == 1;
-    if (version != MARK_VERSION || status > MARK_REVOKED) reader->bad = true;
+    ret_assertion->status = (enum assertion_status)status;
+    ret_assertion->withdrawals = bytes_get_u32(reader);
+    ret_assertion->quarantines = bytes_get_u32(reader);
+    ret_assertion->subjects[ASSERTION_NONE] = 0;
+    for (int i = ASSERTION_ADVISORY; i <= ASSERTION_REVOKED; i++)
+        ret_assertion->subjects[i] = bytes_get_u32(reader);
+    ret_assertion->answered = bytes_get_u8(reader) == 1;
+    if (version != ASSERTION_VERSION || status > ASSERTION_REVOKED) reader->bad = true;
 }
 
-void mark_encode(struct bytes_writer *writer, const struct mark *mark)
+void assertion_encode(struct bytes_writer *writer, const struct assertion *assertion)
 {
-    bytes_put_u8(writer, MARK_VERSION);
-    bytes_put_u8(writer, (uint8_t)mark->status);
-    bytes_put_u32(writer, mark->withdrawals);
-    bytes_put_u32(writer, mark->quarantines);
-    for (int i = MARK_ADVISORY; i <= MARK_REVOKED; i++)
-        bytes_put_u32(writer, mark->subjects[i]);
-    bytes_put_u8(writer, mark->answered ? 1 : 0);
+    bytes_put_u8(writer, ASSERTION_VERSION);
+    bytes_put_u8(writer, (uint8_t)assertion->status);
+    bytes_put_u32(writer, assertion->withdrawals);
+    bytes_put_u32(writer, assertion->quarantines);
+    for (int i = ASSERTION_ADVISORY; i <= ASSERTION_REVOKED; i++)
+        bytes_put_u32(writer, assertion->subjects[i]);
+    bytes_put_u8(writer, assertion->answered ? 1 : 0);
 }
 
-static bool decode_mark(struct bytes value, void *ret)
+static bool decode_assertion(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
 
-    mark_decode(&reader, ret);
+    assertion_decode(&reader, ret);
     return bytes_reader_done(&reader);
 }
 
-enum tally_err mark_get(const struct entries *entries, const struct tally_hash *root,
-                        struct mark *ret_mark)
+enum tally_err assertion_get(const struct entries *entries, const struct tally_hash *root,
+                             struct assertion *ret_assertion)
 {
     struct entry_key key;
 
-    *ret_mark = (struct mark){.status = MARK_NONE};
+    *ret_assertion = (struct assertion){.status = ASSERTION_NONE};
     entry_key_make('a', root->bytes, sizeof root->bytes, &key);
-    return entry_read(entries, &key, "status of an artifact", decode_mark, ret_mark, NULL);
+    return entry_read(entries, &key, "status of an artifact", decode_assertion, ret_assertion,
+                      NULL);
 }
 
-enum tally_err mark_put(const struct entries *entries, const struct tally_hash *root,
-                        const struct mark *mark)
+enum tally_err assertion_put(const struct entries *entries, const struct tally_hash *root,
+                             const struct assertion *assertion)
 {
-    uint8_t value[MARK_SIZE];
+    uint8_t value[ASSERTION_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct entry_key key;
 
-    mark_encode(&writer, mark);
+    assertion_encode(&writer, assertion);
     ASSERT(!writer.bad && writer.at == sizeof value);
     entry_key_make('a', root->bytes, sizeof root->bytes, &key);
     return entry_put(entries, &key, bytes_of(value, sizeof value));
 }
 
-static bool decode_said(struct bytes value, void *ret)
+static bool decode_own_assertions(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct said *said = ret;
+    struct own_assertions *own_assertions = ret;
 
-    bytes_get_copy(&reader, said->quarantine.bytes, sizeof said->quarantine.bytes);
-    bytes_get_copy(&reader, said->stated.bytes, sizeof said->stated.bytes);
-    said->status = (enum mark_status)bytes_get_u8(&reader);
-    return bytes_reader_done(&reader) && said->status <= MARK_REVOKED;
+    bytes_get_copy(&reader, own_assertions->quarantine.bytes,
+                   sizeof own_assertions->quarantine.bytes);
+    bytes_get_copy(&reader, own_assertions->stated.bytes, sizeof own_assertions->stated.bytes);
+    own_assertions->status = (enum assertion_status)bytes_get_u8(&reader);
+    return bytes_reader_done(&reader) && own_assertions->status <= ASSERTION_REVOKED;
 }
 
-enum tally_err said_get(const struct entries *entries, const struct tally_hash *root,
-                        uint64_t list, struct said *ret_said)
+enum tally_err own_assertions_get(const struct entries *entries, const struct tally_hash *root,
+                                  uint64_t list, struct own_assertions *ret_own_assertions)
 {
     struct entry_key key;
 
-    *ret_said = (struct said){.status = MARK_NONE};
+    *ret_own_assertions = (struct own_assertions){.status = ASSERTION_NONE};
     entry_key_numbered('a', root->bytes, sizeof root->bytes, list, 8, &key);
-    return entry_read(entries, &key, "status assertion about an artifact", decode_said,
-                      ret_said, NULL);
+    return entry_read(entries, &key, "status assertion about an artifact",
+                      decode_own_assertions, ret_own_assertions, NULL);
 }
 
-enum tally_err said_put(const struct entries *entries, const struct tally_hash *root,
-                        uint64_t list, const struct said *said)
+enum tally_err own_assertions_put(const struct entries *entries, const struct tally_hash *root,
+                                  uint64_t list, const struct own_assertions *own_assertions)
 {
-    uint8_t value[SAID_SIZE];
+    uint8_t value[OWN_ASSERTIONS_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct entry_key key;
 
-    bytes_put(&writer, said->quarantine.bytes, sizeof said->quarantine.bytes);
-    bytes_put(&writer, said->stated.bytes, sizeof said->stated.bytes);
-    bytes_put_u8(&writer, (uint8_t)said->status);
+    bytes_put(&writer, own_assertions->quarantine.bytes,
+              sizeof own_assertions->quarantine.bytes);
+    bytes_put(&writer, own_assertions->stated.bytes, sizeof own_assertions->stated.bytes);
+    bytes_put_u8(&writer, (uint8_t)own_assertions->status);
     ASSERT(!writer.bad && writer.at == sizeof value);
     entry_key_numbered('a', root->bytes, sizeof root->bytes, list, 8, &key);
     return entry_put(entries, &key, bytes_of(value, sizeof value));
@@ -107,20 +110,20 @@ enum tally_err said_put(const struct entries *entries, const struct tally_hash *
 
 /* ---- overrides ---- */
 
-static bool decode_aside(struct bytes_reader *reader, struct aside *ret_aside)
+static bool decode_override(struct bytes_reader *reader, struct override *ret_override)
 {
-    uint8_t said, status;
+    uint8_t own_assertions, status;
 
-    bytes_get_copy(reader, ret_aside->event.bytes, sizeof ret_aside->event.bytes);
-    ret_aside->index = bytes_get_u64(reader);
-    ret_aside->house = bytes_get_u64(reader);
-    ret_aside->withdrawn_ms = bytes_get_u64(reader);
-    said = bytes_get_u8(reader);
+    bytes_get_copy(reader, ret_override->event.bytes, sizeof ret_override->event.bytes);
+    ret_override->index = bytes_get_u64(reader);
+    ret_override->owning_subject = bytes_get_u64(reader);
+    ret_override->withdrawn_ms = bytes_get_u64(reader);
+    own_assertions = bytes_get_u8(reader);
     status = bytes_get_u8(reader);
-    ret_aside->withdrawn = (said & 1) != 0;
-    ret_aside->quarantined = (said & 2) != 0;
-    ret_aside->status = (enum mark_status)status;
-    return !reader->bad && said <= 2 && status <= MARK_REVOKED;
+    ret_override->withdrawn = (own_assertions & 1) != 0;
+    ret_override->quarantined = (own_assertions & 2) != 0;
+    ret_override->status = (enum assertion_status)status;
+    return !reader->bad && own_assertions <= 2 && status <= ASSERTION_REVOKED;
 }
 
 static void key_of_asides(const struct tally_hash *weights, struct entry_key *ret_key)
@@ -129,7 +132,7 @@ static void key_of_asides(const struct tally_hash *weights, struct entry_key *re
 }
 
 enum tally_err asides_get(const struct entries *entries, const struct tally_hash *weights,
-                          uint32_t *ret_count, struct aside **ret_asides)
+                          uint32_t *ret_count, struct override **ret_asides)
 {
     struct entry_key key;
     struct bytes value;
@@ -139,13 +142,13 @@ enum tally_err asides_get(const struct entries *entries, const struct tally_hash
     key_of_asides(weights, &key);
     err = entry_get(entries, &key, &value);
     if (err != TALLY_OK) return err;
-    *ret_count = (uint32_t)(value.size / ASIDE_SIZE);
+    *ret_count = (uint32_t)(value.size / OVERRIDE_SIZE);
     /* With place for one more. */
     *ret_asides = arena_zalloc(entries->arena, *ret_count + 1, sizeof **ret_asides);
     if (*ret_asides == NULL) return TALLY_E_NO_MEMORY;
     reader = bytes_reader(value.data, value.size);
     for (uint32_t i = 0; i < *ret_count; i++) {
-        if (!decode_aside(&reader, &(*ret_asides)[i]))
+        if (!decode_override(&reader, &(*ret_asides)[i]))
             return entry_damaged(entries, "list of overrides for a set of weights");
     }
     return bytes_reader_done(&reader)
@@ -154,24 +157,24 @@ enum tally_err asides_get(const struct entries *entries, const struct tally_hash
 }
 
 enum tally_err asides_put(const struct entries *entries, const struct tally_hash *weights,
-                          const struct aside *asides, uint32_t count)
+                          const struct override *asides, uint32_t count)
 {
-    const size_t size = (size_t)count * ASIDE_SIZE;
+    const size_t size = (size_t)count * OVERRIDE_SIZE;
     uint8_t *value = arena_alloc(entries->arena, size);
     struct bytes_writer writer = bytes_writer(value, size);
     struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count; i++) {
-        const struct aside *aside = &asides[i];
+        const struct override *override = &asides[i];
 
-        bytes_put(&writer, aside->event.bytes, sizeof aside->event.bytes);
-        bytes_put_u64(&writer, aside->index);
-        bytes_put_u64(&writer, aside->house);
-        bytes_put_u64(&writer, aside->withdrawn_ms);
-        bytes_put_u8(&writer,
-                     (uint8_t)((aside->withdrawn ? 1 : 0) + (aside->quarantined ? 2 : 0)));
-        bytes_put_u8(&writer, (uint8_t)aside->status);
+        bytes_put(&writer, override->event.bytes, sizeof override->event.bytes);
+        bytes_put_u64(&writer, override->index);
+        bytes_put_u64(&writer, override->owning_subject);
+        bytes_put_u64(&writer, override->withdrawn_ms);
+        bytes_put_u8(&writer, (uint8_t)((override->withdrawn ? 1 : 0) +
+                                        (override->quarantined ? 2 : 0)));
+        bytes_put_u8(&writer, (uint8_t) override->status);
     }
     ASSERT(!writer.bad && writer.at == size);
     key_of_asides(weights, &key);
@@ -182,10 +185,11 @@ enum tally_err asides_put(const struct entries *entries, const struct tally_hash
 
 /* The keys cannot collide: a path has no zero bytes, and an owning subject's number begins with
  * one. */
-static void key_of_lineage(char letter, const void *name, size_t size, uint64_t house,
+static void key_of_lineage(char letter, const void *name, size_t size, uint64_t owning_subject,
                            struct entry_key *ret_key)
 {
-    entry_key_numbered(letter, name, size, house, house == 0 ? 0 : 8, ret_key);
+    entry_key_numbered(letter, name, size, owning_subject, owning_subject == 0 ? 0 : 8,
+                       ret_key);
 }
 
 static bool decode_ancestor(struct bytes value, void *ret)
@@ -199,7 +203,7 @@ static bool decode_ancestor(struct bytes value, void *ret)
     made = bytes_get_u8(&reader);
     ancestor->data = data == 1;
     ancestor->made = made == 1;
-    ancestor->house = bytes_get_u64(&reader);
+    ancestor->owning_subject = bytes_get_u64(&reader);
     return bytes_reader_done(&reader) && data <= 1 && made <= 1;
 }
 
@@ -208,7 +212,7 @@ static void encode_ancestor(const struct ancestor *ancestor, struct bytes_writer
     bytes_put(writer, ancestor->root.bytes, sizeof ancestor->root.bytes);
     bytes_put_u8(writer, ancestor->data ? 1 : 0);
     bytes_put_u8(writer, ancestor->made ? 1 : 0);
-    bytes_put_u64(writer, ancestor->house);
+    bytes_put_u64(writer, ancestor->owning_subject);
 }
 
 enum tally_err registered_get(const struct entries *entries, const struct tally_hash *event,
@@ -266,20 +270,20 @@ static enum tally_err add_stored(const struct entries *entries, const struct ent
 }
 
 enum tally_err lineage_add_of(const struct entries *entries, const struct tally_hash *root,
-                              uint64_t house, struct lineage *lineage, bool *ret_full)
+                              uint64_t owning_subject, struct lineage *lineage, bool *ret_full)
 {
     struct entry_key key;
 
-    key_of_lineage('l', root->bytes, sizeof root->bytes, house, &key);
+    key_of_lineage('l', root->bytes, sizeof root->bytes, owning_subject, &key);
     return add_stored(entries, &key, lineage, ret_full);
 }
 
-enum tally_err lineage_add_run(const struct entries *entries, const char *run, uint64_t house,
-                               struct lineage *lineage, bool *ret_full)
+enum tally_err lineage_add_run(const struct entries *entries, const char *run,
+                               uint64_t owning_subject, struct lineage *lineage, bool *ret_full)
 {
     struct entry_key key;
 
-    key_of_lineage('n', run, strlen(run), house, &key);
+    key_of_lineage('n', run, strlen(run), owning_subject, &key);
     return add_stored(entries, &key, lineage, ret_full);
 }
 
@@ -311,19 +315,19 @@ static enum tally_err put_lineage(const struct entries *entries, const struct en
 }
 
 enum tally_err lineage_put(const struct entries *entries, const struct tally_hash *root,
-                           uint64_t house, const struct lineage *lineage)
+                           uint64_t owning_subject, const struct lineage *lineage)
 {
     struct entry_key key;
 
-    key_of_lineage('l', root->bytes, sizeof root->bytes, house, &key);
+    key_of_lineage('l', root->bytes, sizeof root->bytes, owning_subject, &key);
     return put_lineage(entries, &key, lineage);
 }
 
-enum tally_err lineage_put_run(const struct entries *entries, const char *run, uint64_t house,
-                               const struct lineage *lineage)
+enum tally_err lineage_put_run(const struct entries *entries, const char *run,
+                               uint64_t owning_subject, const struct lineage *lineage)
 {
     struct entry_key key;
 
-    key_of_lineage('n', run, strlen(run), house, &key);
+    key_of_lineage('n', run, strlen(run), owning_subject, &key);
     return put_lineage(entries, &key, lineage);
 }

@@ -2,9 +2,9 @@
  * to 3 (entry.h). eligibility/legacy/inputs.h evaluates them.
  *
  *   key                     value
- *   'a' manifest root       struct mark
- *   'a' root, list u64      struct said: asserted by events about the subject with this list
- *   'a' weights, 0 u8       array of struct aside: the overrides
+ *   'a' manifest root       struct assertion
+ *   'a' root, list u64      struct own_assertions: asserted by events about the subject with this list
+ *   'a' weights, 0 u8       array of struct override: the overrides
  *   'b' event hash          struct ancestor: the artifact that this event registered
  *   'l' manifest root       struct lineage: all inputs of the artifact, under any name;
  *                           also stored for weights (weights.h)
@@ -17,63 +17,72 @@
 #include "governance/state/results.h"
 
 /* BaseStatus of event.proto; versions have none but the last. */
-enum mark_status { MARK_NONE, MARK_ADVISORY, MARK_DEPRECATED, MARK_REVOKED };
+enum assertion_status {
+    ASSERTION_NONE,
+    ASSERTION_ADVISORY,
+    ASSERTION_DEPRECATED,
+    ASSERTION_REVOKED
+};
 
 /* The combined status of an artifact; zeros if nothing was asserted. */
-struct mark {
-    enum mark_status status; /* the worst that some subject has; MARK_REVOKED is final */
-    uint32_t withdrawals;    /* withdrawals of consent that were not overridden */
-    uint32_t quarantines;    /* subjects with this artifact that are in quarantine */
-    uint32_t subjects[MARK_REVOKED + 1]; /* subjects with each status, except MARK_NONE */
-    bool answered;                       /* at least one assertion has a struct aside */
+struct assertion {
+    enum assertion_status
+        status;           /* the worst that some subject has; ASSERTION_REVOKED is final */
+    uint32_t withdrawals; /* withdrawals of consent that were not overridden */
+    uint32_t quarantines; /* subjects with this artifact that are in quarantine */
+    uint32_t
+        subjects[ASSERTION_REVOKED + 1]; /* subjects with each status, except ASSERTION_NONE */
+    bool answered;                       /* at least one assertion has a struct override */
 };
-TALLY_NODISCARD enum tally_err mark_get(const struct entries *entries,
-                                        const struct tally_hash *root, struct mark *ret_mark);
-TALLY_NODISCARD enum tally_err mark_put(const struct entries *entries,
-                                        const struct tally_hash *root, const struct mark *mark);
+TALLY_NODISCARD enum tally_err assertion_get(const struct entries *entries,
+                                             const struct tally_hash *root,
+                                             struct assertion *ret_assertion);
+TALLY_NODISCARD enum tally_err assertion_put(const struct entries *entries,
+                                             const struct tally_hash *root,
+                                             const struct assertion *assertion);
 /* Encode and decode a mark inside another value. An invalid encoding puts the reader into its
  * error state. */
-enum { MARK_SIZE = 3 + 4 * (2 + MARK_REVOKED) };
-void mark_encode(struct bytes_writer *writer, const struct mark *mark);
-void mark_decode(struct bytes_reader *reader, struct mark *ret_mark);
+enum { ASSERTION_SIZE = 3 + 4 * (2 + ASSERTION_REVOKED) };
+void assertion_encode(struct bytes_writer *writer, const struct assertion *assertion);
+void assertion_decode(struct bytes_reader *reader, struct assertion *ret_assertion);
 
 /* The status that one subject asserts for its artifact. Only events about that subject can undo
  * it. */
-struct said {
+struct own_assertions {
     struct tally_hash quarantine; /* the event that began it; zeros: it is in none */
     struct tally_hash stated;     /* the event that gave the status; zeros: none did */
-    enum mark_status status;
+    enum assertion_status status;
 };
-TALLY_NODISCARD enum tally_err said_get(const struct entries *entries,
-                                        const struct tally_hash *root, uint64_t list,
-                                        struct said *ret_said);
-TALLY_NODISCARD enum tally_err said_put(const struct entries *entries,
-                                        const struct tally_hash *root, uint64_t list,
-                                        const struct said *said);
+TALLY_NODISCARD enum tally_err own_assertions_get(const struct entries *entries,
+                                                  const struct tally_hash *root, uint64_t list,
+                                                  struct own_assertions *ret_own_assertions);
+TALLY_NODISCARD enum tally_err own_assertions_put(const struct entries *entries,
+                                                  const struct tally_hash *root, uint64_t list,
+                                                  const struct own_assertions *own_assertions);
 
-/* An assertion about weights that two people overrode, so that struct mark does not count it.
+/* An assertion about weights that two people overrode, so that struct assertion does not count it.
  * It counts again if the key of one of them turns out to be compromised. */
-struct aside {
+struct override {
     struct tally_hash event; /* that made the assertion */
     uint64_t index;          /* the record of the override */
-    uint64_t house;          /* the owning subject that asserted it; see house_of() */
+    uint64_t owning_subject; /* the owning subject that asserted it; see owning_subject_of() */
     uint64_t withdrawn_ms;   /* that owner's previous value; see weights.h */
     bool withdrawn, quarantined;
-    enum mark_status status;
+    enum assertion_status status;
 };
 TALLY_NODISCARD enum tally_err asides_get(const struct entries *entries,
                                           const struct tally_hash *weights, uint32_t *ret_count,
-                                          struct aside **ret_asides);
+                                          struct override **ret_asides);
 TALLY_NODISCARD enum tally_err asides_put(const struct entries *entries,
                                           const struct tally_hash *weights,
-                                          const struct aside *asides, uint32_t count);
+                                          const struct override *asides, uint32_t count);
 
 /* An input of an artifact: a base, a version or a data set. */
 struct ancestor {
     struct tally_hash root;
     bool data;
-    bool made;      /* it is a version, or was produced by the principal that registered it */
-    uint64_t house; /* owning subject of the name under which it was declared */
+    bool made; /* it is a version, or was produced by the principal that registered it */
+    uint64_t owning_subject; /* owning subject of the name under which it was declared */
 };
 /* Read the artifact that this event registered, if it registered one. */
 TALLY_NODISCARD enum tally_err registered_get(const struct entries *entries,
@@ -96,18 +105,21 @@ struct lineage {
 void lineage_add(struct lineage *lineage, const struct ancestor *ancestor, bool *ret_full);
 /* Add all inputs of an artifact, or of a run. */
 TALLY_NODISCARD enum tally_err lineage_add_of(const struct entries *entries,
-                                              const struct tally_hash *root, uint64_t house,
-                                              struct lineage *lineage, bool *ret_full);
+                                              const struct tally_hash *root,
+                                              uint64_t owning_subject, struct lineage *lineage,
+                                              bool *ret_full);
 TALLY_NODISCARD enum tally_err lineage_add_run(const struct entries *entries, const char *run,
-                                               uint64_t house, struct lineage *lineage,
+                                               uint64_t owning_subject, struct lineage *lineage,
                                                bool *ret_full);
 /* Was this artifact ever registered as a version, or recorded as the output of a run? */
 TALLY_NODISCARD enum tally_err lineage_known(const struct entries *entries,
                                              const struct tally_hash *root, bool *ret_known);
 TALLY_NODISCARD enum tally_err lineage_put(const struct entries *entries,
-                                           const struct tally_hash *root, uint64_t house,
+                                           const struct tally_hash *root,
+                                           uint64_t owning_subject,
                                            const struct lineage *lineage);
 TALLY_NODISCARD enum tally_err lineage_put_run(const struct entries *entries, const char *run,
-                                               uint64_t house, const struct lineage *lineage);
+                                               uint64_t owning_subject,
+                                               const struct lineage *lineage);
 
 #endif

@@ -93,38 +93,40 @@ enum tally_err weights_tier(const struct entries *entries, const struct weights 
     return err;
 }
 
-static bool decode_home(struct bytes value, void *ret)
+static bool decode_owner_assertion(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct home *home = ret;
+    struct owner_assertion *by_owner = ret;
 
-    mark_decode(&reader, &home->mark);
-    home->withdrawn_ms = bytes_get_u64(&reader);
+    assertion_decode(&reader, &by_owner->assertion);
+    by_owner->withdrawn_ms = bytes_get_u64(&reader);
     return bytes_reader_done(&reader);
 }
 
-enum tally_err home_get(const struct entries *entries, const struct tally_hash *weights,
-                        uint64_t house, struct home *ret_home)
+enum tally_err owner_assertion_get(const struct entries *entries,
+                                   const struct tally_hash *weights, uint64_t owning_subject,
+                                   struct owner_assertion *ret_by_owner)
 {
     struct entry_key key;
 
-    *ret_home = (struct home){.withdrawn_ms = 0};
-    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, house, 8, &key);
+    *ret_by_owner = (struct owner_assertion){.withdrawn_ms = 0};
+    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, owning_subject, 8, &key);
     return entry_read(entries, &key,
-                      "status that an owning subject asserts for a set of weights", decode_home,
-                      ret_home, NULL);
+                      "status that an owning subject asserts for a set of weights",
+                      decode_owner_assertion, ret_by_owner, NULL);
 }
 
-enum tally_err home_put(const struct entries *entries, const struct tally_hash *weights,
-                        uint64_t house, const struct home *home)
+enum tally_err owner_assertion_put(const struct entries *entries,
+                                   const struct tally_hash *weights, uint64_t owning_subject,
+                                   const struct owner_assertion *by_owner)
 {
-    uint8_t value[MARK_SIZE + 8];
+    uint8_t value[ASSERTION_SIZE + 8];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct entry_key key;
 
-    mark_encode(&writer, &home->mark);
-    bytes_put_u64(&writer, home->withdrawn_ms);
+    assertion_encode(&writer, &by_owner->assertion);
+    bytes_put_u64(&writer, by_owner->withdrawn_ms);
     ASSERT(!writer.bad && writer.at == sizeof value);
-    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, house, 8, &key);
+    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, owning_subject, 8, &key);
     return entry_put(entries, &key, bytes_of(value, sizeof value));
 }

@@ -7,7 +7,7 @@
  *   key                     value
  *   'f' manifest root       the artifact's weights (32); if absent, the root identifies them
  *   'f' weights, 1 u8       struct weights
- *   'f' weights, owner u64  struct home */
+ *   'f' weights, owner u64  struct owner_assertion */
 #ifndef ENTRY_WEIGHTS_H
 #define ENTRY_WEIGHTS_H
 
@@ -45,16 +45,18 @@ TALLY_NODISCARD enum tally_err weights_put(const struct entries *entries,
 TALLY_NODISCARD enum tally_err weights_tier(const struct entries *entries,
                                             const struct weights *weights, uint8_t *ret_tier);
 
-/* The status that one owning subject (house_of()) asserts for the weights. */
-struct home {
-    struct mark mark;
+/* The status that one owning subject (owning_subject_of()) asserts for the weights. */
+struct owner_assertion {
+    struct assertion assertion;
     uint64_t withdrawn_ms; /* when their withdrawal as data takes effect; 0: not withdrawn */
 };
-TALLY_NODISCARD enum tally_err home_get(const struct entries *entries,
-                                        const struct tally_hash *weights, uint64_t house,
-                                        struct home *ret_home);
-TALLY_NODISCARD enum tally_err home_put(const struct entries *entries,
-                                        const struct tally_hash *weights, uint64_t house,
-                                        const struct home *home);
+TALLY_NODISCARD enum tally_err owner_assertion_get(const struct entries *entries,
+                                                   const struct tally_hash *weights,
+                                                   uint64_t owning_subject,
+                                                   struct owner_assertion *ret_by_owner);
+TALLY_NODISCARD enum tally_err owner_assertion_put(const struct entries *entries,
+                                                   const struct tally_hash *weights,
+                                                   uint64_t owning_subject,
+                                                   const struct owner_assertion *by_owner);
 
 #endif

@@ -68,7 +68,7 @@ static enum tally_err authorise(struct submit *submit, const struct members *now
     enum tally_err err = policy_of(submit->cli, submit->arena, next, &policy);
 
     if (err != TALLY_OK) return err;
-    if (new_log_key && now->status->feature_level < LEVEL_STANDING)
+    if (new_log_key && now->status->feature_level < LEVEL_STATUS_PROOFS)
         return cli_failf(
             submit->cli, TALLY_E_INVALID,
             "--new-log-key requires feature level 3; at lower levels each member has its own "
@@ -178,7 +178,7 @@ static enum tally_err add(struct submit *submit, struct members *now)
     if (known != NULL && memcmp(known->peer_key, member.peer_key, SIGN_PUBLIC_BYTES) == 0) {
         return say(submit->cli, known->voter ? "a voter" : "a learner", known, 0);
     }
-    if (now->status->feature_level < LEVEL_STANDING)
+    if (now->status->feature_level < LEVEL_STATUS_PROOFS)
         memset(member.tls_key, 0, sizeof member.tls_key);
     *next = now->config; /* adding a learner leaves the publication policy unchanged */
     err = authorise(submit, now, "MEMBER_ACTION_ADD", &member, next);

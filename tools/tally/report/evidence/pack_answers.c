@@ -7,8 +7,8 @@
 #include "report/evidence/pack_work.h"
 #include "report/serving.h"
 
-static enum tally_err choose_grounds(struct pack_work *work,
-                                     const struct eligibility *eligibility)
+static enum tally_err choose_authorisation(struct pack_work *work,
+                                           const struct eligibility *eligibility)
 {
     enum tally_err err = TALLY_OK;
 
@@ -32,7 +32,7 @@ static enum tally_err choose_for_version(struct pack_work *work, struct ledger_r
     if (err != TALLY_OK || !subject_state.registered) return err;
     question.root = subject_state.manifest_root;
     err = replay_eligibility(replay, &question, &eligibility, &work->diag);
-    return err == TALLY_OK ? choose_grounds(work, &eligibility) : err;
+    return err == TALLY_OK ? choose_authorisation(work, &eligibility) : err;
 }
 
 static const char *asked_environment(const struct report *report)
@@ -55,7 +55,7 @@ static enum tally_err choose_for_place(struct report *report, struct ledger_repl
         err = pack_choose(report->work, item->index);
         if (err == TALLY_OK)
             err = report_serving_answer(report, replay, place, item, &eligibility);
-        if (err == TALLY_OK) err = choose_grounds(report->work, &eligibility);
+        if (err == TALLY_OK) err = choose_authorisation(report->work, &eligibility);
     }
     return err;
 }

@@ -51,8 +51,9 @@ static int learn_hashes(struct page *page, uint32_t place, const struct replay_i
         status |= json_object_set_new(page->roots, out_hex(artifact->manifest_root.bytes, hex),
                                       json_string(event->subject));
     if (event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
-        status |= json_object_set_new(
-            page->stolen, out_hex(event->key_revoked.key_id.bytes, hex), json_integer(place));
+        status |= json_object_set_new(page->compromised,
+                                      out_hex(event->key_revoked.key_id.bytes, hex),
+                                      json_integer(place));
     if (event->type == EVENT_POLICY_PUBLISHED) {
         struct tally_hash digest;
 
@@ -81,9 +82,9 @@ static enum tally_err learn(struct page *page, uint32_t place)
             .type = item->event.type,
             .group = page_group_of(page, &item->event),
             .allowed = item->record.event.decision.allowed,
-            .stolen_since = item->event.type == EVENT_KEY_REVOKED
-                                ? item->event.key_revoked.compromised_since
-                                : 0,
+            .compromised_since = item->event.type == EVENT_KEY_REVOKED
+                                     ? item->event.key_revoked.compromised_since
+                                     : 0,
             .subject = (const char *)arena_copy(arena, bytes_of(subject, strlen(subject))).data,
 
         };
@@ -101,7 +102,7 @@ static void page_close(struct page *page)
     json_decref(page->hashes);
     json_decref(page->roots);
     json_decref(page->policies);
-    json_decref(page->stolen);
+    json_decref(page->compromised);
     arena_close(page->scratch);
     report_close(&page->names);
 }
@@ -115,14 +116,14 @@ static enum tally_err page_open(struct cli *cli, const struct pack *pack, FILE *
                           .hashes = json_object(),
                           .roots = json_object(),
                           .policies = json_object(),
-                          .stolen = json_object()};
+                          .compromised = json_object()};
     enum tally_err err = report_open(cli, NULL, &page->names);
 
     if (err == TALLY_OK) err = arena_open(0, &page->scratch);
     if (err != TALLY_OK) return err;
     page->events = arena_zalloc(page->names.arena, pack->count + 1, sizeof *page->events);
     if (page->events == NULL || page->hashes == NULL || page->roots == NULL ||
-        page->policies == NULL || page->stolen == NULL)
+        page->policies == NULL || page->compromised == NULL)
         return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) err = learn(page, i);
     return err;
@@ -235,14 +236,15 @@ void page_rules(struct page *page, const json_t *row)
 }
 
 /* If the key was already compromised at this record, name the record that reports it. */
-static void put_theft(struct page *page, const struct tally_hash *key_id, uint64_t index)
+static void put_key_compromise(struct page *page, const struct tally_hash *key_id,
+                               uint64_t index)
 {
     char hex[OUT_HEX_SIZE];
-    const json_t *place = json_object_get(page->stolen, out_hex(key_id->bytes, hex));
+    const json_t *place = json_object_get(page->compromised, out_hex(key_id->bytes, hex));
 
     if (place == NULL) return;
     const struct page_event *event = &page->events[json_integer_value(place)];
-    if (index < event->stolen_since || index >= event->index) return;
+    if (index < event->compromised_since || index >= event->index) return;
     (void)fputs(" <b class=denied>with a key that record ", page->to);
     page_number(page, event->index);
     (void)fprintf(page->to, " %s</b>", page->edition->texts.compromised);
@@ -263,7 +265,7 @@ static void put_signers(struct page *page, const struct replay_item *item)
         if (i > 0) (void)fputs(", ", page->to);
         page_actor(page->to, whose == NULL ? hex : whose);
         (void)fprintf(page->to, " (%s)", event_meaning_name(signer->meaning));
-        put_theft(page, &signer->key_id, record->index);
+        put_key_compromise(page, &signer->key_id, record->index);
     }
     if (policy > 0)
         (void)fprintf(page->to, " \xc2\xb7 %s version %llu of the policy",

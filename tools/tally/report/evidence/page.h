@@ -17,7 +17,7 @@ struct page_event {
     enum page_group group;
     bool allowed;
     const char *subject;
-    uint64_t stolen_since; /* of a key.revoked: the first compromised record */
+    uint64_t compromised_since; /* of a key.revoked: the first compromised record */
 
     /* From edition 2 on; zeros before. */
     const struct page_words *words;        /* NULL: the sentence of its type */
@@ -38,8 +38,9 @@ struct page {
     struct json_t *hashes;     /* event hash -> position in `events` */
     struct json_t *roots;      /* manifest root -> its version, base model or data set */
     struct json_t *policies;   /* digest -> record that published it */
-    struct json_t *stolen;     /* key id -> position of the event that reports it compromised */
-    uint32_t level;            /* feature level of the record that is being read */
+    struct json_t
+        *compromised; /* key id -> position of the event that reports it compromised */
+    uint32_t level;   /* feature level of the record that is being read */
 };
 
 /* ---- page_words.c ---- */

@@ -33,9 +33,9 @@ static int compare_places(const void *a, const void *b)
 }
 
 /* The records of these events, as far as they are here, in their order, below a word. */
-static enum tally_err put_grounds(struct page *page, const char *word,
-                                  const struct tally_hash *events, uint32_t events_count,
-                                  struct replay_item *item)
+static enum tally_err put_authorisation(struct page *page, const char *word,
+                                        const struct tally_hash *events, uint32_t events_count,
+                                        struct replay_item *item)
 {
     uint32_t places[LIMIT_REPEATED], count = 0;
     enum tally_err err = TALLY_OK;
@@ -84,12 +84,14 @@ static enum tally_err put_transition(struct page *page, struct replay_item *item
         }
     }
     if (err == TALLY_OK)
-        err = put_grounds(page, page->edition->texts.request, &transition.request, 1, item);
+        err =
+            put_authorisation(page, page->edition->texts.request, &transition.request, 1, item);
     if (err == TALLY_OK)
-        err = put_grounds(page, page->edition->texts.evidence, evidence, evidence_count, item);
+        err = put_authorisation(page, page->edition->texts.evidence, evidence, evidence_count,
+                                item);
     if (err == TALLY_OK)
-        err = put_grounds(page, page->edition->texts.approvals, approvals,
-                          transition.named_count, item);
+        err = put_authorisation(page, page->edition->texts.approvals, approvals,
+                                transition.named_count, item);
     free(approvals);
     free(evidence);
     return err;
@@ -104,7 +106,7 @@ static enum tally_err put_ended(struct page *page, struct replay_item *item)
     if (!withdraws && ref == NULL) return TALLY_OK;
     const struct tally_hash ended =
         withdraws ? item->event.transition.request : ref->event_hash;
-    return put_grounds(page, "Refers to", &ended, 1, item);
+    return put_authorisation(page, "Refers to", &ended, 1, item);
 }
 
 static enum tally_err put_denial(struct page *page, const struct replay_item *item)

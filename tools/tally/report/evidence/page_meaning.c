@@ -64,7 +64,7 @@ static enum meaning of_correction(struct page *page, const struct event *event,
     const struct page_event *version = referred(page, event, REL_APPROVES);
     const bool current = page->level >= LEVEL_ELIGIBILITY;
 
-    if (page->level >= LEVEL_STANDING && strcmp(field, EVENT_OVERRIDE) == 0)
+    if (page->level >= LEVEL_STATUS_PROOFS && strcmp(field, EVENT_OVERRIDE) == 0)
         return current && finding != NULL && finding->type == EVENT_DATASET_CONSENT_WITHDRAWN
                    ? OVERRIDDEN_FOR_SERVED
                    : OVERRIDDEN;
