@@ -8,8 +8,8 @@
  *   there is enough space to restore it;
  * - stops writing altogether, if that space is used up too.
  *
- * The functions are pure and not thread-safe. run/data/space.c queries the file system and carries
- * out the decisions. */
+ * The functions are pure and not thread-safe. run/data/space.c queries the file system and
+ * carries out the decisions. */
 #ifndef CORE_SPACE_H
 #define CORE_SPACE_H
 

@@ -348,8 +348,8 @@ TALLY_NODISCARD enum tally_err ledger_approvals(struct store *store, struct aren
  *   event    the encoded event; untrusted
  *   time_ms  the current time; the time of the newest record is used if it is later
  * ret_result->outcome is LEDGER_REPEATED if the event is already recorded, and otherwise
- * LEDGER_RECORDED with index 0. *ret_precondition_failure is true if it would be denied only for precondition
- * failures.
+ * LEDGER_RECORDED with index 0. *ret_precondition_failure is true if it would be denied only
+ * for precondition failures.
  * Errors: those of batch_decode and ledger_ingress; TALLY_E_BUSY (the state kept changing). */
 TALLY_NODISCARD enum tally_err ledger_ask(struct store *store, struct bytes event,
                                           uint64_t time_ms, struct arena *arena,

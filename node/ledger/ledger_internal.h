@@ -161,8 +161,8 @@ TALLY_NODISCARD enum tally_err ledger_prove_notes(struct state_tree *state_tree,
                                                   struct proof_extra *extra,
                                                   struct tally_diag *diag);
 
-/* state_tree/update.c: bring the state tree up to date with all writes so far, if the feature level
- * has one. Errors: those of scans; TALLY_E_CORRUPT; TALLY_E_BUSY as for ledger_apply. */
+/* state_tree/update.c: bring the state tree up to date with all writes so far, if the feature
+ * level has one. Errors: those of scans; TALLY_E_CORRUPT; TALLY_E_BUSY as for ledger_apply. */
 TALLY_NODISCARD enum tally_err ledger_state_tree_follow(struct ledger *ledger,
                                                         struct tally_diag *diag);
 /* Like ledger_state_tree_follow(), and store the root with the next flush. */

@@ -1,5 +1,5 @@
-/* Stores and checks the feature level that a program must support (formats/event/level.h), in META
- * "level". */
+/* Stores and checks the feature level that a program must support (formats/event/level.h), in
+ * META "level". */
 #include "formats/event/level.h"
 #include "ledger/ledger_internal.h"
 

@@ -275,8 +275,8 @@ TALLY_NODISCARD enum tally_err run_halt_keep(const char *data, const char *why,
                                              const char *evidence, struct tally_diag *diag);
 TALLY_NODISCARD enum tally_err run_halt_check(const char *data, struct tally_diag *diag);
 
-/* data/files.c: load the key, safety file, database and ledger identity. `arena` must stay valid
- * until the node is open. Errors: as run_open. */
+/* data/files.c: load the key, safety file, database and ledger identity. `arena` must stay
+ * valid until the node is open. Errors: as run_open. */
 TALLY_NODISCARD enum tally_err run_files_open(struct run *run, struct arena *arena,
                                               struct tally_diag *diag);
 
@@ -352,9 +352,9 @@ void run_log_key(struct run *run, uint64_t now_ms);
 void run_on_log_key(struct run *run, uint32_t from, const struct peer_log_key *message);
 void run_keys_wipe(struct run *run); /* wipe all keys in memory */
 
-/* monitor/endpoint.c: on the event loop, open the monitoring endpoint if it is configured, and update
- * its status snapshot ten times a second. A failure to listen is logged and does not stop the
- * node. */
+/* monitor/endpoint.c: on the event loop, open the monitoring endpoint if it is configured, and
+ * update its status snapshot ten times a second. A failure to listen is logged and does not
+ * stop the node. */
 void run_monitor_open(struct run *run);
 void run_monitor_look(struct run *run, uint64_t now_ms);
 void run_monitor_close(struct run *run);

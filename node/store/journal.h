@@ -2,8 +2,8 @@
  *
  * The file size never changes, so a sync writes only the entry. Each slot ("place") holds two
  * copies with checksums: a torn write never yields a partial entry, and one damaged copy leaves
- * the other. safety_file.c defines the entries, and docs/internals/storage.md describes the format.
- * Not thread-safe. */
+ * the other. safety_file.c defines the entries, and docs/internals/storage.md describes the
+ * format. Not thread-safe. */
 #ifndef STORE_JOURNAL_H
 #define STORE_JOURNAL_H
 

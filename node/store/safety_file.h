@@ -1,5 +1,5 @@
-/* safety_file - The safety file: a node's durable vote, log end and last cosigned tree, kept in a
- * small file named `witness` beside the database. It is unrelated to C2SP witnesses.
+/* safety_file - The safety file: a node's durable vote, log end and last cosigned tree, kept in
+ * a small file named `witness` beside the database. It is unrelated to C2SP witnesses.
  *
  * The database can be rolled back silently, because RocksDB opens with a lost or truncated
  * write-ahead log. The safety file records how far the log must reach (`log`) and what was
@@ -17,7 +17,8 @@
  * there together with the blocks, so that the database need not be synced first. The newest
  * state in either file is the valid one.
  *
- * The writer thread owns the struct safety_file. The functions on struct safety_file_data are pure. */
+ * The writer thread owns the struct safety_file. The functions on struct safety_file_data are
+ * pure. */
 #ifndef STORE_SAFETY_FILE_H
 #define STORE_SAFETY_FILE_H
 
@@ -108,9 +109,9 @@ TALLY_NODISCARD enum tally_err safety_file_log(struct safety_file *safety_file,
 TALLY_NODISCARD enum tally_err safety_file_use_journal(struct safety_file *safety_file,
                                                        const char *safety_file_path,
                                                        struct tally_diag *diag);
-/* Return true if the journal has capacity for these blocks. Each safety_file_log() frees all slots,
- * because the log is synced before more blocks arrive. There is no capacity before the first
- * such call. */
+/* Return true if the journal has capacity for these blocks. Each safety_file_log() frees all
+ * slots, because the log is synced before more blocks arrive. There is no capacity before the
+ * first such call. */
 bool safety_file_can_carry(const struct safety_file *safety_file, struct buffer *const *blocks,
                            size_t count);
 /* Like safety_file_log(), for a log that was extended by these blocks and not synced. Requires

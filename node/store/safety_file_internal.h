@@ -1,5 +1,5 @@
-/* safety_file_internal - The safety file's layout and read functions, shared by safety_file.c and
- * safety_file_read.c. */
+/* safety_file_internal - The safety file's layout and read functions, shared by safety_file.c
+ * and safety_file_read.c. */
 #ifndef STORE_SAFETY_FILE_INTERNAL_H
 #define STORE_SAFETY_FILE_INTERNAL_H
 
@@ -32,7 +32,8 @@ struct safety_file_content {
 /* Errors: TALLY_E_NOT_FOUND, TALLY_E_IO. */
 enum tally_err safety_file_open_fd(const char *path, int flags, int *ret_fd,
                                    struct tally_diag *diag);
-/* Read the open file and its journal. The blocks live in `arena`. Errors: as safety_file_read. */
+/* Read the open file and its journal. The blocks live in `arena`. Errors: as
+ * safety_file_read. */
 enum tally_err safety_file_read_content(int fd, const char *path, struct arena *arena,
                                         struct safety_file_content *ret_content,
                                         struct tally_diag *diag);

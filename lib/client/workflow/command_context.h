@@ -1,8 +1,9 @@
-/* command_context - The context of a command: its options, and callbacks for messages and progress.
+/* command_context - The context of a command: its options, and callbacks for messages and
+ * progress.
  *
  * `tally` fills it from the command line and tally_workflow_make() from its arguments, so the
- * same code serves both and prints nothing itself. In lib/client/workflow, "Errors, reported" means
- * that a function has already passed its error message to this context. One thread. */
+ * same code serves both and prints nothing itself. In lib/client/workflow, "Errors, reported"
+ * means that a function has already passed its error message to this context. One thread. */
 #ifndef WORKFLOW_COMMAND_CONTEXT_H
 #define WORKFLOW_COMMAND_CONTEXT_H
 

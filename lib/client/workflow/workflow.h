@@ -2,9 +2,9 @@
  *
  * Each row of the table names the event type that its command records, and the payload fields
  * that the command looks up in the ledger. Every other field becomes an option, with the name,
- * help, allowed values and checks from formats/event/event_fields.h. The parser of `tally`, its help
- * and manual page, the table of commands in the docs and tally_workflow_make() all read the
- * same rows. The lookups are only a convenience: the ledger validates every event.
+ * help, allowed values and checks from formats/event/event_fields.h. The parser of `tally`, its
+ * help and manual page, the table of commands in the docs and tally_workflow_make() all read
+ * the same rows. The lookups are only a convenience: the ledger validates every event.
  *
  * A retry passes the event of the earlier attempt. Its looked-up fields are reused, so the same
  * options produce the same event.

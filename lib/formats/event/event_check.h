@@ -1,6 +1,7 @@
 /* event_check - Validates an event without reference to the ledger's state.
  *
- * It is internal to lib/formats/event, because it uses the generated protobuf types. Thread-safe. */
+ * It is internal to lib/formats/event, because it uses the generated protobuf types.
+ * Thread-safe. */
 #ifndef EVENT_EVENT_CHECK_H
 #define EVENT_EVENT_CHECK_H
 

@@ -1,10 +1,11 @@
 /* state_tree - The state tree: a versioned sparse Merkle tree over key-value entries.
  *
- * Each leaf (struct state_tree_leaf) holds a key path, `place`, and the hash of a value. state_tree_proof.h
- * defines the root hash and the proof format. Values can change, but leaves are never removed.
+ * Each leaf (struct state_tree_leaf) holds a key path, `place`, and the hash of a value.
+ * state_tree_proof.h defines the root hash and the proof format. Values can change, but leaves
+ * are never removed.
  *
- * Updates copy the nodes on their paths, so the newest STATE_TREE_KEPT retained versions can still be
- * proven. A node is freed when no retained version uses it.
+ * Updates copy the nodes on their paths, so the newest STATE_TREE_KEPT retained versions can
+ * still be proven. A node is freed when no retained version uses it.
  *
  * A tree can be saved to a file. A loaded tree reads nodes on demand and checks each against
  * its parent's hash. Without the file, the caller must insert all leaves again.
@@ -38,17 +39,17 @@ void state_tree_keep(struct state_tree *state_tree, uint64_t number);
 
 /* Write to `writer` a proof that version `number` contains `leaves`, which must be sorted and
  * distinct and have the expected values. Errors:
- *   TALLY_E_NOT_FOUND  the version is not retained, or the file is damaged (state_tree_put() then
- *                      fails too)
+ *   TALLY_E_NOT_FOUND  the version is not retained, or the file is damaged (state_tree_put()
+ *                      then fails too)
  *   TALLY_E_MISMATCH   the version has a different value for one of the leaves
  *   TALLY_E_TOO_LARGE  the proof does not fit in the writer */
 TALLY_NODISCARD enum tally_err state_tree_prove(struct state_tree *state_tree, uint64_t number,
                                                 const struct state_tree_leaf *leaves,
                                                 size_t count, struct bytes_writer *writer);
 
-/* Save the current tree durably. If `path` is the file that state_tree_load() opened, only new nodes
- * are appended, until the file has doubled in size and is rewritten. Other trees that have the
- * file open are not affected.
+/* Save the current tree durably. If `path` is the file that state_tree_load() opened, only new
+ * nodes are appended, until the file has doubled in size and is rewritten. Other trees that
+ * have the file open are not affected.
  *   goes_on   called every few MiB; false cancels the save; may be NULL
  *   ret_size  the new file size, for state_tree_load()
  * Errors: TALLY_E_IO, TALLY_E_CORRUPT, TALLY_E_BUSY (cancelled), TALLY_E_NO_MEMORY. After an

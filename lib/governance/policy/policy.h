@@ -146,8 +146,8 @@ struct bytes policy_encode(const struct policy *policy, struct arena *arena);
 /* Compute the SHA-256 of the encoding, by which approvals and decisions identify the policy. */
 void policy_digest(struct bytes encoded, struct tally_hash *ret_digest);
 
-/* The lowest feature level (formats/event/level.h) at which every node can decode and apply the policy.
- * A ledger below that level treats the policy as malformed. */
+/* The lowest feature level (formats/event/level.h) at which every node can decode and apply the
+ * policy. A ledger below that level treats the policy as malformed. */
 uint32_t policy_level(const struct policy *policy);
 
 /* The bit of a role, or an environment; 0: the policy does not name it. */

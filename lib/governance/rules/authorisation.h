@@ -1,6 +1,6 @@
-/* authorisation - Computes the authorisation chain of a new record: its signatures, and the records
- * that authorised its signers. The chain is stored (state/basis.h), and is read once a key has
- * been reported as compromised (authority/doubt.h). */
+/* authorisation - Computes the authorisation chain of a new record: its signatures, and the
+ * records that authorised its signers. The chain is stored (state/basis.h), and is read once a
+ * key has been reported as compromised (authority/doubt.h). */
 #ifndef RULES_AUTHORISATION_H
 #define RULES_AUTHORISATION_H
 

@@ -1,5 +1,5 @@
-/* auth_chain - Stores the authorisation chain of each record, and the start of each key compromise
- * (entry.h). authority/doubt.h explains how they are used.
+/* auth_chain - Stores the authorisation chain of each record, and the start of each key
+ * compromise (entry.h). authority/doubt.h explains how they are used.
  *
  *   key               value
  *   'y' record u64    struct auth_chain

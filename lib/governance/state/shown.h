@@ -3,9 +3,9 @@
  *
  * From feature level 3 on, the root of that tree is in the ledger's records. A key or a value
  * with another encoding therefore needs a new level; docs/internals/status-proofs.md describes
- * them. For a subject, the tree omits the record list of its struct subject_state, because that list
- * grows with every event below the subject. At level 4 the entries of state/legacy stay in the
- * tree and no longer change.
+ * them. For a subject, the tree omits the record list of its struct subject_state, because that
+ * list grows with every event below the subject. At level 4 the entries of state/legacy stay in
+ * the tree and no longer change.
  *
  * The position of a leaf is SHA-256(key), with its first 3 bytes replaced by those of
  * SHA-256(group). Entries that are read together are then neighbours, and their proof is short.

@@ -1,5 +1,5 @@
-/* batch_cache - A cache of batches that were decoded for verification, so that apply need not hash
- * and decode them again.
+/* batch_cache - A cache of batches that were decoded for verification, so that apply need not
+ * hash and decode them again.
  *
  * A lookup compares the whole encoded batch and a miss is simply decoded, so the cache never
  * changes a result. It holds at most BATCH_CACHE_SIZE bytes; batches that are never applied are

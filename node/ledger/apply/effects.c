@@ -45,8 +45,8 @@ static enum tally_err list_in(struct ledger *ledger, const struct entry_key *key
 }
 
 /* Enter the event in the lists of its type and of every path above its subject. A record does
- * not always tell the type of its event, but numbers of lists that rules ask about (owning_subject_of())
- * must follow from the records: those of types are apart from them. */
+ * not always tell the type of its event, but numbers of lists that rules ask about
+ * (owning_subject_of()) must follow from the records: those of types are apart from them. */
 static enum tally_err list_above(struct ledger *ledger, const struct event *event,
                                  uint64_t index, struct tally_diag *diag)
 {

@@ -30,9 +30,9 @@ struct state_tree_keeper *keeper_open(struct store *store);
 void keeper_stop(struct state_tree_keeper *keeper);  /* cancels saves; thread-safe */
 void keeper_close(struct state_tree_keeper *keeper); /* stops it; NULL is accepted */
 
-/* At startup, restore the state tree of the last flush, which must have this root. *ret_state_tree is
- * NULL if the file and the notes do not produce it. Errors, from the store: TALLY_E_CORRUPT,
- * TALLY_E_IO. */
+/* At startup, restore the state tree of the last flush, which must have this root.
+ * *ret_state_tree is NULL if the file and the notes do not produce it. Errors, from the store:
+ * TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err keeper_restore(struct state_tree_keeper *keeper,
                                               const struct tally_hash *root,
                                               struct state_tree **ret_state_tree,

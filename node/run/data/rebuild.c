@@ -63,8 +63,8 @@ static enum tally_err remove_unfinished(const char *path, struct tally_diag *dia
     return TALLY_E_IO;
 }
 
-/* db -> db.damaged-N, unless that was done before a crash; *ret_override is the newest of them, ""
- * when there is none. */
+/* db -> db.damaged-N, unless that was done before a crash; *ret_override is the newest of them,
+ * "" when there is none. */
 static enum tally_err rename_database(const char *data, char ret_renamed[4096],
                                       struct tally_diag *diag)
 {

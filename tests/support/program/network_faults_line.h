@@ -1,5 +1,5 @@
-/* network_faults_line - A simulated network for fault injection, which holds the packets in flight
- * between hosts.
+/* network_faults_line - A simulated network for fault injection, which holds the packets in
+ * flight between hosts.
  *
  * A `sky` holds every packet in flight, ordered by arrival time. The rule of each link (one
  * direction between two hosts) determines what happens to a packet. All random choices come

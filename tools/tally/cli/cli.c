@@ -88,7 +88,8 @@ __attribute__((format(printf, 3, 4))) static int usage(FILE *err,
     return CLI_USAGE;
 }
 
-/* ---- callbacks for lib/client/workflow, which prints nothing itself ------------------------- */
+/* ---- callbacks for lib/client/workflow, which prints nothing itself
+ * ------------------------- */
 
 static void say(void *context, enum tally_err err, const char *text)
 {

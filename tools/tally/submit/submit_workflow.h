@@ -1,5 +1,5 @@
-/* submit_workflow - Prepares the submission of an event that lib/client/workflow builds from a command
- * line. */
+/* submit_workflow - Prepares the submission of an event that lib/client/workflow builds from a
+ * command line. */
 #ifndef SUBMIT_SUBMIT_WORKFLOW_H
 #define SUBMIT_SUBMIT_WORKFLOW_H
 

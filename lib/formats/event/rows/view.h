@@ -1,4 +1,5 @@
-/* view - Copies a protobuf payload into struct event for the rules. Internal to lib/formats/event. */
+/* view - Copies a protobuf payload into struct event for the rules. Internal to
+ * lib/formats/event. */
 #ifndef ROWS_VIEW_H
 #define ROWS_VIEW_H
 

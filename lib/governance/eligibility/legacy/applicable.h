@@ -1,12 +1,12 @@
-/* applicable - Reads the status assertions (revocations, quarantines and the like) that apply to an
- * artifact, at feature levels 1 to 3.
+/* applicable - Reads the status assertions (revocations, quarantines and the like) that apply
+ * to an artifact, at feature levels 1 to 3.
  *
  * Up to level 2, an assertion applies to one exact artifact, regardless of who recorded it and
  * under which name. At level 3 it applies to the weights in the artifact, so that changing a
  * README does not evade it. It then ends an existing approval only if it comes from the owning
- * subject (owning_subject_of()) of the version, or of a base or data set that the version names.
- * Otherwise an attacker could register another team's live artifact under a new name and stop
- * it. */
+ * subject (owning_subject_of()) of the version, or of a base or data set that the version
+ * names. Otherwise an attacker could register another team's live artifact under a new name and
+ * stop it. */
 #ifndef LEGACY_APPLICABLE_H
 #define LEGACY_APPLICABLE_H
 

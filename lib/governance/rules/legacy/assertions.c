@@ -233,8 +233,8 @@ static enum event_type undoes(enum event_type own_assertions)
     }
 }
 
-/* Flag the marks as overridden, so that governance/eligibility/legacy/applicable.c also reads their
- * overrides. */
+/* Flag the marks as overridden, so that governance/eligibility/legacy/applicable.c also reads
+ * their overrides. */
 static enum tally_err say_answered(const struct entries *entries,
                                    const struct tally_hash *weights, uint64_t owning_subject)
 {

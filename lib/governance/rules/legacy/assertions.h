@@ -2,9 +2,10 @@
  * revoked input) at feature levels 1 to 3.
  *
  * A status attaches to the artifact, and at level 3 to its weights, rather than to a name, so
- * the same artifact stays blocked under another name. governance/eligibility/legacy/applicable.h
- * defines how far an assertion reaches. A quarantine can be released only under the subject
- * that it was recorded for: the authority to release one name does not release the others. */
+ * the same artifact stays blocked under another name.
+ * governance/eligibility/legacy/applicable.h defines how far an assertion reaches. A quarantine
+ * can be released only under the subject that it was recorded for: the authority to release one
+ * name does not release the others. */
 #ifndef LEGACY_ASSERTIONS_H
 #define LEGACY_ASSERTIONS_H
 

@@ -2,8 +2,8 @@
  *
  * All declarations about an artifact are combined, and the combination blocks new uses, so that
  * registering under a new name does not remove a taint. The declarations of each owning subject
- * (owning_subject_of()) are also stored separately. Only these can end an existing approval, and other
- * subjects cannot add to them. */
+ * (owning_subject_of()) are also stored separately. Only these can end an existing approval,
+ * and other subjects cannot add to them. */
 #ifndef GOVERN_CLAIMS_H
 #define GOVERN_CLAIMS_H
 

@@ -1,10 +1,10 @@
-/* assertion - Stores the status assertions about artifacts and their lineage, for feature levels 1
- * to 3 (entry.h). eligibility/legacy/inputs.h evaluates them.
+/* assertion - Stores the status assertions about artifacts and their lineage, for feature
+ * levels 1 to 3 (entry.h). eligibility/legacy/inputs.h evaluates them.
  *
  *   key                     value
  *   'a' manifest root       struct assertion
- *   'a' root, list u64      struct own_assertions: asserted by events about the subject with this list
- *   'a' weights, 0 u8       array of struct override: the overrides
+ *   'a' root, list u64      struct own_assertions: asserted by events about the subject with
+ *   this list 'a' weights, 0 u8       array of struct override: the overrides
  *   'b' event hash          struct ancestor: the artifact that this event registered
  *   'l' manifest root       struct lineage: all inputs of the artifact, under any name;
  *                           also stored for weights (weights.h)
@@ -60,8 +60,8 @@ TALLY_NODISCARD enum tally_err own_assertions_put(const struct entries *entries,
                                                   const struct tally_hash *root, uint64_t list,
                                                   const struct own_assertions *own_assertions);
 
-/* An assertion about weights that two people overrode, so that struct assertion does not count it.
- * It counts again if the key of one of them turns out to be compromised. */
+/* An assertion about weights that two people overrode, so that struct assertion does not count
+ * it. It counts again if the key of one of them turns out to be compromised. */
 struct override {
     struct tally_hash event; /* that made the assertion */
     uint64_t index;          /* the record of the override */
