@@ -7,7 +7,9 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/apply/apply.h"
+#include "ledger/read/read.h"
+#include "ledger/state_tree/update.h"
 
 enum { VOID_BLOCK_MALFORMED = 1, VOID_HEAD_SIZE = 64 };
 
@@ -199,7 +201,7 @@ enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag)
     err = state_set(ledger->state, STORE_META, codec_key_applied(),
                     bytes_of(value, sizeof value));
     if (err == TALLY_OK) err = locators_put(&ledger->locators, &ledger->govern.entries);
-    if (err == TALLY_OK) err = renew_say_kept(ledger);
+    if (err == TALLY_OK) err = renew_record_progress(ledger);
     if (err == TALLY_OK) err = ledger_state_tree_note(ledger, diag);
     if (err == TALLY_OK) err = state_flush(ledger->state, diag);
     if (err != TALLY_OK) return err;

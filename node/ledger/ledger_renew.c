@@ -2,12 +2,13 @@
 #include <stdlib.h>
 
 #include "ledger/ledger_internal.h"
+#include "ledger/read/read.h"
 
 /* 1 in the first release, which does not say so; 7 in the second; 8 with the state of
  * feature level 4. */
 enum { KEPT = 8, KEPT_SIZE = 4 + 8 };
 
-enum tally_err renew_say_kept(struct ledger *ledger)
+enum tally_err renew_record_progress(struct ledger *ledger)
 {
     uint8_t value[KEPT_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);

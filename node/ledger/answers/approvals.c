@@ -6,8 +6,10 @@
 #include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/state/terms.h"
+#include "ledger/answers/duties.h"
 #include "ledger/answers/gate.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/read/read.h"
+#include "ledger/storage/entries.h"
 
 enum {
     PAGE = 64,           /* requests in one answer */

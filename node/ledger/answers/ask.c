@@ -1,7 +1,10 @@
 /* Evaluates a client's event against the rules as a dry run. */
 #include "crypto/hash.h"
+#include "governance/rules/govern.h"
 #include "governance/rules/precondition.h"
-#include "ledger/ledger_internal.h"
+#include "governance/state/entry.h"
+#include "ledger/read/read.h"
+#include "ledger/storage/entries.h"
 
 enum { TRIES = 8 };
 

@@ -4,7 +4,9 @@
 #include "governance/proof/status.h"
 #include "governance/state/serving.h"
 #include "ledger/answers/consistent.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/answers/proven.h"
+#include "ledger/storage/entries.h"
+#include "ledger/storage/locators.h"
 
 /* ---- the question ---- */
 

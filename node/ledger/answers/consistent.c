@@ -1,6 +1,7 @@
 #include "ledger/answers/consistent.h"
 
-#include "ledger/ledger_internal.h"
+#include "ledger/read/read.h"
+#include "ledger/storage/entries.h"
 
 enum { ATTEMPTS = 8 };
 

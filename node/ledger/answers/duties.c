@@ -3,7 +3,10 @@
 #include <tally/client.h>
 
 #include "crypto/hash.h"
-#include "ledger/ledger_internal.h"
+#include "governance/state/duty.h"
+#include "governance/state/governance.h"
+#include "ledger/answers/duties.h"
+#include "ledger/read/read.h"
 
 enum {
     DUTIES_MAX = 256, /* in one answer */

@@ -4,7 +4,8 @@
  * each rollout, observation and alias whose answer is no. */
 #include "governance/state/serving.h"
 #include "ledger/answers/check.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/ledger.h"
+#include "ledger/storage/entries.h"
 
 static void put_answer(const struct tally_answer *answer, struct tally_live_endpoint *row)
 {

@@ -1,7 +1,9 @@
 /* Builds the state tree proofs that accompany answers. */
+#include "ledger/answers/proven.h"
 #include "governance/proof/status.h"
+#include "governance/state/entry.h"
 #include "governance/state/governance.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/storage/entries.h"
 
 enum { STATE_TREE_PROOF_MAX = PROOF_EXTRA_SIZE_MAX };
 

@@ -14,7 +14,9 @@
 
 #include "base/text/decimal.h"
 #include "ledger/answers/check.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/ledger.h"
+#include "ledger/storage/codec.h"
+#include "ledger/storage/entries.h"
 
 /* Limits of a page. An answer is computed in scratch memory, and only its result is kept. */
 enum {

@@ -1,5 +1,5 @@
 #include "base/assert.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/apply/apply.h"
 
 enum tally_err effects_subject_state_put(struct ledger *ledger, const struct entry_key *key,
                                          const struct subject_state *subject_state)

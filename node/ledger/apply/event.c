@@ -1,5 +1,6 @@
 #include "governance/rules/ingress.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/apply/apply.h"
+#include "ledger/read/read.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "ledger/ledger_internal.h"
+#include "ledger/apply/apply.h"
 
 #include "base/assert.h"
 #include "crypto/hash.h"

@@ -1,6 +1,8 @@
 #include "governance/rules/ingress.h"
 #include "base/assert.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/read/read.h"
+#include "ledger/storage/entries.h"
+#include "ledger/storage/locators.h"
 
 enum tally_err ledger_first_results(const struct entries *entries, const struct batch *batch,
                                     struct arena *results,

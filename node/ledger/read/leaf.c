@@ -1,4 +1,4 @@
-#include "ledger/ledger_internal.h"
+#include "ledger/read/read.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -6,6 +6,11 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "formats/record/block.h"
+#include "formats/record/record.h"
+#include "governance/state/governance.h"
+#include "ledger/storage/entries.h"
+#include "ledger/storage/locators.h"
 
 static enum tally_err lost(uint64_t index, const char *why, struct tally_diag *diag)
 {

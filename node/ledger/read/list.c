@@ -1,8 +1,11 @@
-#include "ledger/ledger_internal.h"
+#include "ledger/ledger.h"
 
 #include <string.h>
 
 #include "base/assert.h"
+#include "governance/state/subject.h"
+#include "ledger/storage/codec.h"
+#include "ledger/storage/entries.h"
 
 /* A list as of one moment: its topic, and the chunk that was read last. */
 struct list {

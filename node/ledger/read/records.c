@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/read/read.h"
+#include "ledger/storage/locators.h"
 
 /* ---- the tree ---- */
 

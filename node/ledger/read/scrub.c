@@ -3,7 +3,8 @@
 #include <inttypes.h>
 
 #include "crypto/hash.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/read/read.h"
+#include "ledger/storage/locators.h"
 
 enum { ARENA_KEPT = 4 * 1024 * 1024 }; /* a large block and its leaves */
 

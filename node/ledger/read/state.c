@@ -1,7 +1,9 @@
 /* Queries of the state entries as of the last flush. */
 #include "formats/record/genesis.h"
+#include "governance/authority/in_force.h"
 #include "governance/state/member.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/ledger.h"
+#include "ledger/storage/entries.h"
 
 _Static_assert(sizeof((struct ledger_identity *)0)->origin >= GENESIS_ORIGIN_SIZE, "origin");
 

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "governance/rules/ingress.h"
+#include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
 
 /* ---- a batch, from its records ---- */

@@ -2,6 +2,7 @@
 #include "crypto/hash.h"
 #include "governance/proof/status.h"
 #include "governance/state/governance.h"
+#include "ledger/answers/proven.h"
 #include "ledger/replay/replay_internal.h"
 
 enum tally_err replay_story(struct ledger_replay *replay, const char *subject,

@@ -9,8 +9,9 @@
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
 #include "governance/state/member.h"
-#include "ledger/ledger_internal.h"
+#include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
+#include "ledger/state_tree/update.h"
 
 enum { FLUSH_RECORDS = 1024 }; /* about so many between two flushes */
 

@@ -6,6 +6,7 @@
 #include "crypto/hash.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/ingress.h"
+#include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
 
 /* Of what was cut, the leaf shows the verdict and not what it was made of. */

@@ -11,6 +11,7 @@
 #include "governance/state/governance.h"
 #include "governance/state/shown.h"
 #include "ledger/ledger_internal.h"
+#include "ledger/state_tree/update.h"
 
 struct leaves {
     struct state_tree_leaf *items;

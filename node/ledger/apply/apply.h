@@ -1,0 +1,62 @@
+/* apply - The steps that turn a committed block into records and state changes. The offline
+ * replay shares them. They run on the thread that owns the ledger. */
+#ifndef APPLY_APPLY_H
+#define APPLY_APPLY_H
+
+#include "formats/record/batch.h"
+#include "formats/record/block.h"
+#include "ledger/ledger_internal.h"
+
+/* The block that is being applied. */
+struct apply {
+    struct ledger *ledger;
+    struct block_header header;
+    struct tally_hash hash; /* of the block */
+    struct bytes body;
+    bool verified; /* its signatures were verified on this node */
+    struct ledger_block_result *result;
+    struct ledger_event_result *events; /* room for the events of the block */
+    /* The predicted leaves and their hashes, indexed like `events`; or NULL. */
+    struct bytes *leaves;
+    struct tally_hash *hashes;
+    struct tally_diag *diag;
+};
+
+/* Add a Void record that keeps the first 64 bytes of `thing`. */
+TALLY_NODISCARD enum tally_err ledger_add_void(struct apply *apply, uint8_t reason,
+                                               struct bytes thing);
+
+/* Apply the body of an EVENTS block. */
+TALLY_NODISCARD enum tally_err apply_events(struct apply *apply);
+/* The following steps of apply are shared with the offline replay (replay.h). This one copies a
+ * batch's signers into a record. */
+void apply_signers(const struct batch *batch, struct record *record);
+/* Decide event number `place` of a new, authenticated batch, append its leaf at the ledger's
+ * current size and time, and write its effects. `record` holds the signers, and `part` is the
+ * batch's position in the block. */
+TALLY_NODISCARD enum tally_err apply_event(struct apply *apply, const struct batch *batch,
+                                           uint32_t part, uint32_t place, struct record *record,
+                                           struct facts *facts,
+                                           struct decide_verdict *ret_verdict);
+/* Add the StateRoot leaf that ends a boundary block. */
+TALLY_NODISCARD enum tally_err apply_boundary(struct apply *apply);
+/* Apply a CONFIG block. It becomes a Void record unless it is identical to the authorised
+ * Config. */
+TALLY_NODISCARD enum tally_err apply_config(struct apply *apply);
+/* Apply the genesis block: record 0, its principals and keys, the ledger's identity. */
+TALLY_NODISCARD enum tally_err apply_genesis(struct apply *apply);
+
+/* apply/effects.c: enter the newest record's event in all its lists, and write what it changed.
+ * `facts` are those of the decision. */
+TALLY_NODISCARD enum tally_err effects_put(struct ledger *ledger, const struct event *event,
+                                           struct facts *facts, bool allowed,
+                                           struct tally_diag *diag);
+/* Enter record `index` in the list of a topic; the topic gets its list number if it is new. */
+TALLY_NODISCARD enum tally_err effects_list(struct ledger *ledger,
+                                            struct subject_state *subject_state, bool found,
+                                            uint64_t index, uint32_t type);
+TALLY_NODISCARD enum tally_err
+effects_subject_state_put(struct ledger *ledger, const struct entry_key *key,
+                          const struct subject_state *subject_state);
+
+#endif

@@ -1,0 +1,40 @@
+/* read - Reads of flushed data that the files of node/ledger share. They need only the store,
+ * so any thread may call them. */
+#ifndef READ_READ_H
+#define READ_READ_H
+
+#include "formats/merkle/merkle.h"
+#include "formats/record/batch.h"
+#include "governance/state/entry.h"
+#include "ledger/ledger.h"
+#include "ledger/storage/codec.h"
+
+/* One stored node of the tree, of LOCATORS_LEVEL or above. Errors: TALLY_E_CORRUPT (also when
+ * it is missing), TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err ledger_read_node(struct store *store, uint32_t level,
+                                                uint64_t index, struct tally_hash *ret_hash,
+                                                struct tally_diag *diag);
+/* Read the frontier of the tree of `size` records. Errors: as ledger_read_node. */
+TALLY_NODISCARD enum tally_err ledger_read_frontier(struct store *store, uint64_t size,
+                                                    struct merkle_frontier *ret_frontier,
+                                                    struct tally_diag *diag);
+
+/* How far apply was at the last flush. Errors: TALLY_E_NOT_FOUND (nothing was flushed yet),
+ * TALLY_E_CORRUPT, TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err ledger_read_applied(struct store *store,
+                                                   struct applied *ret_applied,
+                                                   struct tally_diag *diag);
+
+/* The event of a record, in `scratch`, which is reset before. Errors: as ledger_read_leaf. */
+TALLY_NODISCARD enum tally_err ledger_read_event(struct store *store, uint64_t index,
+                                                 struct arena *scratch, struct event *ret_event,
+                                                 struct tally_diag *diag);
+
+/* read/ingress.c: read the original results of an already recorded batch, with outcome
+ * LEDGER_REPEATED. The rules live in `results`. */
+TALLY_NODISCARD enum tally_err ledger_first_results(const struct entries *entries,
+                                                    const struct batch *batch,
+                                                    struct arena *results,
+                                                    struct ledger_event_result *ret_results);
+
+#endif
