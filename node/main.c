@@ -120,7 +120,7 @@ static int init_as_configured(const struct options *options)
     struct tally_diag diag = {{0}};
     enum tally_err err = read_config(options->config, &config, &node, &diag);
 
-    if (err == TALLY_OK && node.init.place.line == 0) {
+    if (err == TALLY_OK && node.init.location.line == 0) {
         tally_diag_set(&diag,
                        "configuration file %s has no 'init' section; add one that names the "
                        "genesis file and the node key",

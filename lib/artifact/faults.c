@@ -20,7 +20,7 @@ enum {
 
 /* Where a fault goes: NULL when it says nothing new. One that is only told gives way to one
  * that is refused. */
-static struct fault *place_for(struct faults *faults, enum tally_err err, const char *path)
+static struct fault *position_for(struct faults *faults, enum tally_err err, const char *path)
 {
     struct fault *told = NULL;
 
@@ -46,11 +46,12 @@ void faults_add(struct search *search, enum tally_err err, const char *path, con
     const struct bytes where = arena_copy(search->arena, bytes_of(path, strlen(path)));
     const struct bytes text = arena_copy(search->arena, bytes_of(why, strlen(why)));
 
-    struct fault *place =
-        where.data == NULL || text.data == NULL ? NULL : place_for(search->faults, err, path);
+    struct fault *position = where.data == NULL || text.data == NULL
+                                 ? NULL
+                                 : position_for(search->faults, err, path);
 
-    if (place != NULL)
-        *place = (struct fault){(const char *)where.data, (const char *)text.data, err};
+    if (position != NULL)
+        *position = (struct fault){(const char *)where.data, (const char *)text.data, err};
 }
 
 bool faults_ends(const char *path, const char *end)

@@ -100,10 +100,12 @@ static enum tally_err copy_file(struct copying *copying, const struct tally_mani
     return err;
 }
 
-static int remove_one(const char *path, const struct stat *status, int type, struct FTW *place)
+static int remove_one(const char *path, const struct stat *status, int type,
+                      struct FTW *position)
 {
-    const bool kept = place->level == 0 ||
-                      (place->level == 1 && strcmp(path + place->base, "lost+found") == 0);
+    const bool kept =
+        position->level == 0 ||
+        (position->level == 1 && strcmp(path + position->base, "lost+found") == 0);
 
     (void)status;
     return kept || remove(path) == 0 || type == FTW_DNR ? 0 : -1;

@@ -21,7 +21,7 @@ enum {
     THREADS_PAY_SIZE = 2 * 1024 * 1024 /* with less to read, threads cost more than they give */
 };
 
-struct place {
+struct position {
     uint64_t size;
     size_t index;
 };
@@ -30,7 +30,7 @@ struct hashing {
     const struct manifest_hash *how;
     struct tally_manifest_file *files;
     size_t count;
-    const struct place *order; /* biggest first */
+    const struct position *order; /* biggest first */
     bool threaded;
     pthread_mutex_t lock; /* of all below */
     pthread_cond_t changed;
@@ -42,9 +42,9 @@ struct hashing {
     struct tally_diag diag; /* of that file */
 };
 
-static int compare_places(const void *a, const void *b)
+static int compare_positions(const void *a, const void *b)
 {
-    const struct place *x = a, *y = b;
+    const struct position *x = a, *y = b;
 
     if (x->size != y->size) return x->size > y->size ? -1 : 1;
     return x->index < y->index ? -1 : x->index > y->index;
@@ -287,13 +287,13 @@ enum tally_err manifest_hash(const struct manifest_hash *how, struct tally_manif
 {
     struct hashing hashing = {
         .how = how, .files = files, .count = count, .failed = count, .running = 1};
-    struct place *order = malloc(count * sizeof *order);
+    struct position *order = malloc(count * sizeof *order);
     const unsigned threads = threads_for(how, count);
 
     ASSERT(count > 0);
     if (order == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < count; i++) order[i] = (struct place){files[i].size, i};
-    qsort(order, count, sizeof *order, compare_places);
+    for (size_t i = 0; i < count; i++) order[i] = (struct position){files[i].size, i};
+    qsort(order, count, sizeof *order, compare_positions);
     hashing.order = order;
     pthread_mutex_init(&hashing.lock, NULL);
     pthread_cond_init(&hashing.changed, NULL);

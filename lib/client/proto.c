@@ -78,13 +78,13 @@ static bool strings_valid(const ProtobufCMessage *message)
 }
 
 /* The next sub-message of `at->message` after the position in `at`; NULL when there is none. */
-struct place {
+struct position {
     const ProtobufCMessage *message;
     unsigned field;
     size_t value;
 };
 
-static const ProtobufCMessage *next_message(struct place *at)
+static const ProtobufCMessage *next_message(struct position *at)
 {
     const ProtobufCMessageDescriptor *descriptor = at->message->descriptor;
 
@@ -100,20 +100,20 @@ static const ProtobufCMessage *next_message(struct place *at)
 /* Every message in the tree: strings are UTF-8 and, when strict, no field is unknown. */
 static bool tree_valid(const ProtobufCMessage *root, bool strict)
 {
-    struct place places[DEPTH_MAX];
+    struct position positions[DEPTH_MAX];
     size_t depth = 1;
 
-    places[0] = (struct place){.message = root};
+    positions[0] = (struct position){.message = root};
     if ((strict && root->n_unknown_fields > 0) || !strings_valid(root)) return false;
     while (depth > 0) {
-        const ProtobufCMessage *message = next_message(&places[depth - 1]);
+        const ProtobufCMessage *message = next_message(&positions[depth - 1]);
         if (message == NULL) {
             depth--;
             continue;
         }
         if ((strict && message->n_unknown_fields > 0) || !strings_valid(message)) return false;
         if (depth == DEPTH_MAX) return false;
-        places[depth++] = (struct place){.message = message};
+        positions[depth++] = (struct position){.message = message};
     }
     return true;
 }

@@ -45,10 +45,10 @@ static const struct tally_signer *signer_with(const struct tally_signer *signers
 }
 
 /* The signers in the order in which the first event requires them. */
-static enum tally_err place_signers(const struct event *first,
-                                    const struct tally_signer *signers, uint32_t count,
-                                    const struct tally_signer **ret_signers,
-                                    struct batch_signer *places, struct tally_diag *diag)
+static enum tally_err position_signers(const struct event *first,
+                                       const struct tally_signer *signers, uint32_t count,
+                                       const struct tally_signer **ret_signers,
+                                       struct batch_signer *positions, struct tally_diag *diag)
 {
     uint32_t found = 0;
 
@@ -57,9 +57,9 @@ static enum tally_err place_signers(const struct event *first,
         const struct tally_signer *signer = signer_with(signers, count, &required->key_id);
 
         if (signer == NULL) break;
-        places[found].key_id = required->key_id;
-        places[found].meaning = required->meaning;
-        memcpy(places[found].public_key, signer->public_key, SIGN_PUBLIC_BYTES);
+        positions[found].key_id = required->key_id;
+        positions[found].meaning = required->meaning;
+        memcpy(positions[found].public_key, signer->public_key, SIGN_PUBLIC_BYTES);
         ret_signers[found++] = signer;
     }
     if (found == first->signers_count && found == count) return TALLY_OK;
@@ -72,9 +72,9 @@ enum tally_err sign_batch_fits(const struct event *event, const struct tally_sig
                                uint32_t signers_count, struct tally_diag *diag)
 {
     const struct tally_signer *asked[LIMIT_EVENT_SIGNERS];
-    struct batch_signer places[LIMIT_EVENT_SIGNERS];
+    struct batch_signer positions[LIMIT_EVENT_SIGNERS];
 
-    return place_signers(event, signers, signers_count, asked, places, diag);
+    return position_signers(event, signers, signers_count, asked, positions, diag);
 }
 
 enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
@@ -83,18 +83,19 @@ enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
                           struct batch *ret_batch, struct tally_diag *diag)
 {
     const struct tally_signer *asked[LIMIT_EVENT_SIGNERS] = {NULL};
-    struct batch_signer places[LIMIT_EVENT_SIGNERS] = {0};
+    struct batch_signer positions[LIMIT_EVENT_SIGNERS] = {0};
     struct tally_hash root;
     struct batch batch;
     struct event first;
     enum tally_err err = event_decode(events[0], arena, &first, diag);
 
     if (err == TALLY_OK)
-        err = place_signers(&first, signers, signers_count, asked, places, diag);
+        err = position_signers(&first, signers, signers_count, asked, positions, diag);
     if (err != TALLY_OK) return err;
     if (ledger_id == NULL) ledger_id = &first.ledger_id;
     /* First without signatures: what is wrong is found before anybody is asked for one. */
-    const struct bytes bare = batch_encode(events, events_count, places, signers_count, arena);
+    const struct bytes bare =
+        batch_encode(events, events_count, positions, signers_count, arena);
     if (bare.data == NULL) return TALLY_E_NO_MEMORY;
     err = batch_decode(bare, ledger_id, arena, &batch, diag);
     if (err != TALLY_OK) return err;
@@ -102,16 +103,16 @@ enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
     for (uint32_t i = 0; i < signers_count && err == TALLY_OK; i++) {
         uint8_t message[BATCH_MESSAGE_BYTES];
 
-        batch_message(ledger_id, places[i].meaning, events_count, &root, message);
-        err = asked[i]->sign(asked[i]->context, message, sizeof message, places[i].signature,
+        batch_message(ledger_id, positions[i].meaning, events_count, &root, message);
+        err = asked[i]->sign(asked[i]->context, message, sizeof message, positions[i].signature,
                              diag);
     }
     if (err != TALLY_OK) return err;
-    batch.signers = places;
+    batch.signers = positions;
     err = batch_verify(&batch, ledger_id, diag);
     if (err != TALLY_OK) return err;
     batch.signers = NULL; /* they are in its bytes */
-    batch.bytes = batch_encode(events, events_count, places, signers_count, arena);
+    batch.bytes = batch_encode(events, events_count, positions, signers_count, arena);
     *ret_batch = batch;
     return batch.bytes.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

@@ -26,7 +26,7 @@ enum {
 };
 
 struct fault {
-    struct config_place place;
+    struct config_location location;
     char text[FAULT_SIZE];
 };
 
@@ -49,12 +49,13 @@ struct job {
 
 /* ---- faults -------------------------------------------------------------------------- */
 
-static bool place_after(struct config_place a, struct config_place b)
+static bool location_after(struct config_location a, struct config_location b)
 {
     return a.line > b.line || (a.line == b.line && a.column > b.column);
 }
 
-void config_fault(struct config *config, struct config_place place, const char *format, ...)
+void config_fault(struct config *config, struct config_location location, const char *format,
+                  ...)
 {
     char text[FAULT_SIZE];
     va_list arguments;
@@ -63,7 +64,7 @@ void config_fault(struct config *config, struct config_place place, const char *
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     for (uint32_t i = 0; i < config->faults_count; i++) /* said once is enough */
-        if (memcmp(&config->faults[i].place, &place, sizeof place) == 0 &&
+        if (memcmp(&config->faults[i].location, &location, sizeof location) == 0 &&
             strcmp(config->faults[i].text, text) == 0)
             return;
     if (config->faults_count == FAULTS_MAX) {
@@ -71,9 +72,9 @@ void config_fault(struct config *config, struct config_place place, const char *
         return;
     }
     uint32_t at = config->faults_count++;
-    for (; at > 0 && place_after(config->faults[at - 1].place, place); at--)
+    for (; at > 0 && location_after(config->faults[at - 1].location, location); at--)
         config->faults[at] = config->faults[at - 1];
-    config->faults[at].place = place;
+    config->faults[at].location = location;
     strcpy(config->faults[at].text, text);
 }
 
@@ -91,7 +92,7 @@ const char *config_faults(struct config *config)
         const struct fault *fault = &config->faults[i];
         const int size =
             snprintf(config->report + at, sizeof config->report - at, "%s:%u:%u: %s\n",
-                     config->path, fault->place.line, fault->place.column, fault->text);
+                     config->path, fault->location.line, fault->location.column, fault->text);
         if (size < 0 || (size_t)size >= sizeof config->report - at) break;
         at += (size_t)size;
     }
@@ -177,7 +178,7 @@ static const char *type_text(enum config_type type)
 static void wrong_type(struct config *config, const struct config_yaml_node *node,
                        const struct config_field *field)
 {
-    config_fault(config, node->place, "'%s' must be %s", field->key, type_text(field->type));
+    config_fault(config, node->location, "'%s' must be %s", field->key, type_text(field->type));
 }
 
 /* A plain scalar with one of YAML's words for nothing. */
@@ -200,11 +201,11 @@ static const char *take_text(struct config *config, const struct config_yaml_nod
         return NULL;
     }
     if (strlen(node->text) != node->size) {
-        config_fault(config, node->place, "'%s' contains a NUL character", field->key);
+        config_fault(config, node->location, "'%s' contains a NUL character", field->key);
         return NULL;
     }
     if (node->size < min || node->size > max) {
-        config_fault(config, node->place, "'%s' must have %u to %u characters, not %zu",
+        config_fault(config, node->location, "'%s' must have %u to %u characters, not %zu",
                      field->key, min, max, node->size);
         return NULL;
     }
@@ -233,8 +234,8 @@ static void read_choice(struct config *config, const struct config_yaml_node *no
         (void)snprintf(known + at, sizeof known - at, "%s%s", i == 0 ? "" : ", ",
                        field->choices[i]);
     }
-    config_fault(config, node->place, "'%s' must be one of %s, not '%.40s'", field->key, known,
-                 text);
+    config_fault(config, node->location, "'%s' must be one of %s, not '%.40s'", field->key,
+                 known, text);
 }
 
 static void read_number(struct config *config, const struct config_yaml_node *node,
@@ -246,7 +247,7 @@ static void read_number(struct config *config, const struct config_yaml_node *no
         !decimal_parse(node->text, node->size, UINT64_MAX, &value)) {
         wrong_type(config, node, field);
     } else if (value < field->min || (field->max != UINT32_MAX && value > field->max)) {
-        config_fault(config, node->place, "'%s' must be between %u and %u, not %.*s",
+        config_fault(config, node->location, "'%s' must be between %u and %u, not %.*s",
                      field->key, field->min, field->max, (int)node->size, node->text);
     } else {
         to->value = value;
@@ -275,8 +276,8 @@ static bool list_valid(struct config *config, const struct config_yaml_node *nod
         return false;
     }
     if (node->count < field->min || node->count > field->max) {
-        config_fault(config, node->place, "'%s' must have %u to %u entries, not %u", field->key,
-                     field->min, field->max, node->count);
+        config_fault(config, node->location, "'%s' must have %u to %u entries, not %u",
+                     field->key, field->min, field->max, node->count);
         return false;
     }
     return true;
@@ -292,7 +293,7 @@ static enum tally_err read_texts(struct config *config, const struct config_yaml
     for (uint32_t i = 0; i < node->count; i++) {
         const struct config_yaml_node item = config_yaml_item(config->yaml, node, i);
 
-        items[i].place = item.place;
+        items[i].location = item.location;
         items[i].text =
             take_text(config, &item, field, field->type == CONFIG_PATHS, 1, TEXT_SIZE);
         if (items[i].text == NULL) items[i].text = "";
@@ -310,7 +311,7 @@ static enum tally_err job_add(struct config *config, struct job **jobs,
                               const struct config_field *field, uint8_t *to)
 {
     if (node->kind != CONFIG_YAML_MAP) {
-        config_fault(config, node->place, "'%s' must be %s", field->key,
+        config_fault(config, node->location, "'%s' must be %s", field->key,
                      type_text(field->type));
         return TALLY_OK;
     }
@@ -346,7 +347,7 @@ static enum tally_err read_value(struct config *config, struct job **jobs,
                                  const struct config_field *field, uint8_t *to)
 {
     /* Every target struct begins with its place. */
-    *(struct config_place *)(void *)to = node->place;
+    *(struct config_location *)(void *)to = node->location;
     switch (field->type) {
     case CONFIG_TEXT:
     case CONFIG_PATH:
@@ -391,7 +392,7 @@ static void unknown_key(struct config *config, const struct config_table *table,
         (void)snprintf(known + at, sizeof known - at, "%s%s", i == 0 ? "" : ", ",
                        table->fields[i].key);
     }
-    config_fault(config, key->place, "unknown key '%.60s'; valid keys: %s",
+    config_fault(config, key->location, "unknown key '%.60s'; valid keys: %s",
                  key->kind == CONFIG_YAML_SCALAR ? key->text : "(not a string)", known);
 }
 
@@ -415,14 +416,14 @@ static enum tally_err read_map(struct config *config, struct job **jobs, const s
     const struct config_yaml_node map = config_yaml_node(config->yaml, job->node);
     struct config_yaml_node key, value;
 
-    *(struct config_place *)(void *)job->to = map.place;
+    *(struct config_location *)(void *)job->to = map.location;
     for (uint32_t i = 0; i < map.count; i++) {
         config_yaml_pair(config->yaml, &map, i, &key, &value);
         const struct config_field *field =
             key.kind == CONFIG_YAML_SCALAR ? find_field(job->table, key.text) : NULL;
 
         if (key.kind == CONFIG_YAML_SCALAR && key_seen(config, &map, i, key.text)) {
-            config_fault(config, key.place, "key '%.60s' appears twice", key.text);
+            config_fault(config, key.location, "key '%.60s' appears twice", key.text);
         } else if (field == NULL) {
             unknown_key(config, job->table, &key);
         } else if (read_value(config, jobs, &value, field, job->to + field->offset) !=
@@ -434,7 +435,7 @@ static enum tally_err read_map(struct config *config, struct job **jobs, const s
         const struct config_field *field = &job->table->fields[i];
 
         if (field->required && !key_seen(config, &map, map.count, field->key))
-            config_fault(config, map.place, "key '%s' is missing", field->key);
+            config_fault(config, map.location, "key '%s' is missing", field->key);
     }
     return TALLY_OK;
 }

@@ -21,26 +21,26 @@
 struct config;
 
 /* A position in the file, counted from 1. Line 0 means that the key is absent. */
-struct config_place {
+struct config_location {
     uint32_t line, column;
 };
 
 /* The structs that receive values. They are all zero if the key is absent. */
 struct config_text {
-    struct config_place place;
+    struct config_location location;
     const char *text; /* UTF-8 without NUL */
 };
 struct config_number {
-    struct config_place place;
+    struct config_location location;
     uint64_t value;
 };
 struct config_texts {
-    struct config_place place;
+    struct config_location location;
     uint32_t count;
     const struct config_text *items;
 };
 struct config_maps {
-    struct config_place place;
+    struct config_location location;
     uint32_t count;
     const void *items; /* `count` structs of the field's table */
 };
@@ -53,7 +53,7 @@ enum config_type {
     CONFIG_BOOL,   /* struct config_number: true (1) or false (0) */
     CONFIG_TEXTS,  /* struct config_texts: a list of `min`..`max` CONFIG_TEXT (1..1024 bytes) */
     CONFIG_PATHS,  /* the same of CONFIG_PATH */
-    CONFIG_MAP,    /* a struct that begins with a struct config_place, by `table` */
+    CONFIG_MAP,    /* a struct that begins with a struct config_location, by `table` */
     CONFIG_MAPS,   /* struct config_maps: a list of `min`..`max` of them */
 };
 
@@ -73,7 +73,7 @@ struct config_field {
 struct config_table {
     const struct config_field *fields;
     size_t count;
-    size_t size; /* of its struct, which begins with a struct config_place */
+    size_t size; /* of its struct, which begins with a struct config_location */
 };
 
 /* Load a file. YAML syntax errors are collected as faults and do not fail this call. Errors:
@@ -92,8 +92,8 @@ void config_close(struct config *config); /* NULL is accepted */
 TALLY_NODISCARD enum tally_err config_read(struct config *config,
                                            const struct config_table *table, void *to);
 /* Add a fault that a table cannot express. Duplicates are dropped. */
-void config_fault(struct config *config, struct config_place place, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+void config_fault(struct config *config, struct config_location location, const char *format,
+                  ...) __attribute__((format(printf, 3, 4)));
 
 /* TALLY_OK, or TALLY_E_MALFORMED when there is a fault. */
 TALLY_NODISCARD enum tally_err config_result(const struct config *config);

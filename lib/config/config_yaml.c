@@ -16,9 +16,9 @@ struct config_yaml {
     yaml_document_t document;
 };
 
-static struct config_place place_of(yaml_mark_t mark)
+static struct config_location location_of(yaml_mark_t mark)
 {
-    return (struct config_place){(uint32_t)mark.line + 1, (uint32_t)mark.column + 1};
+    return (struct config_location){(uint32_t)mark.line + 1, (uint32_t)mark.column + 1};
 }
 
 /* What one pass over the events found. */
@@ -31,7 +31,7 @@ struct scan {
 
 static void scan_fault(struct scan *scan, yaml_mark_t mark, const char *text)
 {
-    config_fault(scan->config, place_of(mark), "%s", text);
+    config_fault(scan->config, location_of(mark), "%s", text);
     scan->faults++;
 }
 
@@ -140,7 +140,7 @@ static void check_sizes(struct config *config, yaml_document_t *document, uint32
         if (node->type != YAML_MAPPING_NODE) continue;
         if (node->data.mapping.pairs.top - node->data.mapping.pairs.start <= PAIRS_MAX)
             continue;
-        config_fault(config, place_of(node->start_mark), "the mapping has more than %d keys",
+        config_fault(config, location_of(node->start_mark), "the mapping has more than %d keys",
                      PAIRS_MAX);
         (*faults)++;
     }
@@ -156,12 +156,12 @@ enum tally_err config_yaml_load(struct config *config, struct bytes text,
 
     *ret_yaml = NULL;
     if (lines_utf8(&text, &diag) != TALLY_OK) {
-        config_fault(config, (struct config_place){1, 1}, "%s", diag.text);
+        config_fault(config, (struct config_location){1, 1}, "%s", diag.text);
         return TALLY_OK;
     }
     if (scan_text(&scan, text) != TALLY_OK) return TALLY_E_NO_MEMORY;
     if (scan.faults == 0 && scan.documents == 0) {
-        config_fault(config, (struct config_place){1, 1}, "the file is empty");
+        config_fault(config, (struct config_location){1, 1}, "the file is empty");
         return TALLY_OK;
     }
     if (scan.faults > 0) return TALLY_OK;
@@ -175,7 +175,7 @@ enum tally_err config_yaml_load(struct config *config, struct bytes text,
     const bool loaded = yaml_parser_load(&parser, &yaml->document) != 0;
     const bool no_memory = parser.error == YAML_MEMORY_ERROR;
     if (!loaded && !no_memory)
-        config_fault(config, place_of(parser.problem_mark), "%s",
+        config_fault(config, location_of(parser.problem_mark), "%s",
                      parser.problem != NULL ? parser.problem : "the text is not valid YAML");
     yaml_parser_delete(&parser);
     if (!loaded) {
@@ -204,7 +204,7 @@ struct config_yaml_node config_yaml_node(struct config_yaml *yaml, uint32_t id)
     struct config_yaml_node result = {.id = id, .text = ""};
 
     ASSERT(node != NULL);
-    result.place = place_of(node->start_mark);
+    result.location = location_of(node->start_mark);
     switch (node->type) {
     case YAML_SCALAR_NODE:
         result.kind = CONFIG_YAML_SCALAR;

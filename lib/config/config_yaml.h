@@ -19,7 +19,7 @@ enum config_yaml_kind { CONFIG_YAML_SCALAR, CONFIG_YAML_LIST, CONFIG_YAML_MAP };
 struct config_yaml_node {
     enum config_yaml_kind kind;
     uint32_t id;
-    struct config_place place;
+    struct config_location location;
     uint32_t count;   /* items of a list, pairs of a map */
     const char *text; /* scalar: `size` bytes and a NUL; "" otherwise */
     size_t size;

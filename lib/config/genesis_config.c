@@ -115,7 +115,7 @@ static bool same(const struct config_text *a, const struct config_text *b)
 
 static void twice(struct config *config, const struct config_text *text)
 {
-    config_fault(config, text->place, "'%.80s' appears twice", text->text);
+    config_fault(config, text->location, "'%.80s' appears twice", text->text);
 }
 
 static void check_list(struct config *config, const struct config_texts *texts)
@@ -145,10 +145,10 @@ enum tally_err genesis_config_read(struct config *config, struct genesis_config 
     const struct genesis_config_principal *principals = ret_config->principals.items;
 
     if (err == TALLY_E_NO_MEMORY) return err;
-    if (ret_config->members.place.line == 0 && ret_config->nodes.place.line == 0)
-        config_fault(config, ret_config->place, "key 'members' is missing");
-    if (ret_config->members.place.line != 0 && ret_config->nodes.place.line != 0)
-        config_fault(config, ret_config->nodes.place,
+    if (ret_config->members.location.line == 0 && ret_config->nodes.location.line == 0)
+        config_fault(config, ret_config->location, "key 'members' is missing");
+    if (ret_config->members.location.line != 0 && ret_config->nodes.location.line != 0)
+        config_fault(config, ret_config->nodes.location,
                      "'members' and 'nodes' cannot be used together; remove one of them");
     check_members(config, &ret_config->members);
     check_list(config, &ret_config->root.keys);
@@ -159,8 +159,8 @@ enum tally_err genesis_config_read(struct config *config, struct genesis_config 
             if (same(&principals[i].id, &principals[j].id)) twice(config, &principals[i].id);
     }
     if (ret_config->root.threshold.value > ret_config->root.keys.count &&
-        ret_config->root.keys.place.line != 0)
-        config_fault(config, ret_config->root.threshold.place,
+        ret_config->root.keys.location.line != 0)
+        config_fault(config, ret_config->root.threshold.location,
                      "the threshold %u exceeds the number of root keys (%u)",
                      (unsigned)ret_config->root.threshold.value, ret_config->root.keys.count);
     return config_result(config);

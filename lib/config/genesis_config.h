@@ -25,25 +25,25 @@
 #include "config/config.h"
 
 struct genesis_config_member {
-    struct config_place place;
+    struct config_location location;
     struct config_text name, site, key;
 };
 
 struct genesis_config_principal {
-    struct config_place place;
+    struct config_location location;
     struct config_text id, kind; /* kind: human, service or robot */
     struct config_texts keys, roles;
 };
 
 struct genesis_config_root {
-    struct config_place place;
+    struct config_location location;
     struct config_number threshold;
     struct config_texts keys;
 };
 
 /* The parsed file. Its values live in the config. */
 struct genesis_config {
-    struct config_place place;
+    struct config_location location;
     struct config_text name;
     struct config_maps members; /* struct genesis_config_member; or `nodes` */
     struct config_texts nodes;  /* lines that formats/event/member_line.h reads */

@@ -16,15 +16,15 @@ static const char *const log_levels[] = {"debug", "info", "warning", "error", NU
 
 /* The file as its tables have it. */
 struct listen_section {
-    struct config_place place;
+    struct config_location location;
     struct config_text peers, clients;
 };
 struct tls_section {
-    struct config_place place;
+    struct config_location location;
     struct node_config_tls peers, clients;
 };
 struct node_file {
-    struct config_place place;
+    struct config_location location;
     struct config_text data;
     struct node_config_init init;
     struct listen_section listen;
@@ -171,7 +171,7 @@ static void check_url(struct config *config, const struct config_text *url)
     if (colon == NULL || colon == rest || colon[1] == '\0' ||
         strspn(colon + 1, "0123456789") != strlen(colon + 1) ||
         strtoull(colon + 1, NULL, 10) > UINT16_MAX)
-        config_fault(config, url->place,
+        config_fault(config, url->location,
                      "'%.80s' is not a URL of the form tls+tcp://host:port or tcp://host:port",
                      url->text);
 }
@@ -183,7 +183,7 @@ static void check_same_scheme(struct config *config, const struct config_text *o
 {
     if (own->text == NULL || other->text == NULL) return;
     if (begins(own->text, scheme_tls) != begins(other->text, scheme_tls))
-        config_fault(config, other->place,
+        config_fault(config, other->location,
                      "'%.80s' and '%.80s' must either both use TLS or both not use it",
                      own->text, other->text);
 }
@@ -192,8 +192,8 @@ static void check_same_scheme(struct config *config, const struct config_text *o
 static void check_tls(struct config *config, const struct config_text *url,
                       const struct node_config_tls *tls, const char *name)
 {
-    if (url->text != NULL && !begins(url->text, scheme_tls) && tls->place.line != 0)
-        config_fault(config, tls->place,
+    if (url->text != NULL && !begins(url->text, scheme_tls) && tls->location.line != 0)
+        config_fault(config, tls->location,
                      "tls.%s has no effect, because listen.%s does not use TLS", name, name);
 }
 
@@ -203,7 +203,7 @@ static void check_file(struct config *config, const struct node_file *file)
     struct address watch;
 
     if (file->watch.text != NULL && !address_parse(file->watch.text, &watch))
-        config_fault(config, file->watch.place,
+        config_fault(config, file->watch.location,
                      "'%.80s' is not of the form address:port, such as 127.0.0.1:7600",
                      file->watch.text);
     check_url(config, &file->listen.peers);
@@ -213,8 +213,8 @@ static void check_file(struct config *config, const struct node_file *file)
     check_tls(config, &file->listen.peers, &file->tls.peers, "peers");
     check_tls(config, &file->listen.clients, &file->tls.clients, "clients");
     for (uint32_t i = 0; i < file->peers.count; i++) {
-        if ((peers[i].id.place.line == 0) != (peers[i].key.place.line == 0))
-            config_fault(config, peers[i].place,
+        if ((peers[i].id.location.line == 0) != (peers[i].key.location.line == 0))
+            config_fault(config, peers[i].location,
                          "a peer must have both 'id' and 'key', or neither");
         check_url(config, &peers[i].peer_url);
         check_url(config, &peers[i].client_url);
@@ -223,7 +223,7 @@ static void check_file(struct config *config, const struct node_file *file)
         for (uint32_t j = 0; j < i; j++)
             if (peers[i].name.text != NULL && peers[j].name.text != NULL &&
                 strcmp(peers[i].name.text, peers[j].name.text) == 0)
-                config_fault(config, peers[i].name.place, "'%s' appears twice",
+                config_fault(config, peers[i].name.location, "'%s' appears twice",
                              peers[i].name.text);
     }
 }
@@ -312,7 +312,7 @@ static void print_pair(FILE *out, const char *before, const char *text, const ch
 
 static void print_tls(FILE *out, const char *name, const struct node_config_tls *tls)
 {
-    if (tls->place.line == 0) return;
+    if (tls->location.line == 0) return;
     (void)fprintf(out, "  %s:\n", name);
     print_pair(out, "    cert: ", tls->cert.text, "\n");
     print_pair(out, "    key: ", tls->key.text, "\n");
@@ -322,7 +322,7 @@ static void print_tls(FILE *out, const char *name, const struct node_config_tls 
 void node_config_print(const struct node_config *config, FILE *out)
 {
     print_pair(out, "data: ", config->data, "\n");
-    if (config->init.place.line != 0) {
+    if (config->init.location.line != 0) {
         print_pair(out, "init:\n  genesis: ", config->init.genesis.text, "\n");
         print_pair(out, "  key: ", config->init.key.text, "\n");
     }
@@ -338,7 +338,7 @@ void node_config_print(const struct node_config *config, FILE *out)
         (void)fprintf(out, "    id: %u\n", (unsigned)config->peers[i].id.value);
         print_pair(out, "    key: ", config->peers[i].key.text, "\n");
     }
-    if (config->tls_peers.place.line != 0 || config->tls_clients.place.line != 0)
+    if (config->tls_peers.location.line != 0 || config->tls_clients.location.line != 0)
         (void)fputs("tls:\n", out);
     print_tls(out, "peers", &config->tls_peers);
     print_tls(out, "clients", &config->tls_clients);

@@ -33,20 +33,20 @@ enum node_profile { NODE_PROFILE_LAN, NODE_PROFILE_WAN };
 enum node_log_level { NODE_LOG_DEBUG, NODE_LOG_INFO, NODE_LOG_WARNING, NODE_LOG_ERROR };
 
 struct node_config_peer {
-    struct config_place place;
+    struct config_location location;
     struct config_text name, peer_url, client_url;
     struct config_number id; /* with `key`, or neither */
     struct config_text key;
 };
 
 struct node_config_tls {
-    struct config_place place;        /* line 0: no such section */
+    struct config_location location;  /* line 0: no such section */
     struct config_text cert, key, ca; /* `ca` is unset for clients */
 };
 
 /* The files from which the first start creates the data directory. */
 struct node_config_init {
-    struct config_place place; /* line 0: no such section */
+    struct config_location location; /* line 0: no such section */
     struct config_text genesis, key;
 };
 

@@ -50,11 +50,11 @@ static enum tally_err put_persons(struct work *work, const struct config_maps *m
             .roles = policy_yaml_bits(work->config, &work->roles, &raw[i].roles),
             .kind = (enum policy_actor)policy_yaml_word(POLICY_WORD_ACTOR, &raw[i].kind,
                                                         POLICY_ACTOR_HUMAN),
-            .active = raw[i].active.place.line == 0 || raw[i].active.value != 0};
+            .active = raw[i].active.location.line == 0 || raw[i].active.value != 0};
         for (uint32_t k = 0; k < i; k++)
             if (same(&raw[i].id, &raw[k].id))
                 config_fault(
-                    work->config, raw[i].id.place,
+                    work->config, raw[i].id.location,
                     "'%s' appears twice; list each person once, even one with several keys",
                     raw[i].id.text);
     }
@@ -67,8 +67,8 @@ static uint8_t person_of(struct work *work, const struct config_text *text)
     if (!policy_yaml_given(text)) return POLICY_NOBODY;
     for (uint32_t i = 0; i < work->persons_count; i++)
         if (strcmp(work->persons[i].id, text->text) == 0) return (uint8_t)i;
-    config_fault(work->config, text->place, "unknown person '%.60s'; add an entry to 'persons'",
-                 text->text);
+    config_fault(work->config, text->location,
+                 "unknown person '%.60s'; add an entry to 'persons'", text->text);
     return POLICY_NOBODY;
 }
 
@@ -137,12 +137,12 @@ static void put_fields(struct work *work, const struct config_maps *maps,
         to[i] = (struct policy_field){.name = text_or(&raw[i].name, ""),
                                       .text = raw[i].text.text,
                                       .number = raw[i].number.value};
-        if ((raw[i].text.place.line != 0) == (raw[i].number.place.line != 0))
-            config_fault(work->config, raw[i].place,
+        if ((raw[i].text.location.line != 0) == (raw[i].number.location.line != 0))
+            config_fault(work->config, raw[i].location,
                          "a field must have either 'number' or 'text'");
         for (uint32_t k = 0; k < i; k++)
             if (same(&raw[i].name, &raw[k].name))
-                config_fault(work->config, raw[i].name.place, "'%s' appears twice",
+                config_fault(work->config, raw[i].name.location, "'%s' appears twice",
                              raw[i].name.text);
     }
 }
@@ -181,7 +181,7 @@ static uint32_t unknown_facts(struct work *work, const struct config_texts *text
 
         while (at < 5 && strcmp(facts[at], texts->items[i].text) != 0) at++;
         if (at == 5 && texts->items[i].text[0] != '\0')
-            config_fault(work->config, texts->items[i].place,
+            config_fault(work->config, texts->items[i].location,
                          "'%.40s' must be one of environment, tier, kind, data_class, "
                          "actor_kind",
                          texts->items[i].text);
@@ -196,19 +196,19 @@ static void check_basics(struct work *work, const struct raw_case *raw,
 {
     const char *why = NULL;
 
-    if (raw->event.place.line == 0)
-        config_fault(work->config, raw->place,
+    if (raw->event.location.line == 0)
+        config_fault(work->config, raw->location,
                      "the case needs 'event', directly or from the template that 'from' names");
-    if (raw->actor.place.line == 0)
-        config_fault(work->config, raw->place,
+    if (raw->actor.location.line == 0)
+        config_fault(work->config, raw->location,
                      "the case needs 'actor', directly or from the template that 'from' names");
-    if (raw->subject.place.line == 0)
+    if (raw->subject.location.line == 0)
         config_fault(
-            work->config, raw->place,
+            work->config, raw->location,
             "the case needs 'subject', directly or from the template that 'from' names");
     else if (view->subject[0] != '\0' &&
              event_subject_kind(view->subject, &why) == SUBJECT_NONE)
-        config_fault(work->config, raw->subject.place, "'%.80s' is not a valid subject: %s",
+        config_fault(work->config, raw->subject.location, "'%.80s' is not a valid subject: %s",
                      view->subject, why);
 }
 
@@ -264,7 +264,7 @@ static enum tally_err put_failed(struct work *work, const struct config_texts *t
                    strcmp(work->policy->rules[rule].name, name) != 0)
                 rule++;
             if (rule == work->policy->rules_count) {
-                config_fault(work->config, texts->items[i].place,
+                config_fault(work->config, texts->items[i].location,
                              "the policy has no rule '%.60s'", name);
                 continue;
             }
@@ -308,7 +308,7 @@ static void inherit(struct work *work, const struct raw_case *templates, uint32_
     if (!policy_yaml_given(&to->from)) return;
     while (at < count && !same(&templates[at].name, &to->from)) at++;
     if (at == count) {
-        config_fault(work->config, to->from.place,
+        config_fault(work->config, to->from.location,
                      "the template '%.60s' is not defined before this entry", to->from.text);
         return;
     }
@@ -316,7 +316,7 @@ static void inherit(struct work *work, const struct raw_case *templates, uint32_
         const struct config_field *field = &policy_cases_template_table.fields[i];
         uint8_t *into = (uint8_t *)to + field->offset;
 
-        if (((const struct config_place *)(const void *)into)->line == 0)
+        if (((const struct config_location *)(const void *)into)->line == 0)
             memcpy(into, (const uint8_t *)&templates[at] + field->offset,
                    target_size(field->type));
     }
@@ -329,9 +329,9 @@ static void check_names(struct work *work, const struct config_maps *maps)
     for (uint32_t i = 0; i < maps->count; i++)
         for (uint32_t k = 0; k < i; k++)
             if (same(&raw[i].name, &raw[k].name)) {
-                config_fault(work->config, raw[i].name.place,
+                config_fault(work->config, raw[i].name.location,
                              "the name '%.80s' is already used at line %u", raw[i].name.text,
-                             raw[k].place.line);
+                             raw[k].location.line);
                 break;
             }
 }
@@ -342,9 +342,9 @@ static enum tally_err put_case(struct work *work, const struct raw_case *raw,
 {
     enum tally_err err = put_view(work, raw, &to->view);
 
-    to->place = raw->place;
+    to->location = raw->location;
     to->name = text_or(&raw->name, "");
-    to->expected = raw->expect.place.line != 0;
+    to->expected = raw->expect.location.line != 0;
     to->allowed = policy_yaml_given(&raw->expect) &&
                   strcmp(raw->expect.text, policy_cases_verdicts[0]) == 0;
     to->has_valid_for = policy_yaml_given(&raw->valid_for);
@@ -352,11 +352,11 @@ static enum tally_err put_case(struct work *work, const struct raw_case *raw,
         to->valid_for_ms = policy_yaml_span(work->config, &raw->valid_for);
     if (to->has_valid_for &&
         (!to->allowed || to->view.event != policy_event_of(EVENT_STAGE_TRANSITIONED)))
-        config_fault(work->config, raw->valid_for.place,
+        config_fault(work->config, raw->valid_for.location,
                      "only an allowed stage.transitioned has a lifetime; remove 'valid_for'");
     if (to->allowed && raw->failed.count > 0)
         config_fault(
-            work->config, raw->failed.place,
+            work->config, raw->failed.location,
             "a case that is expected to be allowed has no failed rules; remove 'failed'");
     return err == TALLY_OK ? put_failed(work, &raw->failed, to) : err;
 }

@@ -25,7 +25,7 @@
 enum { POLICY_CASES_MAX = 1024 };
 
 struct policy_case {
-    struct config_place place;
+    struct config_location location;
     const char *name;
     struct policy_view view;
     bool expected; /* the case has an `expect` key */

@@ -5,33 +5,33 @@
 #include "config/policy_cases.h"
 
 struct raw_person {
-    struct config_place place;
+    struct config_location location;
     struct config_text id, kind, unit, site;
     struct config_texts roles;
     struct config_number active;
 };
 
 struct raw_approval {
-    struct config_place place;
+    struct config_location location;
     struct config_text by, meaning, age;
     struct config_number stale;
 };
 
 struct raw_result {
-    struct config_place place;
+    struct config_location location;
     struct config_text kind, suite, verdict, age, by;
     struct config_number retracted, index;
 };
 
 struct raw_field {
-    struct config_place place;
+    struct config_location location;
     struct config_text name, text;
     struct config_number number;
 };
 
 /* A case, or a template, which has `template` in place of `case`. */
 struct raw_case {
-    struct config_place place;
+    struct config_location location;
     struct config_text name, from, event, subject, environment, tier, kind, data_class, actor;
     struct config_text base, data, breakglass, requested, expect, environment_kind, valid_for;
     struct config_texts unknown, requesters, authors, evaluators, deployers, owners, states,
@@ -40,7 +40,7 @@ struct raw_case {
 };
 
 struct raw_cases {
-    struct config_place place;
+    struct config_location location;
     struct config_maps persons, templates, cases;
 };
 

@@ -10,7 +10,7 @@ static const char segment_remedy[] =
     "a name must consist of at most 64 characters from a-z 0-9 . _ -";
 
 struct raw_rule {
-    struct config_place place;
+    struct config_location location;
     struct config_number id;
     struct config_text effects[3]; /* permit, require, forbid */
     struct config_texts events, subjects, environments, tiers, kinds, data_classes, actors;
@@ -34,7 +34,7 @@ static const struct config_field rule_fields[] = {
 static const struct config_table rule_table = POLICY_YAML_TABLE(rule_fields, struct raw_rule);
 
 struct raw_policy {
-    struct config_place place;
+    struct config_location location;
     struct config_text name, keep_withdrawn;
     struct config_texts roles, environments;
     struct config_maps rules;
@@ -66,15 +66,15 @@ static const char *copy_text(struct work *work, const char *text)
 static void put_events(struct work *work, const struct config_texts *texts,
                        struct policy_match *to)
 {
-    if (texts->place.line != 0 && texts->count == 0)
-        config_fault(work->config, texts->place,
+    if (texts->location.line != 0 && texts->count == 0)
+        config_fault(work->config, texts->location,
                      "the list is empty; omit the key to match any value");
     for (uint32_t i = 0; i < texts->count; i++) {
         const uint32_t number = policy_yaml_event(work->config, &texts->items[i]);
 
         if (number == POLICY_EVENTS_COUNT) continue;
         if ((to->events[number / 64] >> (number % 64) & 1) != 0)
-            config_fault(work->config, texts->items[i].place, "'%s' appears twice",
+            config_fault(work->config, texts->items[i].location, "'%s' appears twice",
                          texts->items[i].text);
         to->events[number / 64] |= UINT64_C(1) << (number % 64);
     }
@@ -92,7 +92,7 @@ static void put_tiers(struct work *work, const struct config_texts *texts,
     }
     if (bits == ((1 << POLICY_TIER_LOW) | (1 << POLICY_TIER_HIGH)))
         config_fault(
-            work->config, texts->place,
+            work->config, texts->location,
             "the tiers must form a contiguous range; add 'medium', or write two rules");
 }
 
@@ -106,8 +106,8 @@ static enum tally_err put_match(struct work *work, const struct raw_rule *raw,
     to->kinds = policy_yaml_words(work->config, POLICY_WORD_KIND, &raw->kinds);
     to->classes = policy_yaml_words(work->config, POLICY_WORD_CLASS, &raw->data_classes);
     to->actors = policy_yaml_words(work->config, POLICY_WORD_ACTOR, &raw->actors);
-    if (raw->subjects.place.line != 0 && raw->subjects.count == 0)
-        config_fault(work->config, raw->subjects.place,
+    if (raw->subjects.location.line != 0 && raw->subjects.count == 0)
+        config_fault(work->config, raw->subjects.location,
                      "the list is empty; omit the key to match any value");
     to->subjects_count = raw->subjects.count;
     to->subjects = policy_yaml_sorted(
@@ -123,34 +123,34 @@ static const char *take_name(struct work *work, const struct raw_rule *raw,
     const struct config_text *name = NULL;
 
     for (uint32_t i = 0; i < 3; i++) {
-        if (raw->effects[i].place.line == 0) continue;
+        if (raw->effects[i].location.line == 0) continue;
         if (name != NULL)
-            config_fault(work->config, raw->effects[i].place,
+            config_fault(work->config, raw->effects[i].location,
                          "a rule must have only one of permit, require and forbid");
         name = &raw->effects[i];
         *ret_effect = (enum policy_effect)(POLICY_EFFECT_PERMIT + i);
     }
-    if (name == NULL && raw->place.line != 0)
-        config_fault(work->config, raw->place,
+    if (name == NULL && raw->location.line != 0)
+        config_fault(work->config, raw->location,
                      "the rule needs 'permit', 'require' or 'forbid', with the rule's name as "
                      "the value");
     if (name == NULL || !policy_yaml_given(name)) return NULL;
     if (!event_segment_valid(name->text))
-        config_fault(work->config, name->place, "'%.60s': %s", name->text, segment_remedy);
+        config_fault(work->config, name->location, "'%.60s': %s", name->text, segment_remedy);
     return name->text;
 }
 
 static void check_clauses(struct work *work, const struct policy_rule *rule,
-                          const struct policy_rule_place *place)
+                          const struct policy_rule_location *location)
 {
     if (rule->effect == POLICY_EFFECT_REQUIRE && rule->clauses_count == 0)
         config_fault(
-            work->config, place->rule,
+            work->config, location->rule,
             "a require rule without clauses has no effect; add 'clauses' or remove the rule");
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         if (rule->clauses[i].type != 0 && rule->effect != 0 &&
             !policy_clause_fits(rule->effect, rule->clauses[i].type))
-            config_fault(work->config, place->clauses[i],
+            config_fault(work->config, location->clauses[i],
                          rule->clauses[i].type == POLICY_CLAUSE_VALID_FOR
                              ? "only a require rule may have valid_for; move the clause to one"
                              : "a forbid rule may have only actor_role, field, state and open "
@@ -159,7 +159,7 @@ static void check_clauses(struct work *work, const struct policy_rule *rule,
 
 /* Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err put_rule(struct work *work, const struct raw_rule *raw,
-                               struct policy_rule *to, struct policy_rule_place *place)
+                               struct policy_rule *to, struct policy_rule_location *location)
 {
     struct policy_clause *clauses =
         arena_zalloc(work->arena, raw->clauses.count, sizeof *clauses);
@@ -167,52 +167,52 @@ static enum tally_err put_rule(struct work *work, const struct raw_rule *raw,
 
     to->name = copy_text(work, name != NULL ? name : "");
     if (clauses == NULL || to->name == NULL) return TALLY_E_NO_MEMORY;
-    place->rule = raw->place;
+    location->rule = raw->location;
     to->id = (uint16_t)raw->id.value;
     to->clauses_count = raw->clauses.count;
     to->clauses = clauses;
     enum tally_err err = put_match(work, raw, &to->match);
     for (uint32_t i = 0; err == TALLY_OK && i < raw->clauses.count; i++)
         err = policy_yaml_clause(work->config, &raw->clauses, i, &work->roles, work->arena,
-                                 &clauses[i], &place->clauses[i]);
-    if (err == TALLY_OK) check_clauses(work, to, place);
+                                 &clauses[i], &location->clauses[i]);
+    if (err == TALLY_OK) check_clauses(work, to, location);
     return err;
 }
 
 static void check_twins(struct work *work, const struct raw_rule *raw,
-                        const struct policy_rule *rules, const struct policy_rule_place *places,
-                        uint32_t count)
+                        const struct policy_rule *rules,
+                        const struct policy_rule_location *locations, uint32_t count)
 {
     const struct policy_rule *last = &rules[count];
 
     for (uint32_t i = 0; i < count; i++) {
         if (last->id != 0 && rules[i].id == last->id)
             config_fault(
-                work->config, raw->id.place,
+                work->config, raw->id.location,
                 "id %u is already used by the rule at line %u; each rule needs its own id",
-                last->id, places[i].rule.line);
+                last->id, locations[i].rule.line);
         if (last->name[0] != '\0' && strcmp(rules[i].name, last->name) == 0)
-            config_fault(work->config, raw->place,
+            config_fault(work->config, raw->location,
                          "the name '%s' is already used by the rule at line %u", last->name,
-                         places[i].rule.line);
+                         locations[i].rule.line);
     }
 }
 
 /* Rules by id, their places with them. */
-static void sort_rules(struct policy_rule *rules, struct policy_rule_place *places,
+static void sort_rules(struct policy_rule *rules, struct policy_rule_location *locations,
                        uint32_t count)
 {
     for (uint32_t i = 1; i < count; i++) {
         const struct policy_rule rule = rules[i];
-        const struct policy_rule_place place = places[i];
+        const struct policy_rule_location location = locations[i];
         uint32_t at = i;
 
         for (; at > 0 && rules[at - 1].id > rule.id; at--) {
             rules[at] = rules[at - 1];
-            places[at] = places[at - 1];
+            locations[at] = locations[at - 1];
         }
         rules[at] = rule;
-        places[at] = place;
+        locations[at] = location;
     }
 }
 
@@ -222,25 +222,26 @@ static enum tally_err put_rules(struct work *work, const struct config_maps *map
 {
     const struct raw_rule *raw = maps->items;
     struct policy_rule *rules = arena_zalloc(work->arena, maps->count, sizeof *rules);
-    struct policy_rule_place *places = arena_zalloc(work->arena, maps->count, sizeof *places);
+    struct policy_rule_location *locations =
+        arena_zalloc(work->arena, maps->count, sizeof *locations);
     uint32_t approvals = 0;
 
-    if (rules == NULL || places == NULL) return TALLY_E_NO_MEMORY;
+    if (rules == NULL || locations == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < maps->count; i++) {
-        if (put_rule(work, &raw[i], &rules[i], &places[i]) != TALLY_OK)
+        if (put_rule(work, &raw[i], &rules[i], &locations[i]) != TALLY_OK)
             return TALLY_E_NO_MEMORY;
-        check_twins(work, &raw[i], rules, places, i);
+        check_twins(work, &raw[i], rules, locations, i);
         for (uint32_t k = 0; k < rules[i].clauses_count; k++)
             if (rules[i].clauses[k].type == POLICY_CLAUSE_APPROVALS &&
                 ++approvals == POLICY_APPROVALS_MAX + 1)
-                config_fault(work->config, places[i].clauses[k],
+                config_fault(work->config, locations[i].clauses[k],
                              "the policy has more than %d approvals clauses",
                              POLICY_APPROVALS_MAX);
     }
-    sort_rules(rules, places, maps->count);
+    sort_rules(rules, locations, maps->count);
     file->policy.rules = rules;
     file->policy.rules_count = maps->count;
-    file->places = places;
+    file->locations = locations;
     return TALLY_OK;
 }
 
@@ -267,7 +268,7 @@ static enum tally_err encode(struct work *work, const struct raw_policy *raw,
     file->encoded = policy_encode(&file->policy, work->arena);
     if (file->encoded.data == NULL) return TALLY_E_NO_MEMORY;
     if (file->encoded.size > POLICY_SIZE_MAX) {
-        config_fault(work->config, raw->rules.place,
+        config_fault(work->config, raw->rules.location,
                      "the compiled policy has %zu bytes, over the limit of %d; merge rules or "
                      "shorten names",
                      file->encoded.size, POLICY_SIZE_MAX);
@@ -276,7 +277,7 @@ static enum tally_err encode(struct work *work, const struct raw_policy *raw,
     const enum tally_err err = policy_decode(file->encoded, work->arena, &again, &diag);
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err != TALLY_OK) {
-        config_fault(work->config, raw->place, "%s", diag.text);
+        config_fault(work->config, raw->location, "%s", diag.text);
         return TALLY_E_MALFORMED;
     }
     policy_digest(file->encoded, &file->digest);
@@ -298,7 +299,7 @@ enum tally_err policy_config_read(struct config *config, struct arena *arena,
     if (err == TALLY_OK) err = put_rules(&work, &raw.rules, &file);
     if (err != TALLY_OK) return err;
     if (policy_yaml_given(&raw.name) && !event_segment_valid(raw.name.text))
-        config_fault(config, raw.name.place, "'%.60s': %s", raw.name.text, segment_remedy);
+        config_fault(config, raw.name.location, "'%.60s': %s", raw.name.text, segment_remedy);
     file.policy.keep_withdrawn_ms = policy_yaml_span(config, &raw.keep_withdrawn);
     if (config_result(config) != TALLY_OK) return TALLY_E_MALFORMED;
     file.policy.name = copy_text(&work, raw.name.text);

@@ -21,14 +21,14 @@
 #include "governance/policy/policy.h"
 
 /* Where a rule and its clauses are in the file. */
-struct policy_rule_place {
-    struct config_place rule;
-    struct config_place clauses[POLICY_CLAUSES_MAX];
+struct policy_rule_location {
+    struct config_location rule;
+    struct config_location clauses[POLICY_CLAUSES_MAX];
 };
 
 struct policy_file {
     struct policy policy;
-    const struct policy_rule_place *places; /* policy.rules_count of them, in its order */
+    const struct policy_rule_location *locations; /* policy.rules_count of them, in its order */
     struct bytes encoded;
     struct tally_hash digest;
 };

@@ -76,8 +76,8 @@ uint32_t policy_yaml_words(struct config *config, enum policy_word kind,
     char known[KNOWN_SIZE];
     uint32_t bits = 0;
 
-    if (texts->place.line != 0 && texts->count == 0)
-        config_fault(config, texts->place,
+    if (texts->location.line != 0 && texts->count == 0)
+        config_fault(config, texts->location,
                      "the list is empty; omit the key to match any value");
     for (uint32_t i = 0; i < texts->count; i++) {
         const struct config_text *text = &texts->items[i];
@@ -86,10 +86,10 @@ uint32_t policy_yaml_words(struct config *config, enum policy_word kind,
         if (text->text[0] == '\0') continue; /* was at fault already */
         if (value == 0) {
             list_words(policy_words[kind], POLICY_WORDS_MAX, known);
-            config_fault(config, text->place, "unknown value '%.60s'; valid values: %s",
+            config_fault(config, text->location, "unknown value '%.60s'; valid values: %s",
                          text->text, known);
         } else if ((bits >> value & 1) != 0) {
-            config_fault(config, text->place, "'%s' appears twice", text->text);
+            config_fault(config, text->location, "'%s' appears twice", text->text);
         } else {
             bits |= UINT32_C(1) << value;
         }
@@ -103,10 +103,11 @@ static void unknown_name(struct config *config, const struct policy_yaml_names *
     const char *like = policy_yaml_like(text->text, names->names, names->count);
 
     if (like != NULL)
-        config_fault(config, text->place, "the %s '%.60s' is not declared; did you mean '%s'?",
-                     names->what, text->text, like);
+        config_fault(config, text->location,
+                     "the %s '%.60s' is not declared; did you mean '%s'?", names->what,
+                     text->text, like);
     else
-        config_fault(config, text->place,
+        config_fault(config, text->location,
                      "the %s '%.60s' is not declared; add it to the top-level list '%ss'",
                      names->what, text->text, names->what);
 }
@@ -116,8 +117,8 @@ uint64_t policy_yaml_bits(struct config *config, const struct policy_yaml_names 
 {
     uint64_t bits = 0;
 
-    if (texts->place.line != 0 && texts->count == 0)
-        config_fault(config, texts->place,
+    if (texts->location.line != 0 && texts->count == 0)
+        config_fault(config, texts->location,
                      "the list is empty; name at least one %s, or omit the key", names->what);
     for (uint32_t i = 0; i < texts->count; i++) {
         const struct config_text *text = &texts->items[i];
@@ -128,7 +129,7 @@ uint64_t policy_yaml_bits(struct config *config, const struct policy_yaml_names 
         if (at == names->count)
             unknown_name(config, names, text);
         else if ((bits >> at & 1) != 0)
-            config_fault(config, text->place, "'%s' appears twice", text->text);
+            config_fault(config, text->location, "'%s' appears twice", text->text);
         else
             bits |= UINT64_C(1) << at;
     }
@@ -140,7 +141,7 @@ uint64_t policy_yaml_span(struct config *config, const struct config_text *text)
     uint64_t ms = 0;
 
     if (policy_yaml_given(text) && !duration_parse(text->text, &ms))
-        config_fault(config, text->place,
+        config_fault(config, text->location,
                      "'%.40s' is not a duration; examples are 30d, 24h, 90m, 2s and 1h30m",
                      text->text);
     return ms;
@@ -157,10 +158,10 @@ const char *const *policy_yaml_sorted(struct config *config, const struct config
         uint32_t at = i;
 
         if (text->text[0] != '\0' && !valid(text->text))
-            config_fault(config, text->place, "'%.60s': %s", text->text, remedy);
+            config_fault(config, text->location, "'%.60s': %s", text->text, remedy);
         for (uint32_t k = 0; k < i; k++)
             if (text->text[0] != '\0' && strcmp(texts->items[k].text, text->text) == 0)
-                config_fault(config, text->place, "'%.60s' appears twice", text->text);
+                config_fault(config, text->location, "'%.60s' appears twice", text->text);
         const struct bytes copy = arena_copy(arena, bytes_of(text->text, strlen(text->text)));
         if (copy.data == NULL) return NULL;
         for (; at > 0 && strcmp(sorted[at - 1], text->text) > 0; at--)
@@ -179,10 +180,10 @@ uint32_t policy_yaml_event(struct config *config, const struct config_text *text
     for (uint32_t i = 0; i < POLICY_EVENTS_COUNT; i++) names[i] = policy_event(i)->name;
     const char *like = policy_yaml_like(text->text, names, POLICY_EVENTS_COUNT);
     if (like != NULL)
-        config_fault(config, text->place, "unknown event type '%.60s'; did you mean '%s'?",
+        config_fault(config, text->location, "unknown event type '%.60s'; did you mean '%s'?",
                      text->text, like);
     else
-        config_fault(config, text->place,
+        config_fault(config, text->location,
                      "unknown event type '%.60s'; 'tally events' lists the types", text->text);
     return number;
 }

@@ -87,6 +87,6 @@ enum { POLICY_YAML_CLAUSE_SIZE = 768 }; /* of one raw clause, at most */
 TALLY_NODISCARD enum tally_err
 policy_yaml_clause(struct config *config, const struct config_maps *clauses, uint32_t index,
                    const struct policy_yaml_names *roles, struct arena *arena,
-                   struct policy_clause *ret_clause, struct config_place *ret_place);
+                   struct policy_clause *ret_clause, struct config_location *ret_location);
 
 #endif

@@ -9,7 +9,7 @@ static const char *const inputs[] = {"if_any", "needed", NULL};
 static const char *const reviews[] = {"unreviewed", NULL};
 
 struct raw_approvals {
-    struct config_place place;
+    struct config_location location;
     struct config_texts role, exclude, meaning;
     struct config_number count, human_only;
     struct config_text distinct, max_age;
@@ -27,7 +27,7 @@ static const struct config_table approvals_table =
     POLICY_YAML_TABLE(approvals_fields, struct raw_approvals);
 
 struct raw_evidence {
-    struct config_place place;
+    struct config_location location;
     struct config_text kind, suite, at_least, max_age;
     struct config_number count, exclude_author;
     struct config_texts by;
@@ -45,7 +45,7 @@ static const struct config_table evidence_table =
     POLICY_YAML_TABLE(evidence_fields, struct raw_evidence);
 
 struct raw_field {
-    struct config_place place;
+    struct config_location location;
     struct config_text name;
     struct config_number is, is_not, at_least, at_most;
     struct config_texts one_of, none_of;
@@ -63,7 +63,7 @@ static const struct config_table field_table =
     POLICY_YAML_TABLE(field_fields, struct raw_field);
 
 struct raw_open {
-    struct config_place place;
+    struct config_location location;
     struct config_text incident, breakglass;
 };
 static const struct config_field open_fields[] = {
@@ -76,7 +76,7 @@ static const struct config_field open_fields[] = {
 static const struct config_table open_table = POLICY_YAML_TABLE(open_fields, struct raw_open);
 
 struct raw_clause {
-    struct config_place place;
+    struct config_location location;
     struct config_texts actor_role, state, not_state;
     struct raw_approvals approvals;
     struct raw_evidence evidence;
@@ -119,13 +119,13 @@ static void put_approvals(struct config *config, const struct raw_approvals *raw
         .distinct = (enum policy_distinct)policy_yaml_word(POLICY_WORD_DISTINCT, &raw->distinct,
                                                            POLICY_DISTINCT_PERSON),
         .exclude = policy_yaml_words(config, POLICY_WORD_EXCLUDE, &raw->exclude),
-        .human_only = raw->human_only.place.line == 0 || raw->human_only.value != 0,
+        .human_only = raw->human_only.location.line == 0 || raw->human_only.value != 0,
         .max_age_ms = policy_yaml_span(config, &raw->max_age),
-        .meanings = raw->meaning.place.line == 0
+        .meanings = raw->meaning.location.line == 0
                         ? UINT32_C(1) << POLICY_MEANING_APPROVE
                         : policy_yaml_words(config, POLICY_WORD_MEANING, &raw->meaning)};
     if (policy_yaml_given(&raw->max_age) && to->max_age_ms == 0)
-        config_fault(config, raw->max_age.place,
+        config_fault(config, raw->max_age.location,
                      "max_age must be greater than zero; omit it to allow any age");
 }
 
@@ -144,19 +144,19 @@ static enum tally_err put_evidence(struct config *config, const struct raw_evide
         .suite = (const char *)copy.data,
         .at_least = (enum policy_verdict)policy_yaml_word(POLICY_WORD_VERDICT, &raw->at_least,
                                                           POLICY_VERDICT_PASSED),
-        .count = raw->count.place.line == 0 ? 1 : (uint32_t)raw->count.value,
+        .count = raw->count.location.line == 0 ? 1 : (uint32_t)raw->count.value,
         .max_age_ms = policy_yaml_span(config, &raw->max_age),
         .by_roles = policy_yaml_bits(config, roles, &raw->by),
         .exclude_author = raw->exclude_author.value != 0};
     if (suite[0] != '\0' && !event_segment_valid(suite))
-        config_fault(config, raw->suite.place, "'%.60s': a name may contain only a-z 0-9 . _ -",
-                     suite);
+        config_fault(config, raw->suite.location,
+                     "'%.60s': a name may contain only a-z 0-9 . _ -", suite);
     if (suite[0] != '\0' && to->count > 1)
-        config_fault(config, raw->count.place,
+        config_fault(config, raw->count.location,
                      "a single suite counts once, not %u times; remove 'suite' or 'count'",
                      to->count);
     if (policy_yaml_given(&raw->max_age) && to->max_age_ms == 0)
-        config_fault(config, raw->max_age.place,
+        config_fault(config, raw->max_age.location,
                      "max_age must be greater than zero; omit it to allow any age");
     return TALLY_OK;
 }
@@ -180,27 +180,27 @@ static enum tally_err put_field(struct config *config, const struct raw_field *r
     if (copy.data == NULL) return TALLY_E_NO_MEMORY;
     *to = (struct policy_field_need){.name = (const char *)copy.data};
     if (name[0] != '\0' && !event_segment_valid(name))
-        config_fault(config, raw->name.place, "'%.60s': a name may contain only a-z 0-9 . _ -",
-                     name);
+        config_fault(config, raw->name.location,
+                     "'%.60s': a name may contain only a-z 0-9 . _ -", name);
     for (uint32_t i = 0; i < 4; i++) {
-        if (numbers[i]->place.line == 0) continue;
+        if (numbers[i]->location.line == 0) continue;
         found++;
         to->op = (enum policy_op)(POLICY_OP_IS + i);
         to->number = numbers[i]->value;
     }
     for (uint32_t i = 0; i < 2; i++) {
-        if (texts[i]->place.line == 0) continue;
+        if (texts[i]->location.line == 0) continue;
         found++;
         to->op = (enum policy_op)(POLICY_OP_ONE_OF + i);
         if (texts[i]->count == 0)
-            config_fault(config, texts[i]->place, "the list must not be empty");
+            config_fault(config, texts[i]->location, "the list must not be empty");
         to->texts_count = texts[i]->count;
         to->texts = policy_yaml_sorted(config, texts[i], field_text_valid,
                                        "a value may have at most 64 characters", arena);
         if (to->texts == NULL) return TALLY_E_NO_MEMORY;
     }
     if (found != 1)
-        config_fault(config, raw->place,
+        config_fault(config, raw->location,
                      "a field clause needs exactly one of is, is_not, at_least, at_most (for "
                      "numbers), one_of and none_of (for strings)");
     return TALLY_OK;
@@ -210,7 +210,7 @@ static void put_open(struct config *config, const struct raw_open *raw, bool neg
                      struct policy_clause *to)
 {
     if (policy_yaml_given(&raw->incident) == policy_yaml_given(&raw->breakglass))
-        config_fault(config, raw->place,
+        config_fault(config, raw->location,
                      "the clause needs exactly one of 'incident: <severity>' and 'breakglass: "
                      "unreviewed'");
     to->open.severity = policy_yaml_word(POLICY_WORD_SEVERITY, &raw->incident, 0);
@@ -221,52 +221,52 @@ static void put_open(struct config *config, const struct raw_open *raw, bool neg
 static enum policy_clause_type type_of(struct config *config, const struct raw_clause *raw)
 {
     const struct {
-        struct config_place place;
+        struct config_location location;
         enum policy_clause_type type;
     } kinds[] = {
-        {raw->actor_role.place, POLICY_CLAUSE_ACTOR_ROLE},
-        {raw->approvals.place, POLICY_CLAUSE_APPROVALS},
-        {raw->evidence.place, POLICY_CLAUSE_EVIDENCE},
-        {raw->base_ok.place, POLICY_CLAUSE_BASE_OK},
-        {raw->data_ok.place, POLICY_CLAUSE_DATA_OK},
-        {raw->field.place, POLICY_CLAUSE_FIELD},
-        {raw->delay.place, POLICY_CLAUSE_DELAY},
-        {raw->state.place, POLICY_CLAUSE_STATE},
-        {raw->not_state.place, POLICY_CLAUSE_STATE},
-        {raw->open.place, POLICY_CLAUSE_OPEN},
-        {raw->not_open.place, POLICY_CLAUSE_OPEN},
-        {raw->valid_for.place, POLICY_CLAUSE_VALID_FOR},
+        {raw->actor_role.location, POLICY_CLAUSE_ACTOR_ROLE},
+        {raw->approvals.location, POLICY_CLAUSE_APPROVALS},
+        {raw->evidence.location, POLICY_CLAUSE_EVIDENCE},
+        {raw->base_ok.location, POLICY_CLAUSE_BASE_OK},
+        {raw->data_ok.location, POLICY_CLAUSE_DATA_OK},
+        {raw->field.location, POLICY_CLAUSE_FIELD},
+        {raw->delay.location, POLICY_CLAUSE_DELAY},
+        {raw->state.location, POLICY_CLAUSE_STATE},
+        {raw->not_state.location, POLICY_CLAUSE_STATE},
+        {raw->open.location, POLICY_CLAUSE_OPEN},
+        {raw->not_open.location, POLICY_CLAUSE_OPEN},
+        {raw->valid_for.location, POLICY_CLAUSE_VALID_FOR},
     };
     enum policy_clause_type type = 0;
-    struct config_place first = {0, 0};
+    struct config_location first = {0, 0};
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        const struct config_place place = kinds[i].place;
-        const bool later = place.line > first.line ||
-                           (place.line == first.line && place.column > first.column);
+        const struct config_location location = kinds[i].location;
+        const bool later = location.line > first.line ||
+                           (location.line == first.line && location.column > first.column);
 
-        if (place.line == 0) continue;
+        if (location.line == 0) continue;
         if (type != 0)
             config_fault(
-                config, later ? place : first,
+                config, later ? location : first,
                 "this list entry contains a second clause; start a new entry with '-'");
-        if (type == 0 || !later) first = place;
+        if (type == 0 || !later) first = location;
         type = kinds[i].type;
     }
-    if (type == 0 && raw->place.line != 0)
-        config_fault(config, raw->place, "the clause is empty");
+    if (type == 0 && raw->location.line != 0)
+        config_fault(config, raw->location, "the clause is empty");
     return type;
 }
 
 enum tally_err policy_yaml_clause(struct config *config, const struct config_maps *clauses,
                                   uint32_t index, const struct policy_yaml_names *roles,
                                   struct arena *arena, struct policy_clause *ret_clause,
-                                  struct config_place *ret_place)
+                                  struct config_location *ret_location)
 {
     const struct raw_clause *raw = (const struct raw_clause *)clauses->items + index;
 
     *ret_clause = (struct policy_clause){.type = type_of(config, raw)};
-    *ret_place = raw->place;
+    *ret_location = raw->location;
     switch (ret_clause->type) {
     case POLICY_CLAUSE_ACTOR_ROLE:
         ret_clause->actor_roles = policy_yaml_bits(config, roles, &raw->actor_role);
@@ -290,14 +290,14 @@ enum tally_err policy_yaml_clause(struct config *config, const struct config_map
         ret_clause->delay_ms = policy_yaml_span(config, &raw->delay);
         return TALLY_OK;
     case POLICY_CLAUSE_STATE:
-        ret_clause->state.negated = raw->not_state.place.line != 0;
+        ret_clause->state.negated = raw->not_state.location.line != 0;
         ret_clause->state.states =
             policy_yaml_words(config, POLICY_WORD_STATE,
                               ret_clause->state.negated ? &raw->not_state : &raw->state);
         return TALLY_OK;
     case POLICY_CLAUSE_OPEN:
-        put_open(config, raw->not_open.place.line != 0 ? &raw->not_open : &raw->open,
-                 raw->not_open.place.line != 0, ret_clause);
+        put_open(config, raw->not_open.location.line != 0 ? &raw->not_open : &raw->open,
+                 raw->not_open.location.line != 0, ret_clause);
         return TALLY_OK;
     case POLICY_CLAUSE_VALID_FOR:
         ret_clause->valid_for_ms = policy_yaml_span(config, &raw->valid_for);

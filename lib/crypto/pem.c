@@ -292,11 +292,11 @@ static bool has_issuer(const struct pem_root *root, X509 *certificate)
 /* Take the one that no other leads to out of the others. */
 static enum tally_err choose_root(struct pem_root *root, struct tally_diag *diag)
 {
-    int place = -1, found = 0;
+    int position = -1, found = 0;
 
     for (int i = 0; i < sk_X509_num(root->others); i++) {
         if (has_issuer(root, sk_X509_value(root->others, i))) continue;
-        place = i;
+        position = i;
         found++;
     }
     ERR_clear_error();
@@ -305,7 +305,7 @@ static enum tally_err choose_root(struct pem_root *root, struct tally_diag *diag
                              "certificate that you trust");
         return TALLY_E_MALFORMED;
     }
-    root->certificate = sk_X509_delete(root->others, place);
+    root->certificate = sk_X509_delete(root->others, position);
     return TALLY_OK;
 }
 

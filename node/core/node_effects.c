@@ -131,10 +131,10 @@ static void take_blocks(struct node *node, const struct raft_effects *fx)
 {
     if (node->incoming == NULL || fx->append_last == 0) return;
     for (uint64_t index = fx->append_first; index <= fx->append_last; index++) {
-        const uint64_t place = index - node->incoming->raft.prev_index - 1;
+        const uint64_t position = index - node->incoming->raft.prev_index - 1;
 
-        ASSERT(place < node->incoming->raft.entries_count);
-        if (!node_slot_put(node, index, node->incoming->blocks[place])) {
+        ASSERT(position < node->incoming->raft.entries_count);
+        if (!node_slot_put(node, index, node->incoming->blocks[position])) {
             UNREACHABLE("its header was decoded before");
         }
     }

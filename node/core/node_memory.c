@@ -110,15 +110,16 @@ void node_on_memory(struct node *node, uint32_t from, const struct peer_memory *
 {
     const struct raft_members *members = raft_members(node->raft);
     struct raft_event event = {.type = RAFT_EVENT_REMEMBERED};
-    uint32_t place = 0;
+    uint32_t position = 0;
 
     if (!memory->answer) {
         answer(node, from);
         return;
     }
-    while (place < members->count && members->ids[place] != from) place++;
-    if (!node->asking || place == members->count || (node->told >> place & 1) != 0) return;
-    node->told |= UINT32_C(1) << place;
+    while (position < members->count && members->ids[position] != from) position++;
+    if (!node->asking || position == members->count || (node->told >> position & 1) != 0)
+        return;
+    node->told |= UINT32_C(1) << position;
     event.lost = beyond(node, memory);
     if (event.lost.index > 0) {
         node_log(node->out, "peer_remembers_more", from, memory->signed_size);

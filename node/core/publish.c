@@ -38,8 +38,8 @@ static enum tally_err policy_make(const struct publish *publish,
     *ret_policy = (struct policy){.ours = publish_member(config, config->self) != NULL};
     err = trust_parse(config->trust_text, strlen(config->trust_text), &ret_policy->trust, diag);
     for (uint32_t i = 0; i < config->members_count && err == TALLY_OK; i++) {
-        const uint32_t place = publish_place(publish, config->members[i].id);
-        const char *name = publish->signers[place].vkey.name;
+        const uint32_t position = publish_position(publish, config->members[i].id);
+        const char *name = publish->signers[position].vkey.name;
         uint32_t witness = 0;
 
         if (!config->members[i].voter) continue;
@@ -52,8 +52,8 @@ static enum tally_err policy_make(const struct publish *publish,
                            config->members[i].name);
             return TALLY_E_MALFORMED;
         }
-        ret_policy->voter[place] = true;
-        ret_policy->witness_of[place] = (uint8_t)witness;
+        ret_policy->voter[position] = true;
+        ret_policy->witness_of[position] = (uint8_t)witness;
     }
     return err;
 }
@@ -85,15 +85,15 @@ enum tally_err publish_open(const struct publish_config *config, struct publish 
 static void take_over(const struct publish *old, struct publish *publish)
 {
     for (uint32_t i = 0; i < old->signers_count; i++) {
-        const uint32_t place = publish_place(publish, old->signers[i].id);
+        const uint32_t position = publish_position(publish, old->signers[i].id);
 
-        if (place == publish->signers_count) continue;
-        publish->before.voter[place] = old->now.voter[i];
-        publish->before.witness_of[place] = old->now.witness_of[i];
-        publish->kept[place] = old->kept[i];
+        if (position == publish->signers_count) continue;
+        publish->before.voter[position] = old->now.voter[i];
+        publish->before.witness_of[position] = old->now.witness_of[i];
+        publish->kept[position] = old->kept[i];
         for (size_t k = 0; k < CANDIDATES; k++) {
-            publish->candidates[k].given[place] = old->candidates[k].given[i];
-            memcpy(publish->candidates[k].shares[place], old->candidates[k].shares[i],
+            publish->candidates[k].given[position] = old->candidates[k].given[i];
+            memcpy(publish->candidates[k].shares[position], old->candidates[k].shares[i],
                    PUBLISH_COSIGNATURE_BYTES);
         }
     }
@@ -114,7 +114,7 @@ enum tally_err publish_change(struct publish *publish, const struct publish_conf
         const struct publish_member *member = &old->config.members[i];
 
         /* A change removes one member at most. */
-        if (publish_place(publish, member->id) < publish->signers_count) continue;
+        if (publish_position(publish, member->id) < publish->signers_count) continue;
         if (publish->signers_count < SIGNERS_MAX)
             err = signer_add(publish, &old->config, member);
     }
@@ -212,9 +212,10 @@ static bool may_publish(const struct publish *publish, const struct candidate *c
 }
 
 /* Does this signer's line belong on checkpoints now? */
-static bool counts(const struct publish *publish, uint32_t place)
+static bool counts(const struct publish *publish, uint32_t position)
 {
-    return publish->now.voter[place] || (publish->changing && publish->before.voter[place]);
+    return publish->now.voter[position] ||
+           (publish->changing && publish->before.voter[position]);
 }
 
 static void put_log_line(struct bytes_writer *writer, const struct vkey *vkey,
@@ -302,16 +303,17 @@ enum publish_result publish_let_go(struct publish *publish)
 }
 
 static enum publish_result add_to(struct publish *publish, struct candidate *candidate,
-                                  uint32_t place, const struct publish_cosignature *cosignature)
+                                  uint32_t position,
+                                  const struct publish_cosignature *cosignature)
 {
     if (!hash_equal(&candidate->root, &cosignature->root)) {
         publish->divergent = *cosignature;
         return PUBLISH_DIVERGENT;
     }
-    if (candidate->given[place]) return PUBLISH_NOTHING;
-    candidate->given[place] = true;
+    if (candidate->given[position]) return PUBLISH_NOTHING;
+    candidate->given[position] = true;
     candidate->given_count++;
-    memcpy(candidate->shares[place], cosignature->bytes, PUBLISH_COSIGNATURE_BYTES);
+    memcpy(candidate->shares[position], cosignature->bytes, PUBLISH_COSIGNATURE_BYTES);
     const bool changing = publish->changing;
     const enum publish_result result = candidate_publish(publish, candidate);
     if (changing && !publish->changing) (void)publish_newest(publish);
@@ -338,29 +340,30 @@ static bool is_ours(const struct publish *publish, const struct signer *signer)
 enum publish_result publish_add(struct publish *publish,
                                 const struct publish_cosignature *cosignature)
 {
-    const uint32_t place = publish_place(publish, cosignature->member);
+    const uint32_t position = publish_position(publish, cosignature->member);
     uint8_t room[CHECKPOINT_TEXT_MAX];
     struct candidate *candidate;
 
     if (cosignature->size == 0 || cosignature->size > INT64_MAX) return PUBLISH_REFUSED;
-    if (place == publish->signers_count) return PUBLISH_NOTHING; /* no member that we applied */
-    if (!counts(publish, place))
+    if (position == publish->signers_count)
+        return PUBLISH_NOTHING; /* no member that we applied */
+    if (!counts(publish, position))
         return PUBLISH_NOTHING; /* learners' cosignatures do not count */
     candidate = candidate_find(publish, cosignature->size);
     if (candidate == NULL && cosignature->size <= publish->applied_size) return PUBLISH_NOTHING;
-    if (candidate != NULL && candidate->given[place] &&
+    if (candidate != NULL && candidate->given[position] &&
         hash_equal(&candidate->root, &cosignature->root)) {
         return PUBLISH_NOTHING;
     }
-    if (!is_ours(publish, &publish->signers[place]) &&
+    if (!is_ours(publish, &publish->signers[position]) &&
         cosignature_verify(
-            publish->signers[place].cosign_key,
+            publish->signers[position].cosign_key,
             publish_text(&publish->config, cosignature->size, &cosignature->root, room),
             cosignature->bytes, sizeof cosignature->bytes, NULL) != TALLY_OK) {
         return PUBLISH_REFUSED;
     }
-    if (candidate != NULL) return add_to(publish, candidate, place, cosignature);
-    keep(&publish->kept[place], cosignature);
+    if (candidate != NULL) return add_to(publish, candidate, position, cosignature);
+    keep(&publish->kept[position], cosignature);
     return PUBLISH_NOTHING;
 }
 

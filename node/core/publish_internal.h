@@ -72,6 +72,6 @@ struct publish {
 };
 
 /* Return a member's index in `signers`, or signers_count if it is not there. */
-uint32_t publish_place(const struct publish *publish, uint32_t id);
+uint32_t publish_position(const struct publish *publish, uint32_t id);
 
 #endif

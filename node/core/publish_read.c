@@ -1,11 +1,11 @@
 #include "core/publish_internal.h"
 
-uint32_t publish_place(const struct publish *publish, uint32_t id)
+uint32_t publish_position(const struct publish *publish, uint32_t id)
 {
-    uint32_t place = 0;
+    uint32_t position = 0;
 
-    while (place < publish->signers_count && publish->signers[place].id != id) place++;
-    return place;
+    while (position < publish->signers_count && publish->signers[position].id != id) position++;
+    return position;
 }
 
 struct buffer *publish_take_change(struct publish *publish, uint64_t *ret_size)
@@ -24,16 +24,16 @@ bool publish_settled(const struct publish *publish)
 
 uint64_t publish_signed_by(const struct publish *publish, uint32_t member)
 {
-    const uint32_t place = publish_place(publish, member);
+    const uint32_t position = publish_position(publish, member);
     uint64_t size = 0;
 
-    if (place == publish->signers_count) return 0;
-    const struct ahead *kept = &publish->kept[place];
+    if (position == publish->signers_count) return 0;
+    const struct ahead *kept = &publish->kept[position];
     if (kept->count > 0) size = kept->items[kept->count - 1].size;
     for (size_t k = 0; k < CANDIDATES; k++) {
         const struct candidate *candidate = &publish->candidates[k];
 
-        if (candidate->given[place] && candidate->size > size) size = candidate->size;
+        if (candidate->given[position] && candidate->size > size) size = candidate->size;
     }
     return size;
 }

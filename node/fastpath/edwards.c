@@ -248,7 +248,7 @@ static bool point_read(const uint8_t from[32], struct point *ret_point)
 }
 
 /* Points of a row, made ready at `place` of each digit. */
-static void make_ready(const struct point points[EDWARDS_DIGITS], size_t place,
+static void make_ready(const struct point points[EDWARDS_DIGITS], size_t position,
                        struct edwards_table *ret_table)
 {
     field z[EDWARDS_DIGITS], inverse_z[EDWARDS_DIGITS];
@@ -258,7 +258,7 @@ static void make_ready(const struct point points[EDWARDS_DIGITS], size_t place,
     for (int i = 0; i < EDWARDS_DIGITS; i++) {
         const field x = times(points[i].x, inverse_z[i]), y = times(points[i].y, inverse_z[i]);
 
-        ret_table->multiple[i][place] = (struct edwards_ready){
+        ret_table->multiple[i][position] = (struct edwards_ready){
             times(plus(y, x), one), times(minus(y, x), one), times(times(x, y), twice_d)};
     }
 }

@@ -54,16 +54,16 @@ static const uint32_t constants[ROUNDS] = {
     0x748f82ee, 0x78a5636f, 0x84c87814, 0x8cc70208, 0x90befffa, 0xa4506ceb, 0xbef9a3f7,
     0xc67178f2};
 
-static void take_next(struct work *work, size_t place)
+static void take_next(struct work *work, size_t position)
 {
-    struct lane *lane = &work->all[place];
+    struct lane *lane = &work->all[position];
 
     *lane = (struct lane){0};
     if (work->next == work->count) return;
     lane->data = &work->data[work->next++];
     lane->end = (1 + lane->data->size + 1 + 8 + BLOCK - 1) / BLOCK;
     work->open++;
-    for (size_t i = 0; i < STATE; i++) work->state[i][place] = start[i];
+    for (size_t i = 0; i < STATE; i++) work->state[i][position] = start[i];
 }
 
 /* The lane's next block: in the data, or made in `room`. */
@@ -85,13 +85,14 @@ static const uint8_t *block_of(const struct lane *lane, uint8_t room[BLOCK])
 
 static void read_words(struct work *work)
 {
-    for (size_t place = 0; place < LANES; place++) {
+    for (size_t position = 0; position < LANES; position++) {
         uint8_t room[BLOCK];
         uint32_t words[WORDS];
 
-        if (work->all[place].data == NULL) continue;
-        memcpy(words, block_of(&work->all[place], room), BLOCK);
-        for (size_t i = 0; i < WORDS; i++) work->words[i][place] = __builtin_bswap32(words[i]);
+        if (work->all[position].data == NULL) continue;
+        memcpy(words, block_of(&work->all[position], room), BLOCK);
+        for (size_t i = 0; i < WORDS; i++)
+            work->words[i][position] = __builtin_bswap32(words[i]);
     }
 }
 
@@ -123,13 +124,13 @@ static __attribute__((target("avx2"))) void compress(struct work *work)
     for (size_t i = 0; i < STATE; i++) work->state[i] += s[i];
 }
 
-static void finish(struct work *work, size_t place)
+static void finish(struct work *work, size_t position)
 {
-    const struct lane *lane = &work->all[place];
+    const struct lane *lane = &work->all[position];
     uint8_t *hash = work->hashes[lane->data - work->data].bytes;
 
     for (size_t i = 0; i < STATE; i++) {
-        const uint32_t word = __builtin_bswap32(work->state[i][place]);
+        const uint32_t word = __builtin_bswap32(work->state[i][position]);
 
         memcpy(hash + i * sizeof word, &word, sizeof word);
     }
@@ -140,16 +141,16 @@ static void side_by_side(const struct bytes *data, size_t count, struct tally_ha
 {
     struct work work = {.data = data, .count = count, .hashes = ret_hashes};
 
-    for (size_t place = 0; place < LANES; place++) take_next(&work, place);
+    for (size_t position = 0; position < LANES; position++) take_next(&work, position);
     while (work.open > 0) {
         read_words(&work);
         compress(&work);
-        for (size_t place = 0; place < LANES; place++) {
-            struct lane *lane = &work.all[place];
+        for (size_t position = 0; position < LANES; position++) {
+            struct lane *lane = &work.all[position];
 
             if (lane->data == NULL || ++lane->at < lane->end) continue;
-            finish(&work, place);
-            take_next(&work, place);
+            finish(&work, position);
+            take_next(&work, position);
         }
     }
 }

@@ -201,7 +201,7 @@ struct ledger_leaf {
     uint64_t block; /* 0: none */
     struct bytes body;
     struct ledger_batch *batch; /* NULL if it belongs to no batch */
-    uint32_t place;             /* the event's position in the batch */
+    uint32_t position;          /* the event's position in the batch */
     uint64_t policy;            /* version that decided; 0: none */
     struct tally_hash policy_digest;
     struct ledger_ahead *ahead; /* prefetched locators, or NULL */
@@ -233,7 +233,7 @@ struct ledger_nodes {
         uint32_t level;
         uint64_t index;
         struct tally_hash hash;
-    } places[256];
+    } positions[256];
     uint64_t size;  /* a lower bound on the tree size */
     uint64_t page;  /* of `leaves` */
     uint32_t known; /* bitmap of the valid `leaves` */

@@ -64,13 +64,13 @@ static struct connection *oldest(struct connections *connections, size_t unread_
 /* Under the lock: give it back. */
 static struct link *forget(struct connections *connections, struct connection *connection)
 {
-    struct link **place = &connections->links[connection - connections->all];
-    struct link *link = *place;
+    struct link **slot = &connections->links[connection - connections->all];
+    struct link *link = *slot;
 
     ASSERT(connections->unread >= connection->waiting + connection->left);
     connections->unread -= connection->waiting + connection->left;
     *connection = (struct connection){0};
-    *place = NULL;
+    *slot = NULL;
     return link;
 }
 
@@ -79,13 +79,13 @@ struct link *connections_add(struct connections *connections, struct link *link)
     struct link *victim = NULL;
 
     pthread_mutex_lock(&connections->lock);
-    struct connection *place = find(connections, NULL);
-    if (place == NULL) {
-        place = oldest(connections, 0);
-        victim = forget(connections, place);
+    struct connection *slot = find(connections, NULL);
+    if (slot == NULL) {
+        slot = oldest(connections, 0);
+        victim = forget(connections, slot);
     }
-    connections->links[place - connections->all] = link;
-    place->used = ++connections->turn;
+    connections->links[slot - connections->all] = link;
+    slot->used = ++connections->turn;
     pthread_mutex_unlock(&connections->lock);
     return victim;
 }

@@ -38,7 +38,7 @@ static uint32_t granted_by_self(const struct raft *raft)
 {
     const uint32_t self = raft->config.self;
 
-    return raft_is_voter(raft, self) ? UINT32_C(1) << raft_place(raft, self) : 0;
+    return raft_is_voter(raft, self) ? UINT32_C(1) << raft_position(raft, self) : 0;
 }
 
 static uint32_t granted_count(const struct raft *raft)
@@ -159,7 +159,7 @@ void raft_on_vote_reply(struct raft *raft, const struct raft_message *m)
     if (raft->role != (pre ? RAFT_PRECANDIDATE : RAFT_CANDIDATE)) return;
     if (m->term != (pre ? raft->term + 1 : raft->term) || !m->granted) return;
     if (!raft_is_voter(raft, m->from)) return;
-    raft->granted |= UINT32_C(1) << raft_place(raft, m->from);
+    raft->granted |= UINT32_C(1) << raft_position(raft, m->from);
     if (granted_count(raft) < raft_majority(raft)) return;
     if (pre) {
         campaign_in_earnest(raft);

@@ -111,7 +111,7 @@ void raft_campaign_later(struct raft *raft);
 /* raft_members.c */
 /* Return true if this is a valid membership for a Config. */
 bool raft_members_valid(const struct raft_members *members);
-uint32_t raft_place(const struct raft *raft, uint32_t id); /* count: not a member */
+uint32_t raft_position(const struct raft *raft, uint32_t id); /* count: not a member */
 uint32_t raft_voters(const struct raft *raft);
 uint32_t raft_majority(const struct raft *raft);
 bool raft_was_voter(const struct raft *raft); /* by the Config before an uncommitted one */

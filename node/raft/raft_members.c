@@ -34,13 +34,13 @@ uint64_t raft_members_index(const struct raft *raft)
     return raft->configs[raft->configs_count - 1].index;
 }
 
-uint32_t raft_place(const struct raft *raft, uint32_t id)
+uint32_t raft_position(const struct raft *raft, uint32_t id)
 {
     const struct raft_members *members = raft_members(raft);
-    uint32_t place = 0;
+    uint32_t position = 0;
 
-    while (place < members->count && members->ids[place] != id) place++;
-    return place;
+    while (position < members->count && members->ids[position] != id) position++;
+    return position;
 }
 
 bool raft_is_voter(const struct raft *raft, uint32_t id)
@@ -135,7 +135,7 @@ static void peers_follow(struct raft *raft)
     const struct raft_members *members = raft_members(raft);
 
     for (uint32_t i = 0; i < raft->peers_count; i++) {
-        if (raft_place(raft, raft->peers[i].id) < members->count) continue;
+        if (raft_position(raft, raft->peers[i].id) < members->count) continue;
         if (raft->peers[i].leave_at_ms == 0) raft->peers[i].leave_at_ms = leave_at_ms;
     }
     leaving_limit(raft); /* one change removes one member */

@@ -28,8 +28,8 @@ static void window_free_to(struct raft_progress *peer, uint64_t received)
     }
 }
 
-static uint64_t probe_place(const struct raft *raft, const struct raft_progress *peer,
-                            uint64_t next)
+static uint64_t probe_position(const struct raft *raft, const struct raft_progress *peer,
+                               uint64_t next)
 {
     if (next <= peer->match) next = peer->match + 1;
     if (next > raft->last + 1) next = raft->last + 1;
@@ -38,7 +38,7 @@ static uint64_t probe_place(const struct raft *raft, const struct raft_progress 
 
 static void probe(struct raft *raft, struct raft_progress *peer, uint64_t next)
 {
-    next = probe_place(raft, peer, next);
+    next = probe_position(raft, peer, next);
     peer->feed = RAFT_FEED_PROBE;
     peer->next = next;
     peer->received = peer->match;
@@ -238,7 +238,7 @@ static void on_rejection(struct raft *raft, struct raft_progress *peer,
     }
     /* Below the ring there are no terms to compare: go to where it is sure of itself. */
     if (next - 1 < raft->first && m->received < next) next = m->received + 1;
-    next = probe_place(raft, peer, next);
+    next = probe_position(raft, peer, next);
     /* Every round must lead further back, or the next heartbeat asks again. */
     if (peer->feed == RAFT_FEED_PROBE && next >= peer->next) return;
     probe(raft, peer, next);

@@ -88,7 +88,7 @@ struct inbox {
 };
 
 /* A member's client URL, and the details that peers need to connect to it. */
-struct run_place {
+struct run_peer_slot {
     uint32_t id;
     char client_url[LIMIT_URL_SIZE + 1];
     struct peer_introduction introduction; /* the loop's */
@@ -109,7 +109,7 @@ struct run {
     struct {
         pthread_mutex_t lock;
         uint32_t count;
-        struct run_place places[NODE_PEERS_MAX];
+        struct run_peer_slot slots[NODE_PEERS_MAX];
     } directory;
     struct {
         pthread_t thread;

@@ -10,12 +10,12 @@
 #include "crypto/hash.h"
 
 /* The pages of the two copies take turns: a short entry is one short write. */
-enum { PAGE = 4096, PLACE_SIZE = 2 * JOURNAL_COPY_SIZE };
+enum { PAGE = 4096, PAIR_SIZE = 2 * JOURNAL_COPY_SIZE };
 
 static const char tag[] = "tally/journal/v1";
 
 /* Returns how much of the place it takes. */
-static size_t encode_place(struct bytes entry, uint8_t ret_place[PLACE_SIZE])
+static size_t encode_slot(struct bytes entry, uint8_t ret_slot[PAIR_SIZE])
 {
     uint8_t copy[JOURNAL_COPY_SIZE];
     struct bytes_writer writer = bytes_writer(copy, sizeof copy);
@@ -30,7 +30,7 @@ static size_t encode_place(struct bytes entry, uint8_t ret_place[PLACE_SIZE])
     const size_t pages = (writer.at + PAGE - 1) / PAGE;
     memset(copy + writer.at, 0, pages * PAGE - writer.at);
     for (size_t i = 0; i < 2 * pages; i++)
-        memcpy(ret_place + i * PAGE, copy + i / 2 * PAGE, PAGE);
+        memcpy(ret_slot + i * PAGE, copy + i / 2 * PAGE, PAGE);
     return 2 * pages * PAGE;
 }
 
@@ -57,8 +57,7 @@ enum tally_err journal_create(const char *path, struct bytes entry, struct tally
     uint8_t *file = calloc(1, JOURNAL_FILE_SIZE);
 
     if (file == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < JOURNAL_PLACES; i++)
-        (void)encode_place(entry, file + i * PLACE_SIZE);
+    for (size_t i = 0; i < JOURNAL_SLOTS; i++) (void)encode_slot(entry, file + i * PAIR_SIZE);
     const enum tally_err err = file_write(path, bytes_of(file, JOURNAL_FILE_SIZE), 0600, diag);
     free(file);
     return err;
@@ -77,7 +76,7 @@ enum tally_err journal_read(const char *path, struct arena *arena,
     ret_entries->count = 0;
     for (size_t i = 0; i < JOURNAL_COPIES && size == JOURNAL_FILE_SIZE; i++) {
         const struct bytes entry =
-            decode_copy(file + i / 2 * PLACE_SIZE + i % 2 * PAGE, room + i * JOURNAL_COPY_SIZE);
+            decode_copy(file + i / 2 * PAIR_SIZE + i % 2 * PAGE, room + i * JOURNAL_COPY_SIZE);
 
         if (entry.data != NULL) ret_entries->items[ret_entries->count++] = entry;
     }
@@ -87,13 +86,13 @@ enum tally_err journal_read(const char *path, struct arena *arena,
     return TALLY_E_CORRUPT;
 }
 
-enum tally_err journal_write(int fd, size_t place, struct bytes entry, struct tally_diag *diag)
+enum tally_err journal_write(int fd, size_t slot, struct bytes entry, struct tally_diag *diag)
 {
-    uint8_t bytes[PLACE_SIZE];
-    const size_t size = encode_place(entry, bytes);
+    uint8_t bytes[PAIR_SIZE];
+    const size_t size = encode_slot(entry, bytes);
 
-    ASSERT(place < JOURNAL_PLACES);
-    if (pwrite(fd, bytes, size, (off_t)(place * PLACE_SIZE)) == (ssize_t)size &&
+    ASSERT(slot < JOURNAL_SLOTS);
+    if (pwrite(fd, bytes, size, (off_t)(slot * PAIR_SIZE)) == (ssize_t)size &&
         fdatasync(fd) == 0)
         return TALLY_OK;
     tally_diag_set(diag, "cannot write the journal: %s", strerror(errno));

@@ -14,8 +14,8 @@
 #include "base/bytes.h"
 
 enum {
-    JOURNAL_PLACES = 32,
-    JOURNAL_COPIES = 2 * JOURNAL_PLACES,
+    JOURNAL_SLOTS = 32,
+    JOURNAL_COPIES = 2 * JOURNAL_SLOTS,
     JOURNAL_COPY_SIZE = 16 * 1024,
     JOURNAL_FILE_SIZE = JOURNAL_COPIES * JOURNAL_COPY_SIZE,
     JOURNAL_ENTRY_MAX = JOURNAL_COPY_SIZE - 4 - 32, /* less the length and checksum */
@@ -37,7 +37,7 @@ TALLY_NODISCARD enum tally_err journal_read(const char *path, struct arena *aren
                                             struct journal_entries *ret_entries,
                                             struct tally_diag *diag);
 /* Durably replace the entry in one slot. After TALLY_E_IO the outcome is unknown. */
-TALLY_NODISCARD enum tally_err journal_write(int fd, size_t place, struct bytes entry,
+TALLY_NODISCARD enum tally_err journal_write(int fd, size_t slot, struct bytes entry,
                                              struct tally_diag *diag);
 
 #endif

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 
 /* Where an item is, or would go. */
-struct place {
+struct position {
     size_t leaf, at;
 };
 
@@ -41,46 +41,47 @@ static bool before(const struct mem_item *item, struct bytes key, bool after)
 
 /* The place of the first item that is not before `key`; behind the last item of the last leaf
  * when there is none. */
-static struct place find(const struct mem_table *table, struct bytes key, bool after)
+static struct position find(const struct mem_table *table, struct bytes key, bool after)
 {
-    struct place place = {0, 0};
+    struct position position = {0, 0};
     size_t high = table->count;
     const struct mem_leaf *leaf;
 
-    if (table->count == 0) return place;
-    while (place.leaf < high) { /* the first leaf whose last item is not before `key` */
-        const size_t middle = place.leaf + (high - place.leaf) / 2;
+    if (table->count == 0) return position;
+    while (position.leaf < high) { /* the first leaf whose last item is not before `key` */
+        const size_t middle = position.leaf + (high - position.leaf) / 2;
 
         leaf = table->leaves[middle];
         if (before(leaf->items[leaf->count - 1], key, after)) {
-            place.leaf = middle + 1;
+            position.leaf = middle + 1;
         } else {
             high = middle;
         }
     }
-    if (place.leaf == table->count) {
-        place.leaf--;
-        place.at = table->leaves[place.leaf]->count;
-        return place;
+    if (position.leaf == table->count) {
+        position.leaf--;
+        position.at = table->leaves[position.leaf]->count;
+        return position;
     }
-    leaf = table->leaves[place.leaf];
+    leaf = table->leaves[position.leaf];
     high = leaf->count;
-    while (place.at < high) {
-        const size_t middle = place.at + (high - place.at) / 2;
+    while (position.at < high) {
+        const size_t middle = position.at + (high - position.at) / 2;
 
         if (before(leaf->items[middle], key, after)) {
-            place.at = middle + 1;
+            position.at = middle + 1;
         } else {
             high = middle;
         }
     }
-    return place;
+    return position;
 }
 
-static struct mem_item *item_at(const struct mem_table *table, struct place place)
+static struct mem_item *item_at(const struct mem_table *table, struct position position)
 {
-    if (place.leaf >= table->count || place.at >= table->leaves[place.leaf]->count) return NULL;
-    return table->leaves[place.leaf]->items[place.at];
+    if (position.leaf >= table->count || position.at >= table->leaves[position.leaf]->count)
+        return NULL;
+    return table->leaves[position.leaf]->items[position.at];
 }
 
 struct mem_item *mem_table_seek(const struct mem_table *table, struct bytes key, bool after)
@@ -122,60 +123,61 @@ static struct mem_leaf *add_leaf(struct mem_table *table, size_t at)
 
 /* Make room at `place` in a full leaf. At the end of the table a leaf stays full: keys that
  * come in order fill their leaves. */
-static struct place split(struct mem_table *table, struct place place)
+static struct position split(struct mem_table *table, struct position position)
 {
     const size_t half = MEM_TABLE_LEAF / 2;
-    struct mem_leaf *left = table->leaves[place.leaf];
-    struct mem_leaf *right = add_leaf(table, place.leaf + 1);
+    struct mem_leaf *left = table->leaves[position.leaf];
+    struct mem_leaf *right = add_leaf(table, position.leaf + 1);
 
-    if (place.leaf + 2 == table->count && place.at == left->count) {
-        return (struct place){place.leaf + 1, 0};
+    if (position.leaf + 2 == table->count && position.at == left->count) {
+        return (struct position){position.leaf + 1, 0};
     }
     memcpy(right->items, &left->items[half], half * sizeof(void *));
     left->count = right->count = half;
-    if (place.at <= half) return place;
-    return (struct place){place.leaf + 1, place.at - half};
+    if (position.at <= half) return position;
+    return (struct position){position.leaf + 1, position.at - half};
 }
 
-static void insert(struct mem_table *table, struct place place, struct mem_item *item)
+static void insert(struct mem_table *table, struct position position, struct mem_item *item)
 {
     struct mem_leaf *leaf;
 
     if (table->count == 0) add_leaf(table, 0);
-    if (table->leaves[place.leaf]->count == MEM_TABLE_LEAF) place = split(table, place);
-    leaf = table->leaves[place.leaf];
-    memmove(&leaf->items[place.at + 1], &leaf->items[place.at],
-            (leaf->count - place.at) * sizeof(void *));
-    leaf->items[place.at] = item;
+    if (table->leaves[position.leaf]->count == MEM_TABLE_LEAF)
+        position = split(table, position);
+    leaf = table->leaves[position.leaf];
+    memmove(&leaf->items[position.at + 1], &leaf->items[position.at],
+            (leaf->count - position.at) * sizeof(void *));
+    leaf->items[position.at] = item;
     leaf->count++;
 }
 
-static void remove_at(struct mem_table *table, struct place place)
+static void remove_at(struct mem_table *table, struct position position)
 {
-    struct mem_leaf *leaf = table->leaves[place.leaf];
+    struct mem_leaf *leaf = table->leaves[position.leaf];
 
     leaf->count--;
-    memmove(&leaf->items[place.at], &leaf->items[place.at + 1],
-            (leaf->count - place.at) * sizeof(void *));
+    memmove(&leaf->items[position.at], &leaf->items[position.at + 1],
+            (leaf->count - position.at) * sizeof(void *));
     if (leaf->count > 0) return;
     free(leaf);
     table->count--;
-    memmove(&table->leaves[place.leaf], &table->leaves[place.leaf + 1],
-            (table->count - place.leaf) * sizeof(void *));
+    memmove(&table->leaves[position.leaf], &table->leaves[position.leaf + 1],
+            (table->count - position.leaf) * sizeof(void *));
 }
 
 struct mem_item *mem_table_set(struct mem_table *table, struct bytes key, struct mem_item *item)
 {
-    const struct place place = find(table, key, false);
-    struct mem_item *old = item_at(table, place);
+    const struct position position = find(table, key, false);
+    struct mem_item *old = item_at(table, position);
 
     if (old != NULL && !bytes_equal(mem_item_key(old), key)) old = NULL;
     if (old != NULL && item != NULL) {
-        table->leaves[place.leaf]->items[place.at] = item;
+        table->leaves[position.leaf]->items[position.at] = item;
     } else if (old != NULL) {
-        remove_at(table, place);
+        remove_at(table, position);
     } else if (item != NULL) {
-        insert(table, place, item);
+        insert(table, position, item);
     }
     return old;
 }

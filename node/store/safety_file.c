@@ -18,8 +18,8 @@ struct safety_file {
     uint64_t sequence;
     unsigned repaired; /* copies, when it was opened */
     struct safety_file_data data;
-    int journal_fd;       /* -1: none is written */
-    size_t journal_place; /* the next; JOURNAL_PLACES: the log has to be synced first */
+    int journal_fd;      /* -1: none is written */
+    size_t journal_slot; /* the next; JOURNAL_SLOTS: the log has to be synced first */
     struct arena *arena;
     struct safety_file_blocks carried; /* in the arena */
 };
@@ -79,11 +79,11 @@ bool safety_file_decode(const uint8_t slot[SAFETY_FILE_SLOT_SIZE],
 }
 
 /* Both copies of the place that this sequence belongs to. */
-static void encode_place(const struct safety_file_data *data, uint64_t sequence,
-                         uint8_t ret_place[SAFETY_FILE_PLACE_SIZE])
+static void encode_slot(const struct safety_file_data *data, uint64_t sequence,
+                        uint8_t ret_slot[SAFETY_FILE_PAIR_SIZE])
 {
-    safety_file_encode(data, sequence, ret_place);
-    memcpy(ret_place + SAFETY_FILE_SLOT_SIZE, ret_place, SAFETY_FILE_SLOT_SIZE);
+    safety_file_encode(data, sequence, ret_slot);
+    memcpy(ret_slot + SAFETY_FILE_SLOT_SIZE, ret_slot, SAFETY_FILE_SLOT_SIZE);
 }
 
 enum tally_err safety_file_create(const char *path, const struct safety_file_data *data,
@@ -91,8 +91,8 @@ enum tally_err safety_file_create(const char *path, const struct safety_file_dat
 {
     uint8_t file[SAFETY_FILE_SIZE];
 
-    encode_place(data, 0, file);
-    encode_place(data, 1, file + SAFETY_FILE_PLACE_SIZE);
+    encode_slot(data, 0, file);
+    encode_slot(data, 1, file + SAFETY_FILE_PAIR_SIZE);
     return file_create(path, bytes_of(file, sizeof file), 0600, diag);
 }
 
@@ -140,7 +140,7 @@ enum tally_err safety_file_open(const char *path, struct safety_file **ret_safet
 
     if (safety_file == NULL) return TALLY_E_NO_MEMORY;
     *safety_file =
-        (struct safety_file){.fd = -1, .journal_fd = -1, .journal_place = JOURNAL_PLACES};
+        (struct safety_file){.fd = -1, .journal_fd = -1, .journal_slot = JOURNAL_SLOTS};
     const enum tally_err err = open_files(safety_file, path, diag);
     if (err == TALLY_OK)
         *ret_safety_file = safety_file;
@@ -184,12 +184,12 @@ enum tally_err safety_file_check(const struct safety_file_data *data, uint64_t s
 static enum tally_err write_next(struct safety_file *safety_file,
                                  const struct safety_file_data *next, struct tally_diag *diag)
 {
-    uint8_t place[SAFETY_FILE_PLACE_SIZE];
+    uint8_t slot[SAFETY_FILE_PAIR_SIZE];
     const uint64_t sequence = safety_file->sequence + 1;
 
-    encode_place(next, sequence, place);
-    if (pwrite(safety_file->fd, place, sizeof place,
-               (off_t)(sequence % 2 * SAFETY_FILE_PLACE_SIZE)) != SAFETY_FILE_PLACE_SIZE ||
+    encode_slot(next, sequence, slot);
+    if (pwrite(safety_file->fd, slot, sizeof slot,
+               (off_t)(sequence % 2 * SAFETY_FILE_PAIR_SIZE)) != SAFETY_FILE_PAIR_SIZE ||
         fdatasync(safety_file->fd) != 0) {
         return safety_file_refuse("write", diag);
     }
@@ -220,7 +220,7 @@ enum tally_err safety_file_log(struct safety_file *safety_file,
     ASSERT(log->term >= old->term);
     ASSERT(log->term > old->term || old->vote == 0 || log->vote == old->vote);
     next.log = *log;
-    safety_file->journal_place = 0;
+    safety_file->journal_slot = 0;
     return write_next(safety_file, &next, diag);
 }
 
@@ -251,7 +251,7 @@ bool safety_file_can_carry(const struct safety_file *safety_file, struct buffer 
     size_t size = PROMISE_SIZE;
 
     for (size_t i = 0; i < count; i++) size += 4 + blocks[i]->size;
-    return safety_file->journal_fd >= 0 && safety_file->journal_place < JOURNAL_PLACES &&
+    return safety_file->journal_fd >= 0 && safety_file->journal_slot < JOURNAL_SLOTS &&
            size <= JOURNAL_ENTRY_MAX;
 }
 
@@ -274,7 +274,7 @@ enum tally_err safety_file_carry(struct safety_file *safety_file,
         bytes_put(&writer, blocks[i]->data, blocks[i]->size);
     }
     const enum tally_err err =
-        journal_write(safety_file->journal_fd, safety_file->journal_place++,
+        journal_write(safety_file->journal_fd, safety_file->journal_slot++,
                       bytes_of(entry, PROMISE_SIZE + writer.at), diag);
     if (err != TALLY_OK) return err;
     safety_file->data = next;

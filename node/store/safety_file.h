@@ -32,8 +32,8 @@
 
 enum {
     SAFETY_FILE_SLOT_SIZE = 4096, /* one copy */
-    SAFETY_FILE_PLACE_SIZE = 2 * SAFETY_FILE_SLOT_SIZE,
-    SAFETY_FILE_SIZE = 2 * SAFETY_FILE_PLACE_SIZE,
+    SAFETY_FILE_PAIR_SIZE = 2 * SAFETY_FILE_SLOT_SIZE,
+    SAFETY_FILE_SIZE = 2 * SAFETY_FILE_PAIR_SIZE,
 };
 
 /* The vote and the last durable end of the log. Zeros if nothing was recorded yet. */

@@ -33,9 +33,9 @@ static enum tally_err read_file(int fd, const char *path, uint8_t file[SAFETY_FI
     return TALLY_OK;
 }
 
-static void read_place(struct safety_file_content *content, unsigned place)
+static void read_slot(struct safety_file_content *content, unsigned slot)
 {
-    const uint8_t *const copies = content->file + (size_t)place * SAFETY_FILE_PLACE_SIZE;
+    const uint8_t *const copies = content->file + (size_t)slot * SAFETY_FILE_PAIR_SIZE;
     struct safety_file_data data, newest = {0};
     uint64_t sequences[2] = {0, 0};
     bool whole[2];
@@ -44,11 +44,11 @@ static void read_place(struct safety_file_content *content, unsigned place)
     for (unsigned i = 0; i < 2; i++) {
         whole[i] = safety_file_decode(copies + (size_t)i * SAFETY_FILE_SLOT_SIZE, &data,
                                       &sequences[i]);
-        if (whole[i] && sequences[i] % 2 != place) whole[i] = false;
+        if (whole[i] && sequences[i] % 2 != slot) whole[i] = false;
     }
     if (!whole[0] && !whole[1]) return; /* torn: the other place counts */
     best = whole[1] && (!whole[0] || sequences[1] > sequences[0]) ? 1 : 0;
-    content->differs[2 * place + 1 - best] =
+    content->differs[2 * slot + 1 - best] =
         !whole[1 - best] || sequences[1 - best] != sequences[best];
     if (content->found && sequences[best] < content->sequence) return;
     (void)safety_file_decode(copies + (size_t)best * SAFETY_FILE_SLOT_SIZE, &newest,
@@ -136,8 +136,8 @@ enum tally_err safety_file_read_content(int fd, const char *path, struct arena *
     memset(ret_content, 0, sizeof *ret_content);
     err = read_file(fd, path, ret_content->file, diag);
     if (err != TALLY_OK) return err;
-    read_place(ret_content, 0);
-    read_place(ret_content, 1);
+    read_slot(ret_content, 0);
+    read_slot(ret_content, 1);
     if (ret_content->sequence >= HAS_JOURNAL)
         return read_journal(path, arena, ret_content, diag);
     if (ret_content->found) return TALLY_OK;

@@ -246,12 +246,12 @@ static void keep(struct store *store, uint64_t index, uint64_t truncations,
                  struct buffer *block)
 {
     (void)pthread_mutex_lock(&store->held_lock);
-    const uint32_t place = store->held_next++ % STORE_HELD;
+    const uint32_t position = store->held_next++ % STORE_HELD;
 
-    buffer_release(store->held[place].block);
-    store->held[place].index = index;
-    store->held[place].truncations = truncations;
-    store->held[place].block = buffer_hold(block);
+    buffer_release(store->held[position].block);
+    store->held[position].index = index;
+    store->held[position].truncations = truncations;
+    store->held[position].block = buffer_hold(block);
     (void)pthread_mutex_unlock(&store->held_lock);
 }
 

@@ -10,8 +10,8 @@
  * - Blocks never enter the block cache, so the scrub reads them from disk.
  * - A power failure can lose the end of a write-ahead log that was closed but not synced, and
  *   keep the next log. RocksDB still opens, with puts missing in the middle. Each put therefore
- *   has a sequence number. The default family keeps the last PUT_PLACES numbers, each in slot
- *   number % PUT_PLACES; older puts were synced. Startup detects a missing number. */
+ *   has a sequence number. The default family keeps the last PUT_POSITIONS numbers, each in
+ *   slot number % PUT_POSITIONS; older puts were synced. Startup detects a missing number. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,8 +22,8 @@ static const char hard_state_key[] = "hard_state";
 static const char last_key[] = "last";
 enum { HARD_STATE_SIZE = 1 + 8 + 4 + 8, HARD_STATE_VERSION = 1 };
 enum { NUMBER_SIZE = 1 + 8, NUMBER_VERSION = 1 };
-enum { PUT_KEY_SIZE = 4, PUT_PLACES = 256 }; /* "put", the place */
-enum { BATCH_MAX = 64 };                     /* blocks in one read of RocksDB */
+enum { PUT_KEY_SIZE = 4, PUT_POSITIONS = 256 }; /* "put", the place */
+enum { BATCH_MAX = 64 };                        /* blocks in one read of RocksDB */
 
 static struct store_rocksdb *rocks(struct store *store)
 {
@@ -158,37 +158,38 @@ static void get_blocks(struct store_rocksdb *self, uint64_t from, size_t count,
                        struct got *ret_got)
 {
     uint8_t keys[BATCH_MAX][STORE_BLOCK_KEY_SIZE];
-    const char *places[BATCH_MAX];
+    const char *positions[BATCH_MAX];
     size_t sizes[BATCH_MAX];
 
     *ret_got = (struct got){.count = count};
     for (size_t i = 0; i < count; i++) {
         store_rocksdb_block_key(from + i, keys[i]);
-        places[i] = (const char *)keys[i];
+        positions[i] = (const char *)keys[i];
         sizes[i] = STORE_BLOCK_KEY_SIZE;
     }
     rocksdb_batched_multi_get_cf(self->db, self->verify, self->families[STORE_BLOCKS_FAMILY],
-                                 count, places, sizes, ret_got->values, ret_got->messages,
+                                 count, positions, sizes, ret_got->values, ret_got->messages,
                                  true);
 }
 
-static enum tally_err take_block(struct got *got, size_t place, struct store_collect *collect,
-                                 bool *ret_more, struct tally_diag *diag)
+static enum tally_err take_block(struct got *got, size_t position,
+                                 struct store_collect *collect, bool *ret_more,
+                                 struct tally_diag *diag)
 {
     const unsigned long long index = collect->from + collect->count;
-    char *message = got->messages[place];
+    char *message = got->messages[position];
     size_t size = 0;
     const char *value;
     enum tally_err err;
 
-    got->messages[place] = NULL;
+    got->messages[position] = NULL;
     err = store_rocksdb_error(message, "cannot read blocks", diag);
     if (err != TALLY_OK) return err;
-    if (got->values[place] == NULL) {
+    if (got->values[position] == NULL) {
         tally_diag_set(diag, "block %llu is missing from the database", index);
         return TALLY_E_CORRUPT;
     }
-    value = rocksdb_pinnableslice_value(got->values[place], &size);
+    value = rocksdb_pinnableslice_value(got->values[position], &size);
     return store_collect_add(collect, bytes_of(value, size), ret_more, diag);
 }
 
@@ -237,7 +238,7 @@ static enum tally_err read_rocksdb(struct store *store, struct store_collect *co
 static struct bytes put_key(uint64_t number, uint8_t ret_key[PUT_KEY_SIZE])
 {
     memcpy(ret_key, "put", PUT_KEY_SIZE - 1);
-    ret_key[PUT_KEY_SIZE - 1] = (uint8_t)(number % PUT_PLACES);
+    ret_key[PUT_KEY_SIZE - 1] = (uint8_t)(number % PUT_POSITIONS);
     return bytes_of(ret_key, PUT_KEY_SIZE);
 }
 
@@ -263,7 +264,7 @@ static enum tally_err put_rocksdb(struct store *store, const struct store_put *p
                                       puts[i].value.size);
         }
     }
-    return write_batch(self, batch, number % PUT_PLACES == 0 ? self->synced : self->unsynced,
+    return write_batch(self, batch, number % PUT_POSITIONS == 0 ? self->synced : self->unsynced,
                        "cannot write derived data", diag);
 }
 
@@ -439,16 +440,17 @@ static enum tally_err load_number(struct store_rocksdb *self, struct bytes key,
 /* Which was the last put, and are those before it there? */
 static enum tally_err load_puts(struct store_rocksdb *self, struct tally_diag *diag)
 {
-    uint64_t numbers[PUT_PLACES] = {0};
+    uint64_t numbers[PUT_POSITIONS] = {0};
     enum tally_err err = TALLY_OK;
     uint8_t key[PUT_KEY_SIZE];
 
-    for (uint64_t place = 0; place < PUT_PLACES && err == TALLY_OK; place++) {
-        err = load_number(self, put_key(place, key), &numbers[place], diag);
-        if (numbers[place] > self->puts) self->puts = numbers[place];
+    for (uint64_t position = 0; position < PUT_POSITIONS && err == TALLY_OK; position++) {
+        err = load_number(self, put_key(position, key), &numbers[position], diag);
+        if (numbers[position] > self->puts) self->puts = numbers[position];
     }
-    for (uint64_t number = self->puts; number > 0 && self->puts - number < PUT_PLACES; number--)
-        if (numbers[number % PUT_PLACES] != number)
+    for (uint64_t number = self->puts; number > 0 && self->puts - number < PUT_POSITIONS;
+         number--)
+        if (numbers[number % PUT_POSITIONS] != number)
             self->store.lacks =
                 "some writes of derived data are missing, probably because of a power failure";
     return err;

@@ -39,20 +39,20 @@ static bool next_hash(char **request, struct tally_hash *ret_hash)
 static void read_question(const struct driver *driver, char *request, struct asked *ret_asked)
 {
     struct eligibility_question *internal = &ret_asked->internal;
-    const char *place;
+    const char *position;
 
     *internal = (struct eligibility_question){.time_ms = driver->run.chain.time_ms};
     ASSERT(next_hash(&request, &internal->root));
-    place = driver_word(&request);
-    internal->environment = text_bytes(place);
+    position = driver_word(&request);
+    internal->environment = text_bytes(position);
     internal->model = next_name(&request);
     internal->version = next_name(&request);
     if (next_hash(&request, &ret_asked->base_root)) internal->base_root = &ret_asked->base_root;
     internal->strict = next_name(&request) != NULL;
     ret_asked->public = (struct tally_question){
         .check = {.manifest_root = internal->root.bytes,
-                  .environment = strchr(place, '/') == NULL ? place : NULL,
-                  .endpoint = strchr(place, '/') == NULL ? NULL : place,
+                  .environment = strchr(position, '/') == NULL ? position : NULL,
+                  .endpoint = strchr(position, '/') == NULL ? NULL : position,
                   .model = internal->model,
                   .version = internal->version},
         .base_root = internal->base_root == NULL ? NULL : internal->base_root->bytes,

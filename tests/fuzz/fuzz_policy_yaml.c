@@ -37,7 +37,7 @@ static void check_policy(struct bytes text, struct arena *arena)
         ASSERT(policy_decode(file.encoded, arena, &again, NULL) == TALLY_OK);
         for (uint32_t i = 0; i < again.rules_count; i++)
             ASSERT(again.rules[i].id == file.policy.rules[i].id &&
-                   file.places[i].rule.line > 0);
+                   file.locations[i].rule.line > 0);
     }
     config_close(config);
 }

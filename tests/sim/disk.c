@@ -36,13 +36,13 @@ static bool carries(const struct machine *machine, const struct node_action *act
 
 static void carry(struct machine *machine, const struct node_action *action)
 {
-    struct buffer *(*places)[CARRIED_BLOCKS] = machine->journal.places;
+    struct buffer *(*positions)[CARRIED_BLOCKS] = machine->journal.positions;
 
     machine->journal.room--;
-    for (size_t i = 0; i < CARRIED_BLOCKS; i++) buffer_release(places[0][i]);
-    memmove(places, places + 1, (CARRIED_WRITES - 1) * sizeof *places);
+    for (size_t i = 0; i < CARRIED_BLOCKS; i++) buffer_release(positions[0][i]);
+    memmove(positions, positions + 1, (CARRIED_WRITES - 1) * sizeof *positions);
     for (size_t i = 0; i < CARRIED_BLOCKS; i++)
-        places[CARRIED_WRITES - 1][i] =
+        positions[CARRIED_WRITES - 1][i] =
             i < action->write.blocks_count ? buffer_hold(action->write.blocks[i]) : NULL;
 }
 
@@ -53,8 +53,8 @@ enum tally_err disk_restore(struct machine *machine, struct tally_diag *diag)
     size_t count = 0;
 
     for (size_t i = 0; i < CARRIED_WRITES; i++)
-        for (size_t k = 0; k < CARRIED_BLOCKS && machine->journal.places[i][k] != NULL; k++)
-            items[carried.count++] = buffer_bytes(machine->journal.places[i][k]);
+        for (size_t k = 0; k < CARRIED_BLOCKS && machine->journal.positions[i][k] != NULL; k++)
+            items[carried.count++] = buffer_bytes(machine->journal.positions[i][k]);
     store_mem_crash(machine->store, SIZE_MAX); /* what a store finds when it opens is durable */
     machine->journal.room = 0;
 
@@ -72,7 +72,7 @@ void disk_close(struct machine *machine)
 {
     for (size_t i = 0; i < CARRIED_WRITES; i++)
         for (size_t k = 0; k < CARRIED_BLOCKS; k++)
-            buffer_release(machine->journal.places[i][k]);
+            buffer_release(machine->journal.positions[i][k]);
     store_close(machine->old_store);
     store_close(machine->store);
 }

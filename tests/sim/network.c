@@ -39,13 +39,13 @@ static void arrive(struct world *world, uint32_t from, uint32_t to, uint64_t del
 static void keep(struct world *world, uint32_t from, uint32_t to,
                  const struct node_message *message)
 {
-    const uint64_t place = world_draw(world, OLD_MAX);
+    const uint64_t position = world_draw(world, OLD_MAX);
 
     if (world->sent++ % 16 != 0) return;
-    message_free(world->old[place].message);
-    world->old[place].from = from;
-    world->old[place].to = to;
-    world->old[place].message = message_copy(message);
+    message_free(world->old[position].message);
+    world->old[position].from = from;
+    world->old[position].to = to;
+    world->old[position].message = message_copy(message);
 }
 
 static void trace(const struct world *world, uint32_t from, uint32_t to,
@@ -118,12 +118,12 @@ void network_send(struct machine *machine, uint32_t to, const struct node_messag
 void network_old_again(struct world *world)
 {
     for (int i = 0; i < 8; i++) {
-        const uint64_t place = world_draw(world, OLD_MAX);
+        const uint64_t position = world_draw(world, OLD_MAX);
 
-        if (world->old[place].message == NULL) continue;
+        if (world->old[position].message == NULL) continue;
         world->totals->faults[FAULT_OLD_AGAIN]++;
-        arrive(world, world->old[place].from, world->old[place].to, 1 + world_draw(world, 100),
-               world->old[place].message);
+        arrive(world, world->old[position].from, world->old[position].to,
+               1 + world_draw(world, 100), world->old[position].message);
     }
 }
 

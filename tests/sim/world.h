@@ -80,7 +80,7 @@ struct machine {
     struct store *store, *old_store;     /* old: a copy of earlier, NULL: none */
     struct safety_file_data safety_file; /* durable */
     struct {
-        struct buffer *places[CARRIED_WRITES][CARRIED_BLOCKS]; /* durable; oldest first */
+        struct buffer *positions[CARRIED_WRITES][CARRIED_BLOCKS]; /* durable; oldest first */
         uint32_t room; /* places until the log is synced */
     } journal;
     struct node_keys keys;

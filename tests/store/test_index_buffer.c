@@ -54,7 +54,7 @@ static void add(uint64_t more)
 
     for (uint64_t index = first; index < first + more; index++) {
         hash_sha256(&index, sizeof index, &hash);
-        ASSERT(event_place_put(&entries, &hash, &(struct event_place){.index = index}) ==
+        ASSERT(event_position_put(&entries, &hash, &(struct event_position){.index = index}) ==
                TALLY_OK);
     }
     ASSERT(state_add(state, STORE_INDEX, bytes_of(&first, sizeof first), bytes_of("", 1)) ==

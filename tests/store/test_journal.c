@@ -95,14 +95,14 @@ START_TEST(no_block_is_written_over)
 
     ck_assert(safety_file_can_carry(safety_file, three, 2) &&
               !safety_file_can_carry(safety_file, three, 3));
-    for (unsigned i = 2; i < 2 + JOURNAL_PLACES; i++) carry((uint8_t)i);
+    for (unsigned i = 2; i < 2 + JOURNAL_SLOTS; i++) carry((uint8_t)i);
     ck_assert_int_eq(safety_file_sign(safety_file, 5, &root, NULL), TALLY_OK);
     ck_assert(!safety_file_can_carry(safety_file, &block, 1));
     open_again();
     ck_assert_int_eq(safety_file_use_journal(safety_file, path, NULL), TALLY_OK);
     ck_assert(!safety_file_can_carry(safety_file, &block, 1));
     open_again();
-    for (unsigned i = 2; i < 2 + JOURNAL_PLACES; i++) ck_assert(is_carried((uint8_t)i));
+    for (unsigned i = 2; i < 2 + JOURNAL_SLOTS; i++) ck_assert(is_carried((uint8_t)i));
 }
 END_TEST
 

@@ -14,7 +14,7 @@
 enum {
     FILE_SIZE = SAFETY_FILE_SIZE,
     SLOT_SIZE = SAFETY_FILE_SLOT_SIZE,
-    PLACE_SIZE = SAFETY_FILE_PLACE_SIZE,
+    PAIR_SIZE = SAFETY_FILE_PAIR_SIZE,
     SLOT_USED = 1 + 8 + 32 + 4 + 8 + (8 + 4 + 8 + 8 + 32) + 8 + 32 + 32,
 };
 
@@ -238,24 +238,24 @@ START_TEST(torn_write)
     before = read_file();
     sign(6, 2, TALLY_OK); /* to the second place */
     after = read_file();
-    for (size_t torn = 0; torn <= PLACE_SIZE; torn += torn % SLOT_SIZE < SLOT_USED ? 1 : 64) {
+    for (size_t torn = 0; torn <= PAIR_SIZE; torn += torn % SLOT_SIZE < SLOT_USED ? 1 : 64) {
         uint8_t file[FILE_SIZE];
 
         memcpy(file, before, sizeof file);
-        memcpy(file + PLACE_SIZE, after + PLACE_SIZE, torn);
+        memcpy(file + PAIR_SIZE, after + PAIR_SIZE, torn);
         overwrite(0, file, FILE_SIZE);
         ck_assert_uint_eq(read_signed(&damaged), torn < SLOT_USED ? 5 : 6);
-        if (torn < PLACE_SIZE) file[PLACE_SIZE + torn] ^= 0xff;
+        if (torn < PAIR_SIZE) file[PAIR_SIZE + torn] ^= 0xff;
         overwrite(0, file, FILE_SIZE);
         ck_assert_uint_eq(read_signed(&damaged), torn < SLOT_SIZE ? 5 : 6);
     }
-    memset(before + PLACE_SIZE, 0xee, PLACE_SIZE);
+    memset(before + PAIR_SIZE, 0xee, PAIR_SIZE);
     write_file(before, FILE_SIZE);
     sign(5, 2, TALLY_E_SPLIT_VIEW);
     sign(7, 3, TALLY_OK);
     free(after);
     after = read_file();
-    ck_assert_mem_eq(before, after, PLACE_SIZE);
+    ck_assert_mem_eq(before, after, PAIR_SIZE);
     ck_assert_uint_eq(signed_size(), 7);
     free(before);
     free(after);
@@ -272,7 +272,7 @@ START_TEST(torn_and_damaged)
     sign(5, 1, TALLY_OK);
     sign(6, 2, TALLY_OK);
     file = read_file();
-    memset(file + PLACE_SIZE, 0xee, PLACE_SIZE);
+    memset(file + PAIR_SIZE, 0xee, PAIR_SIZE);
     file[SLOT_SIZE + 20] ^= 1;
     write_file(file, FILE_SIZE);
     ck_assert_uint_eq(signed_size(), 5);
@@ -284,7 +284,7 @@ END_TEST
 START_TEST(damaged_beyond_use)
 {
     static const size_t sizes[] = {
-        0, 1, SLOT_USED, SLOT_SIZE, PLACE_SIZE, FILE_SIZE - 1, FILE_SIZE, FILE_SIZE + 1};
+        0, 1, SLOT_USED, SLOT_SIZE, PAIR_SIZE, FILE_SIZE - 1, FILE_SIZE, FILE_SIZE + 1};
     static uint8_t zeros[FILE_SIZE + 1];
     struct safety_file *safety_file = NULL;
     struct tally_diag diag = {{0}};
@@ -301,7 +301,7 @@ START_TEST(damaged_beyond_use)
 END_TEST
 
 /* Whole copies in a file of another size, or each in the other's place. */
-START_TEST(wrong_size_or_place)
+START_TEST(wrong_size_or_slot)
 {
     uint8_t *file, swapped[FILE_SIZE];
     struct safety_file *safety_file = NULL;
@@ -309,12 +309,12 @@ START_TEST(wrong_size_or_place)
     begin();
     sign(5, 1, TALLY_OK);
     file = read_file();
-    write_file(file, PLACE_SIZE);
+    write_file(file, PAIR_SIZE);
     ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_E_CORRUPT);
     write_file(file, FILE_SIZE - 1);
     ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_E_CORRUPT);
-    memcpy(swapped, file + PLACE_SIZE, PLACE_SIZE);
-    memcpy(swapped + PLACE_SIZE, file, PLACE_SIZE);
+    memcpy(swapped, file + PAIR_SIZE, PAIR_SIZE);
+    memcpy(swapped + PAIR_SIZE, file, PAIR_SIZE);
     write_file(swapped, FILE_SIZE);
     ck_assert_int_eq(safety_file_open(path, &safety_file, NULL), TALLY_E_CORRUPT);
     write_file(file, FILE_SIZE);
@@ -336,7 +336,7 @@ static Suite *make_suite(void)
     tcase_add_test(cases, every_field_comes_back);
     tcase_add_test(cases, every_bit_is_checked);
     tcase_add_test(cases, damaged_beyond_use);
-    tcase_add_test(cases, wrong_size_or_place);
+    tcase_add_test(cases, wrong_size_or_slot);
     suite_add_tcase(suite, cases);
     return suite;
 }

@@ -19,7 +19,7 @@
 #include "support/folder.h"
 #include "support/store_texts.h"
 
-enum { BLOCKS = 200, WAL_PAGE = 32 * 1024, FILE_MAX = 64 * 1024 * 1024, PLACES = 12 };
+enum { BLOCKS = 200, WAL_PAGE = 32 * 1024, FILE_MAX = 64 * 1024 * 1024, POSITIONS = 12 };
 
 static char folder[64], path[96];
 
@@ -187,8 +187,8 @@ START_TEST(flipped_bits)
     ck_assert_int_eq(stat(file, &status), 0);
     size = (size_t)status.st_size;
     ck_assert_uint_gt(size, BLOCKS * 1000);
-    for (size_t place = 0; place < PLACES; place++) {
-        const size_t at = (size - 1) * place / (PLACES - 1);
+    for (size_t position = 0; position < POSITIONS; position++) {
+        const size_t at = (size - 1) * position / (POSITIONS - 1);
         char name[64];
         uint64_t last;
 

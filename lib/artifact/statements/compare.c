@@ -83,9 +83,9 @@ static size_t find_digest(const struct beside *beside, const struct tally_hash *
 /* ---- one file of the statement ------------------------------------------------------- */
 
 static enum compare_match match_at(const struct beside *beside,
-                                   const struct statement_file *file, size_t place)
+                                   const struct statement_file *file, size_t position)
 {
-    const struct tally_manifest_file *own = &beside->manifest->files[place];
+    const struct tally_manifest_file *own = &beside->manifest->files[position];
 
     if (file->is_sha256)
         return hash_equal(&file->sha256, &own->digest) ? COMPARE_MATCHES : COMPARE_DIFFERS;
@@ -115,12 +115,12 @@ static enum compare_match match(const struct beside *beside, const struct statem
     const size_t count = beside->manifest->files_count;
     const bool is_model = beside->view->statement.is_model;
     const bool alone = strcmp(file->name, ".") == 0; /* a model that is one file */
-    size_t place = find_path(beside->manifest, file->name);
+    size_t position = find_path(beside->manifest, file->name);
     enum compare_match found = COMPARE_MISSING;
 
-    if (place < count) {
-        beside->named[place] = true;
-        found = match_at(beside, file, place);
+    if (position < count) {
+        beside->named[position] = true;
+        found = match_at(beside, file, position);
     } else if (is_model && is_leftover(file->name)) {
         return COMPARE_NO_PART;
     } else if (!file->is_sha256 && (alone || (file->claim == NULL && !is_model))) {
@@ -129,10 +129,12 @@ static enum compare_match match(const struct beside *beside, const struct statem
     if (found != COMPARE_MATCHES && file->is_sha256 && (!is_model || alone)) {
         /* A file of that name has other bytes: only one of the same last name is meant. That
          * two empty files are equal means nothing. */
-        place = find_digest(beside, &file->sha256, place < count ? last_name(file->name) : "");
-        if (place < count && beside->manifest->files[place].size > 0) found = COMPARE_MATCHES;
+        position =
+            find_digest(beside, &file->sha256, position < count ? last_name(file->name) : "");
+        if (position < count && beside->manifest->files[position].size > 0)
+            found = COMPARE_MATCHES;
     }
-    if (found == COMPARE_MATCHES) beside->matched[place] = beside->named[place] = true;
+    if (found == COMPARE_MATCHES) beside->matched[position] = beside->named[position] = true;
     return found;
 }
 

@@ -95,7 +95,7 @@ static enum tally_err read_tensors(struct folder *folder, struct manifest_hash h
 
 /* Give a file its rank and its group, if it can hold weights. Files that are not numbered
  * shards are grouped by directory, format and rank. */
-static enum tally_err place(struct folder *folder, struct item *item)
+static enum tally_err position(struct folder *folder, struct item *item)
 {
     const char *path = item->file->path;
     char group[PATH_ROOM];
@@ -244,7 +244,7 @@ static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
 
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++) {
         folder->items[i].tensors = tensors_find(tensors, manifest->files[i].path);
-        err = place(folder, &folder->items[i]);
+        err = position(folder, &folder->items[i]);
     }
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++)
         if (faults_is_index(manifest->files[i].path))

@@ -18,7 +18,7 @@ struct reading {
 };
 
 /* A place for one event more. */
-static struct history_event *next_place(struct reading *reading)
+static struct history_event *next_position(struct reading *reading)
 {
     struct history *history = reading->history;
 
@@ -59,10 +59,10 @@ static enum tally_err decode(const struct tally_bytes *leaf, struct arena *arena
 static enum tally_err add(struct reading *reading, const struct tally_bytes *leaf,
                           struct tally_diag *diag)
 {
-    struct history_event *place = next_place(reading);
+    struct history_event *position = next_position(reading);
 
-    if (place == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = decode(leaf, reading->arena, place, diag);
+    if (position == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = decode(leaf, reading->arena, position, diag);
     if (err == TALLY_OK) reading->history->count++;
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }

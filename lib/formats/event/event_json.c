@@ -15,11 +15,11 @@
 #include "formats/event/canon.h"
 #include "formats/event/message_json.h"
 
-enum { DEPTH_MAX = 8, PLACE_SIZE = 128 }; /* schemas nest less deep */
+enum { DEPTH_MAX = 8, PAIR_SIZE = 128 }; /* schemas nest less deep */
 
 /* Where in the JSON text we are, for messages: "event.artifacts[1].role". */
-struct place {
-    const struct place *above;
+struct position {
+    const struct position *above;
     const char *key;
     size_t element; /* SIZE_MAX: not in a list */
 };
@@ -29,15 +29,16 @@ struct walk {
     struct tally_diag *diag;
 };
 
-static void place_text(const struct place *place, char text[PLACE_SIZE])
+static void position_text(const struct position *position, char text[PAIR_SIZE])
 {
-    struct bytes_writer writer = bytes_writer(text, PLACE_SIZE - 1);
-    const struct place *chain[DEPTH_MAX + 2];
+    struct bytes_writer writer = bytes_writer(text, PAIR_SIZE - 1);
+    const struct position *chain[DEPTH_MAX + 2];
     size_t depth = 0;
 
-    for (; place != NULL && depth < DEPTH_MAX + 2; place = place->above) chain[depth++] = place;
+    for (; position != NULL && depth < DEPTH_MAX + 2; position = position->above)
+        chain[depth++] = position;
     while (depth > 0) {
-        const struct place *next = chain[--depth];
+        const struct position *next = chain[--depth];
         char element[24];
 
         if (next->key == NULL) continue;
@@ -50,12 +51,12 @@ static void place_text(const struct place *place, char text[PLACE_SIZE])
     text[writer.at] = '\0'; /* what did not fit is left out */
 }
 
-static enum tally_err wrong(const struct walk *walk, const struct place *place,
+static enum tally_err wrong(const struct walk *walk, const struct position *position,
                             const char *what)
 {
-    char text[PLACE_SIZE];
+    char text[PAIR_SIZE];
 
-    place_text(place, text);
+    position_text(position, text);
     tally_diag_set(walk->diag, "%s: %s", text[0] == '\0' ? "the JSON text" : text, what);
     return TALLY_E_MALFORMED;
 }
@@ -64,33 +65,34 @@ static enum tally_err wrong(const struct walk *walk, const struct place *place,
 
 static enum tally_err take_message(const struct walk *walk, const json_t *json,
                                    const ProtobufCMessageDescriptor *descriptor,
-                                   const struct place *place, ProtobufCMessage **ret_message);
+                                   const struct position *position,
+                                   ProtobufCMessage **ret_message);
 
 static enum tally_err take_bytes(const struct walk *walk, const json_t *json,
-                                 const struct place *place, ProtobufCBinaryData *to)
+                                 const struct position *position, ProtobufCBinaryData *to)
 {
     const char *hex = json_string_value(json);
     const size_t size = json_string_length(json);
 
     if (hex == NULL || size % 2 != 0)
-        return wrong(walk, place, "must be a string of lower-case hexadecimal digits");
+        return wrong(walk, position, "must be a string of lower-case hexadecimal digits");
     to->len = size / 2;
     to->data = arena_alloc(walk->arena, to->len);
     if (to->data == NULL) return TALLY_E_NO_MEMORY;
     if (!bytes_unhex(hex, size, to->data, to->len)) {
-        return wrong(walk, place, "must be a string of lower-case hexadecimal digits");
+        return wrong(walk, position, "must be a string of lower-case hexadecimal digits");
     }
     return TALLY_OK;
 }
 
 static enum tally_err take_string(const struct walk *walk, const json_t *json,
-                                  const struct place *place, char **to)
+                                  const struct position *position, char **to)
 {
     struct bytes copy;
 
-    if (!json_is_string(json)) return wrong(walk, place, "must be a string");
+    if (!json_is_string(json)) return wrong(walk, position, "must be a string");
     if (!bytes_utf8(json_string_value(json), json_string_length(json))) {
-        return wrong(walk, place, "must be UTF-8 without NUL");
+        return wrong(walk, position, "must be UTF-8 without NUL");
     }
     copy = arena_copy(walk->arena, bytes_of(json_string_value(json), json_string_length(json)));
     if (copy.data == NULL) return TALLY_E_NO_MEMORY;
@@ -99,18 +101,18 @@ static enum tally_err take_string(const struct walk *walk, const json_t *json,
 }
 
 static enum tally_err take_integer(const struct walk *walk, const json_t *json,
-                                   const struct place *place, int64_t min, int64_t max,
+                                   const struct position *position, int64_t min, int64_t max,
                                    int64_t *ret_value)
 {
-    if (!json_is_integer(json)) return wrong(walk, place, "must be an integer");
+    if (!json_is_integer(json)) return wrong(walk, position, "must be an integer");
     *ret_value = json_integer_value(json);
-    if (*ret_value < min || *ret_value > max) return wrong(walk, place, "is out of range");
+    if (*ret_value < min || *ret_value > max) return wrong(walk, position, "is out of range");
     return TALLY_OK;
 }
 
 /* JSON integers end at 2^63 - 1; what is above stands in a string, and only that. */
 static enum tally_err take_uint64(const struct walk *walk, const json_t *json,
-                                  const struct place *place, uint64_t *ret_value)
+                                  const struct position *position, uint64_t *ret_value)
 {
     int64_t integer = 0;
     enum tally_err err;
@@ -121,17 +123,17 @@ static enum tally_err take_uint64(const struct walk *walk, const json_t *json,
             *ret_value > INT64_MAX) {
             return TALLY_OK;
         }
-        return wrong(walk, place,
+        return wrong(walk, position,
                      "must be an integer; only values above 2^63 - 1 are written as strings");
     }
-    err = take_integer(walk, json, place, 0, INT64_MAX, &integer);
+    err = take_integer(walk, json, position, 0, INT64_MAX, &integer);
     if (err == TALLY_OK) *ret_value = (uint64_t)integer;
     return err;
 }
 
 static enum tally_err take_enum(const struct walk *walk, const json_t *json,
                                 const ProtobufCEnumDescriptor *descriptor,
-                                const struct place *place, int *to)
+                                const struct position *position, int *to)
 {
     const ProtobufCEnumValue *value =
         json_is_string(json)
@@ -142,7 +144,7 @@ static enum tally_err take_enum(const struct walk *walk, const json_t *json,
     if (value == NULL) {
         snprintf(text, sizeof text, "must be a value of %s, such as %s", descriptor->short_name,
                  descriptor->values[descriptor->n_values > 1 ? 1 : 0].name);
-        return wrong(walk, place, text);
+        return wrong(walk, position, text);
     }
     *to = value->value;
     return TALLY_OK;
@@ -151,42 +153,42 @@ static enum tally_err take_enum(const struct walk *walk, const json_t *json,
 /* One value of `field` at `to`. */
 static enum tally_err take_value(const struct walk *walk, const json_t *json,
                                  const ProtobufCFieldDescriptor *field,
-                                 const struct place *place, void *to)
+                                 const struct position *position, void *to)
 {
     enum tally_err err = TALLY_OK;
     int64_t integer = 0;
 
     switch (field->type) {
     case PROTOBUF_C_TYPE_BYTES:
-        return take_bytes(walk, json, place, to);
+        return take_bytes(walk, json, position, to);
     case PROTOBUF_C_TYPE_STRING:
-        return take_string(walk, json, place, to);
+        return take_string(walk, json, position, to);
     case PROTOBUF_C_TYPE_MESSAGE:
-        return take_message(walk, json, field->descriptor, place, to);
+        return take_message(walk, json, field->descriptor, position, to);
     case PROTOBUF_C_TYPE_ENUM:
-        return take_enum(walk, json, field->descriptor, place, to);
+        return take_enum(walk, json, field->descriptor, position, to);
     case PROTOBUF_C_TYPE_BOOL:
-        if (!json_is_boolean(json)) return wrong(walk, place, "must be true or false");
+        if (!json_is_boolean(json)) return wrong(walk, position, "must be true or false");
         *(protobuf_c_boolean *)to = json_is_true(json);
         return TALLY_OK;
     case PROTOBUF_C_TYPE_UINT32:
     case PROTOBUF_C_TYPE_FIXED32:
-        err = take_integer(walk, json, place, 0, UINT32_MAX, &integer);
+        err = take_integer(walk, json, position, 0, UINT32_MAX, &integer);
         if (err == TALLY_OK) *(uint32_t *)to = (uint32_t)integer;
         return err;
     case PROTOBUF_C_TYPE_INT32:
     case PROTOBUF_C_TYPE_SINT32:
     case PROTOBUF_C_TYPE_SFIXED32:
-        err = take_integer(walk, json, place, INT32_MIN, INT32_MAX, &integer);
+        err = take_integer(walk, json, position, INT32_MIN, INT32_MAX, &integer);
         if (err == TALLY_OK) *(int32_t *)to = (int32_t)integer;
         return err;
     case PROTOBUF_C_TYPE_UINT64:
     case PROTOBUF_C_TYPE_FIXED64:
-        return take_uint64(walk, json, place, to);
+        return take_uint64(walk, json, position, to);
     case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_SINT64:
     case PROTOBUF_C_TYPE_SFIXED64:
-        err = take_integer(walk, json, place, INT64_MIN, INT64_MAX, &integer);
+        err = take_integer(walk, json, position, INT64_MIN, INT64_MAX, &integer);
         if (err == TALLY_OK) *(int64_t *)to = integer;
         return err;
     case PROTOBUF_C_TYPE_FLOAT:
@@ -198,15 +200,15 @@ static enum tally_err take_value(const struct walk *walk, const json_t *json,
 
 static enum tally_err take_list(const struct walk *walk, const json_t *json,
                                 const ProtobufCFieldDescriptor *field,
-                                const struct place *place, ProtobufCMessage *message)
+                                const struct position *position, ProtobufCMessage *message)
 {
     const size_t count = json_array_size(json);
     uint8_t *items = arena_zalloc(walk->arena, count, canon_value_size(field));
 
-    if (!json_is_array(json)) return wrong(walk, place, "must be a list");
+    if (!json_is_array(json)) return wrong(walk, position, "must be a list");
     if (items == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) {
-        const struct place element = {place->above, place->key, i};
+        const struct position element = {position->above, position->key, i};
         enum tally_err err = take_value(walk, json_array_get(json, i), field, &element,
                                         items + i * canon_value_size(field));
 
@@ -219,34 +221,35 @@ static enum tally_err take_list(const struct walk *walk, const json_t *json,
 
 static enum tally_err take_field(const struct walk *walk, const json_t *json,
                                  const ProtobufCFieldDescriptor *field,
-                                 const struct place *place, ProtobufCMessage *message)
+                                 const struct position *position, ProtobufCMessage *message)
 {
     if (field->label == PROTOBUF_C_LABEL_REPEATED)
-        return take_list(walk, json, field, place, message);
+        return take_list(walk, json, field, position, message);
     if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
         uint32_t *which = (uint32_t *)((uint8_t *)message + field->quantifier_offset);
 
         if (*which != 0)
-            return wrong(walk, place, "is a second payload, but an event has exactly one");
+            return wrong(walk, position, "is a second payload, but an event has exactly one");
         *which = field->id;
     }
-    return take_value(walk, json, field, place, (uint8_t *)message + field->offset);
+    return take_value(walk, json, field, position, (uint8_t *)message + field->offset);
 }
 
 static enum tally_err take_message(const struct walk *walk, const json_t *json,
                                    const ProtobufCMessageDescriptor *descriptor,
-                                   const struct place *place, ProtobufCMessage **ret_message)
+                                   const struct position *position,
+                                   ProtobufCMessage **ret_message)
 {
     ProtobufCMessage *message = arena_alloc(walk->arena, descriptor->sizeof_message);
     const char *key;
     json_t *value;
 
     if (message == NULL) return TALLY_E_NO_MEMORY;
-    if (!json_is_object(json)) return wrong(walk, place, "must be an object");
+    if (!json_is_object(json)) return wrong(walk, position, "must be an object");
     protobuf_c_message_init(descriptor, message);
     json_object_foreach((json_t *)json, key, value)
     {
-        const struct place here = {place, key, SIZE_MAX};
+        const struct position here = {position, key, SIZE_MAX};
         const ProtobufCFieldDescriptor *field =
             protobuf_c_message_descriptor_get_field_by_name(descriptor, key);
         enum tally_err err;
@@ -264,7 +267,7 @@ enum tally_err event_json_decode(struct bytes json, struct arena *arena,
                                  struct bytes *ret_event, struct tally_diag *diag)
 {
     const struct walk walk = {arena, diag};
-    const struct place top = {NULL, NULL, SIZE_MAX};
+    const struct position top = {NULL, NULL, SIZE_MAX};
     ProtobufCMessage *message = NULL;
     json_error_t error;
     enum tally_err err;

@@ -102,12 +102,12 @@ static const char *split(const char *subject, struct path *path)
     }
 }
 
-static bool is_word(const struct path *path, size_t place, const char *word)
+static bool is_word(const struct path *path, size_t position, const char *word)
 {
-    const char *segment = path->segments[place];
+    const char *segment = path->segments[position];
 
-    return word == NULL || (word[0] == segment[0] && strlen(word) == path->sizes[place] &&
-                            memcmp(segment, word, path->sizes[place]) == 0);
+    return word == NULL || (word[0] == segment[0] && strlen(word) == path->sizes[position] &&
+                            memcmp(segment, word, path->sizes[position]) == 0);
 }
 
 enum event_subject_kind event_subject_kind(const char *subject, const char **ret_fault)

@@ -20,9 +20,9 @@ static const struct event_type_info *const by_number[] = {
 
 const struct event_type_info *event_type_info(uint32_t type)
 {
-    const uint32_t place = type - EVENT_LEDGER_GENESIS;
+    const uint32_t position = type - EVENT_LEDGER_GENESIS;
 
-    return place < sizeof by_number / sizeof by_number[0] ? by_number[place] : NULL;
+    return position < sizeof by_number / sizeof by_number[0] ? by_number[position] : NULL;
 }
 
 const struct event_type_info *event_type_named(const char *name)

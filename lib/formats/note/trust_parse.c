@@ -281,9 +281,9 @@ static bool parse_key(struct parser *parser, struct bytes word, enum vkey_type t
 }
 
 /* Word number `place`, if there is one, is the last: a URL, for others. */
-static bool parse_url(struct parser *parser, uint32_t place)
+static bool parse_url(struct parser *parser, uint32_t position)
 {
-    if (parser->words_count <= place + 1) return true;
+    if (parser->words_count <= position + 1) return true;
     fault(parser, "unexpected text after the URL");
     return false;
 }

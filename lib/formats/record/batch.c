@@ -251,17 +251,17 @@ struct bytes batch_encode(const struct bytes *events, uint32_t events_count,
     for (uint32_t i = 0; i < events_count; i++)
         bodies[i] = canon_data(events[i].data, events[i].size);
     for (uint32_t i = 0; i < signers_count; i++) {
-        uint32_t place = 0;
+        uint32_t position = 0;
 
         for (uint32_t k = 0; k < signers_count; k++) {
-            if (memcmp(signers[k].key_id.bytes, signers[i].key_id.bytes, 32) < 0) place++;
+            if (memcmp(signers[k].key_id.bytes, signers[i].key_id.bytes, 32) < 0) position++;
         }
         tally__batch_signer__init(&encoded[i]);
         encoded[i].public_key = canon_data(signers[i].public_key, SIGN_PUBLIC_BYTES);
         encoded[i].meaning = (Tally__Meaning)signers[i].meaning;
         encoded[i].signature = canon_data(signers[i].signature, SIGN_SIGNATURE_BYTES);
-        ASSERT(pointers[place] == NULL); /* each key signs once */
-        pointers[place] = &encoded[i];
+        ASSERT(pointers[position] == NULL); /* each key signs once */
+        pointers[position] = &encoded[i];
     }
     batch.n_events = events_count;
     batch.events = bodies;

@@ -39,7 +39,7 @@ static struct side get_side(struct bytes_reader *reader)
 /* Can they be in one bucket at this depth? Only then is there a tree of them. */
 static bool are_bucket(const struct state_tree_leaf *leaves, uint32_t count, uint32_t depth)
 {
-    const struct tally_hash *first = &leaves[0].place, *last = &leaves[count - 1].place;
+    const struct tally_hash *first = &leaves[0].key_path, *last = &leaves[count - 1].key_path;
 
     for (uint32_t i = 1; i < count; i++)
         if (state_tree_compare(&leaves[i - 1], &leaves[i]) >= 0) return false;
@@ -202,7 +202,7 @@ static uint64_t save(struct saver *saver, const struct side *side, uint32_t dept
     struct state_tree_room room = {{0}};
     uint8_t bytes[2 * SIDE];
     struct bytes_writer writer = bytes_writer(bytes, sizeof bytes);
-    uint64_t left, right, place;
+    uint64_t left, right, key_path;
 
     if (side->filed != 0 && !saver->whole) return side->filed;
     if (saver->err != TALLY_OK || hash_is_zero(&side->hash)) return 0;
@@ -214,19 +214,19 @@ static uint64_t save(struct saver *saver, const struct side *side, uint32_t dept
         return 0;
     }
     if (node->leaves_count > 0) {
-        place = saver->at * 8 + node->leaves_count;
+        key_path = saver->at * 8 + node->leaves_count;
         put(saver, bytes_of(((const struct bucket *)node)->leaves,
                             node->leaves_count * sizeof(struct state_tree_leaf)));
-        return place;
+        return key_path;
     }
     fork = (const struct fork *)node;
     left = save(saver, &fork->sides[0], depth + 1);
     right = save(saver, &fork->sides[1], depth + 1);
     put_side(&writer, &fork->sides[0], left);
     put_side(&writer, &fork->sides[1], right);
-    place = saver->at * 8;
+    key_path = saver->at * 8;
     put(saver, bytes_of(bytes, sizeof bytes));
-    return place;
+    return key_path;
 }
 
 static void save_all(struct saver *saver)

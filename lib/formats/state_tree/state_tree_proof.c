@@ -8,7 +8,7 @@ int state_tree_compare(const void *a, const void *b)
 {
     const struct state_tree_leaf *x = a, *y = b;
 
-    return memcmp(&x->place, &y->place, sizeof x->place);
+    return memcmp(&x->key_path, &y->key_path, sizeof x->key_path);
 }
 
 size_t state_tree_part(const struct state_tree_leaf *leaves, size_t count, uint32_t depth)
@@ -18,7 +18,7 @@ size_t state_tree_part(const struct state_tree_leaf *leaves, size_t count, uint3
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
 
-        if (state_tree_bit(&leaves[middle].place, depth))
+        if (state_tree_bit(&leaves[middle].key_path, depth))
             high = middle;
         else
             low = middle + 1;
@@ -38,7 +38,7 @@ static void hash_two(uint8_t tag, const struct tally_hash *first,
 
 void state_tree_hash_leaf(const struct state_tree_leaf *leaf, struct tally_hash *ret_hash)
 {
-    hash_two(0x02, &leaf->place, &leaf->value, ret_hash);
+    hash_two(0x02, &leaf->key_path, &leaf->value, ret_hash);
 }
 
 void state_tree_hash_sides(const struct tally_hash *left, const struct tally_hash *right,
@@ -62,14 +62,14 @@ static bool check(struct bytes_reader *proof, const struct state_tree_leaf *leav
 static bool check_run(struct bytes_reader *proof, const struct state_tree_leaf *leaves,
                       size_t count, uint32_t depth, uint8_t step, struct tally_hash *ret_hash)
 {
-    const struct tally_hash *place = &leaves[0].place;
+    const struct tally_hash *key_path = &leaves[0].key_path;
     const bool lone = (step & ~STATE_TREE_RUN_MAX) == STATE_TREE_LONE;
     const uint32_t levels = step & STATE_TREE_RUN_MAX;
     const uint8_t *others = NULL;
 
     if (step >= STATE_TREE_LONE + STATE_TREE_RUN || levels == 0 ||
         depth + levels > STATE_TREE_DEPTH ||
-        !same_way(place, &leaves[count - 1].place, depth + levels))
+        !same_way(key_path, &leaves[count - 1].key_path, depth + levels))
         return false;
     if (!lone) others = bytes_get(proof, (size_t)levels * TALLY_HASH_BYTES);
     if (!check(proof, leaves, count, depth + levels, step, ret_hash)) return false;
@@ -78,7 +78,7 @@ static bool check_run(struct bytes_reader *proof, const struct state_tree_leaf *
 
         if (!lone) memcpy(other.bytes, others + (size_t)i * sizeof other, sizeof other);
         if (!lone && hash_is_zero(&other)) return false;
-        if (state_tree_bit(place, depth + i))
+        if (state_tree_bit(key_path, depth + i))
             state_tree_hash_sides(&other, ret_hash, ret_hash);
         else
             state_tree_hash_sides(ret_hash, &other, ret_hash);
@@ -106,11 +106,11 @@ static bool check_other(struct bytes_reader *proof, const struct state_tree_leaf
 {
     struct state_tree_leaf other = {.value = {{0}}};
 
-    bytes_get_copy(proof, other.place.bytes, sizeof other.place.bytes);
+    bytes_get_copy(proof, other.key_path.bytes, sizeof other.key_path.bytes);
     bytes_get_copy(proof, other.value.bytes, sizeof other.value.bytes);
-    if (proof->bad || !same_way(&other.place, &leaves[0].place, depth)) return false;
+    if (proof->bad || !same_way(&other.key_path, &leaves[0].key_path, depth)) return false;
     for (size_t i = 0; i < count; i++) {
-        if (hash_equal(&other.place, &leaves[i].place)) return false;
+        if (hash_equal(&other.key_path, &leaves[i].key_path)) return false;
     }
     state_tree_hash_leaf(&other, ret_hash);
     return true;

@@ -33,7 +33,7 @@
 enum { STATE_TREE_DEPTH = 8 * TALLY_HASH_BYTES };
 
 struct state_tree_leaf {
-    struct tally_hash place;
+    struct tally_hash key_path;
     struct tally_hash value; /* SHA-256 of the value; zeros if the key is absent */
 };
 
@@ -58,9 +58,9 @@ int state_tree_compare(const void *a, const void *b);
 /* ---- for state_tree.c ---- */
 
 /* Return the bit of the key path that selects the side at this depth. */
-static inline bool state_tree_bit(const struct tally_hash *place, uint32_t depth)
+static inline bool state_tree_bit(const struct tally_hash *key_path, uint32_t depth)
 {
-    return (place->bytes[depth / 8] >> (7 - depth % 8) & 1) != 0;
+    return (key_path->bytes[depth / 8] >> (7 - depth % 8) & 1) != 0;
 }
 /* Count the leaves that belong on the left side. They must be sorted and share their path above
  * `depth`. */

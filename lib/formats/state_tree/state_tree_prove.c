@@ -59,7 +59,7 @@ static bool prove_end(struct prover *prover, const struct spot *spot,
     bool asked = false;
 
     for (size_t i = 0; i < count; i++) {
-        const bool is_here = here != NULL && hash_equal(&here->place, &leaves[i].place);
+        const bool is_here = here != NULL && hash_equal(&here->key_path, &leaves[i].key_path);
 
         if (is_here ? !hash_equal(&here->value, &leaves[i].value)
                     : !hash_is_zero(&leaves[i].value))

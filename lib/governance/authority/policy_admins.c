@@ -28,11 +28,11 @@ static bool belongs(const struct principal *principal, struct bytes role)
     return false;
 }
 
-static void forget(struct roster *roster, uint32_t place)
+static void forget(struct roster *roster, uint32_t position)
 {
     roster->count--;
-    memmove(&roster->persons[place], &roster->persons[place + 1],
-            (roster->count - place) * sizeof *roster->persons);
+    memmove(&roster->persons[position], &roster->persons[position + 1],
+            (roster->count - position) * sizeof *roster->persons);
 }
 
 enum tally_err policy_admins_keep(const struct entries *entries, const char *subject,
@@ -40,19 +40,20 @@ enum tally_err policy_admins_keep(const struct entries *entries, const char *sub
 {
     const struct bytes person = text_bytes(subject);
     struct roster *roster = arena_alloc(entries->arena, sizeof *roster);
-    uint32_t place = 0;
+    uint32_t position = 0;
     enum tally_err err;
 
     if (roster == NULL) return TALLY_E_NO_MEMORY;
     err = roster_get(entries, role, roster);
     if (err != TALLY_OK) return err;
-    while (place < roster->count && !bytes_equal(roster->persons[place], person)) place++;
-    if (belongs(principal, role) == (place < roster->count)) return TALLY_OK;
-    if (place < roster->count) {
-        forget(roster, place);
+    while (position < roster->count && !bytes_equal(roster->persons[position], person))
+        position++;
+    if (belongs(principal, role) == (position < roster->count)) return TALLY_OK;
+    if (position < roster->count) {
+        forget(roster, position);
     } else {
         /* An attacker may have filled the roster, so drop the oldest. */
-        if (place == ROSTER_MAX) forget(roster, 0);
+        if (position == ROSTER_MAX) forget(roster, 0);
         roster->persons[roster->count++] = person;
     }
     return roster_put(entries, role, roster);
@@ -160,11 +161,11 @@ static enum tally_err add_policy_admins(struct policy_admins *policy_admins,
 
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
         err = roster_get(policy_admins->entries, roles[i], &rosters[i]);
-    for (uint32_t place = 0; place < ROSTER_MAX; place++) {
+    for (uint32_t position = 0; position < ROSTER_MAX; position++) {
         for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-            if (place >= rosters[i].count || policy_admins->count == POLICY_PERSONS_MAX)
+            if (position >= rosters[i].count || policy_admins->count == POLICY_PERSONS_MAX)
                 continue;
-            err = add_policy_admin(policy_admins, rosters[i].persons[place]);
+            err = add_policy_admin(policy_admins, rosters[i].persons[position]);
         }
     }
     return err;

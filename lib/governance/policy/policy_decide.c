@@ -12,8 +12,8 @@ struct work {
     const struct policy_view *view;
     struct policy_decision *decision;
     struct policy_misses *misses; /* NULL: nobody asks */
-    struct policy_places places;  /* of the REQUIREs */
-    bool places_begun;
+    struct policy_seats seats;    /* of the REQUIREs */
+    bool seats_begun;
     bool matched[POLICY_RULES_MAX]; /* PERMITs */
     bool failed[POLICY_RULES_MAX];
 };
@@ -172,7 +172,7 @@ static bool plain_hold(struct work *work, uint32_t number)
 }
 
 /* Add the places that a rule asks for. Returns how many stay empty. */
-static uint32_t add_places(struct work *work, struct policy_places *places, uint32_t number)
+static uint32_t add_seats(struct work *work, struct policy_seats *seats, uint32_t number)
 {
     const struct policy_rule *rule = &work->policy->rules[number];
     uint32_t empty = 0;
@@ -181,24 +181,24 @@ static uint32_t add_places(struct work *work, struct policy_places *places, uint
         const struct policy_clause *clause = &rule->clauses[i];
 
         if (clause->type != POLICY_CLAUSE_APPROVALS) continue;
-        if (!work->places_begun)
-            policy_places_begin(&work->places, work->view->persons, work->view->persons_count);
-        work->places_begun = true;
-        const struct policy_places_clause wanted = {
+        if (!work->seats_begun)
+            policy_seats_begin(&work->seats, work->view->persons, work->view->persons_count);
+        work->seats_begun = true;
+        const struct policy_seats_clause wanted = {
             .eligible = policy_clause_eligible(&clause->approvals, work->view),
             .count = (uint8_t)clause->approvals.count,
             .distinct = clause->approvals.distinct,
             .rule = (uint16_t)number,
             .clause = (uint8_t)i};
-        empty += wanted.count - policy_places_add(places, &wanted);
+        empty += wanted.count - policy_seats_add(seats, &wanted);
     }
     return empty;
 }
 
-static void add_place_miss(struct work *work, const struct policy_places *places,
-                           const struct policy_places_clause *clause)
+static void add_seat_miss(struct work *work, const struct policy_seats *seats,
+                          const struct policy_seats_clause *clause)
 {
-    const uint32_t have = policy_places_alone(places, clause);
+    const uint32_t have = policy_seats_alone(seats, clause);
 
     add_miss(work, clause->rule,
              &(struct policy_miss){.clause = clause->clause,
@@ -226,7 +226,7 @@ static void look_at_rules(struct work *work)
             break;
         case POLICY_EFFECT_REQUIRE:
             work->failed[i] = !hold;
-            work->decision->approvals_missing += add_places(work, &work->places, i);
+            work->decision->approvals_missing += add_seats(work, &work->seats, i);
             break;
         case POLICY_EFFECT_PERMIT:
             work->matched[i] = true;
@@ -237,33 +237,33 @@ static void look_at_rules(struct work *work)
 }
 
 /* The REQUIREs whose approvals are missing. */
-static void look_at_places(struct work *work)
+static void look_at_seats(struct work *work)
 {
-    if (!work->places_begun || policy_places_short(&work->places) == 0) return;
-    for (uint32_t i = 0; i < work->places.clauses_count; i++) {
-        const struct policy_places_clause *clause = &work->places.clauses[i];
+    if (!work->seats_begun || policy_seats_short(&work->seats) == 0) return;
+    for (uint32_t i = 0; i < work->seats.clauses_count; i++) {
+        const struct policy_seats_clause *clause = &work->seats.clauses[i];
 
         if (!clause->short_of) continue;
         work->failed[clause->rule] = true;
-        add_place_miss(work, &work->places, clause);
+        add_seat_miss(work, &work->seats, clause);
     }
 }
 
 /* Does a PERMIT find its approvals besides those that the REQUIREs take? */
 static bool permit_filled(struct work *work, uint32_t number)
 {
-    const bool begun = work->places_begun;
-    struct policy_places places;
+    const bool begun = work->seats_begun;
+    struct policy_seats seats;
 
     if (!begun)
-        policy_places_begin(&work->places, work->view->persons, work->view->persons_count);
-    work->places_begun = true;
-    places = work->places;
-    const uint32_t before = places.clauses_count;
-    if (add_places(work, &places, number) == 0) return true;
-    (void)policy_places_short(&places);
-    for (uint32_t i = before; i < places.clauses_count; i++)
-        if (places.clauses[i].short_of) add_place_miss(work, &places, &places.clauses[i]);
+        policy_seats_begin(&work->seats, work->view->persons, work->view->persons_count);
+    work->seats_begun = true;
+    seats = work->seats;
+    const uint32_t before = seats.clauses_count;
+    if (add_seats(work, &seats, number) == 0) return true;
+    (void)policy_seats_short(&seats);
+    for (uint32_t i = before; i < seats.clauses_count; i++)
+        if (seats.clauses[i].short_of) add_seat_miss(work, &seats, &seats.clauses[i]);
     return false;
 }
 
@@ -340,8 +340,8 @@ void policy_decide(const struct policy *policy, const struct policy_view *view,
     work.view = view;
     work.decision = ret_decision;
     work.misses = misses;
-    work.places_begun = false;
-    work.places.clauses_count = 0;
+    work.seats_begun = false;
+    work.seats.clauses_count = 0;
     memset(work.matched, 0, sizeof work.matched);
     memset(work.failed, 0, sizeof work.failed);
     ret_decision->allowed = false;
@@ -351,7 +351,7 @@ void policy_decide(const struct policy *policy, const struct policy_view *view,
     if (misses != NULL) misses->count = 0;
 
     look_at_rules(&work);
-    look_at_places(&work);
+    look_at_seats(&work);
     look_at_permits(&work);
     conclude(&work);
     drop_misses_of_permits(&work);

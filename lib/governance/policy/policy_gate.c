@@ -13,7 +13,7 @@ struct gate {
     const struct policy_person *persons;
     uint32_t persons_count;
     struct policy_findings *findings;
-    struct policy_places places;
+    struct policy_seats seats;
 };
 
 static bool matches(const struct gate *gate, uint32_t rule)
@@ -160,35 +160,35 @@ static uint32_t fill(struct gate *gate, uint32_t number, uint64_t left_out)
         const struct policy_approvals *clause = &rule->clauses[i].approvals;
 
         if (rule->clauses[i].type != POLICY_CLAUSE_APPROVALS) continue;
-        const struct policy_places_clause wanted = {.eligible =
-                                                        could_approve(gate, clause, left_out),
-                                                    .count = (uint8_t)clause->count,
-                                                    .distinct = clause->distinct,
-                                                    .rule = (uint16_t)number,
-                                                    .clause = (uint8_t)i};
-        empty += clause->count - policy_places_add(&gate->places, &wanted);
+        const struct policy_seats_clause wanted = {.eligible =
+                                                       could_approve(gate, clause, left_out),
+                                                   .count = (uint8_t)clause->count,
+                                                   .distinct = clause->distinct,
+                                                   .rule = (uint16_t)number,
+                                                   .clause = (uint8_t)i};
+        empty += clause->count - policy_seats_add(&gate->seats, &wanted);
     }
     return empty;
 }
 
 /* Places that stay empty with these persons left out: those of the REQUIREs, and of the PERMIT
  * that asks least. */
-static uint32_t empty_places(struct gate *gate, uint64_t left_out)
+static uint32_t empty_seats(struct gate *gate, uint64_t left_out)
 {
     uint32_t empty = 0, least = UINT32_MAX;
 
-    policy_places_begin(&gate->places, gate->persons, gate->persons_count);
+    policy_seats_begin(&gate->seats, gate->persons, gate->persons_count);
     for (uint32_t i = 0; i < gate->policy->rules_count; i++)
         if (matches(gate, i) && gate->policy->rules[i].effect == POLICY_EFFECT_REQUIRE)
             empty += fill(gate, i, left_out);
     for (uint32_t i = 0; least != 0 && i < gate->policy->rules_count; i++) {
         if (!matches(gate, i) || gate->policy->rules[i].effect != POLICY_EFFECT_PERMIT)
             continue;
-        const struct policy_places before = gate->places;
+        const struct policy_seats before = gate->seats;
         const uint32_t here = fill(gate, i, left_out);
 
         if (here < least) least = here;
-        if (here != 0) gate->places = before;
+        if (here != 0) gate->seats = before;
     }
     return least == UINT32_MAX ? empty : empty + least;
 }
@@ -210,15 +210,15 @@ static bool excludes(const struct gate *gate)
 
 static void say_short(struct gate *gate)
 {
-    (void)policy_places_short(&gate->places);
-    for (uint32_t i = 0; i < gate->places.clauses_count; i++) {
-        const struct policy_places_clause *clause = &gate->places.clauses[i];
+    (void)policy_seats_short(&gate->seats);
+    for (uint32_t i = 0; i < gate->seats.clauses_count; i++) {
+        const struct policy_seats_clause *clause = &gate->seats.clauses[i];
 
         if (!clause->short_of) continue;
         struct policy_finding finding =
             finding_of(gate, POLICY_FINDING_GATE_APPROVALS, clause->rule, clause->clause);
 
-        finding.have = policy_places_alone(&gate->places, clause);
+        finding.have = policy_seats_alone(&gate->seats, clause);
         finding.need = clause->count;
         policy_finding_add(gate->findings, &finding);
     }
@@ -291,7 +291,7 @@ bool policy_gate_passable(const struct policy *policy, const uint64_t *rules,
 
         if (needs_author && !persons[i].active) continue;
         const uint32_t empty =
-            empty_places(&gate, left_out) +
+            empty_seats(&gate, left_out) +
             (evidence_possible(&gate, left_out, false) ? 0 : POLICY_APPROVALS_MAX);
         if (empty > 0) closed |= left_out;
         if (empty >= least) continue;
@@ -302,7 +302,7 @@ bool policy_gate_passable(const struct policy *policy, const uint64_t *rules,
         if (closed != 0) say_narrow(&gate, closed);
         return actor;
     }
-    (void)empty_places(&gate, best);
+    (void)empty_seats(&gate, best);
     say_short(&gate);
     (void)evidence_possible(&gate, best, true);
     return false;

@@ -77,11 +77,12 @@ static enum tally_err gather_requested(const struct entries *entries, const stru
                                        struct facts *facts)
 {
     const struct tally_hash *target = &event->erasure.event;
-    struct event_place place;
+    struct event_position position;
     bool found = false;
-    const enum tally_err err = event_place_get(entries, target, &found, &place);
+    const enum tally_err err = event_position_get(entries, target, &found, &position);
 
-    if (err != TALLY_OK || !found || !facts->subject_found || place.list != facts->subject.list)
+    if (err != TALLY_OK || !found || !facts->subject_found ||
+        position.list != facts->subject.list)
         return err;
     return gather_commitments(entries, target, &event->erasure, facts);
 }
@@ -89,11 +90,12 @@ static enum tally_err gather_requested(const struct entries *entries, const stru
 static enum tally_err gather_executed(const struct entries *entries, const struct event *event,
                                       struct facts *facts)
 {
-    struct event_place place;
+    struct event_position position;
     bool found = false;
-    enum tally_err err = event_place_get(entries, &event->erasure.event, &found, &place);
+    enum tally_err err = event_position_get(entries, &event->erasure.event, &found, &position);
 
-    if (err != TALLY_OK || !found || !facts->subject_found || place.list != facts->subject.list)
+    if (err != TALLY_OK || !found || !facts->subject_found ||
+        position.list != facts->subject.list)
         return err;
     err = erasure_get(entries, &event->erasure.event, &facts->erasure_target);
     if (err != TALLY_OK || hash_is_zero(&facts->erasure_target)) return err;
@@ -173,8 +175,8 @@ static enum tally_err erase(const struct entries *entries, const struct event *e
                            facts->commitments_count);
 }
 
-static enum tally_err place_hold(const struct entries *entries, const struct event *event,
-                                 struct facts *facts)
+static enum tally_err position_hold(const struct entries *entries, const struct event *event,
+                                    struct facts *facts)
 {
     const char *scope = event->hold_placed.scope;
     struct hold_list *holds = &facts->holds;
@@ -222,7 +224,7 @@ enum tally_err erasures_change(struct govern *govern, const struct event *event,
     case EVENT_ERASURE_EXECUTED:
         return erase(entries, event, facts);
     case EVENT_HOLD_PLACED:
-        return place_hold(entries, event, facts);
+        return position_hold(entries, event, facts);
     case EVENT_HOLD_RELEASED:
         return release_hold(entries, event, facts);
     case EVENT_RETENTION_SET:

@@ -75,7 +75,7 @@ struct facts {
     struct auth_chain *auth_chain; /* its authorisation chain; NULL if it will not be needed */
     struct parties parties;        /* of the event */
     struct tally_hash actor_key;   /* that signed with the meaning that the type requires */
-    uint32_t result_place; /* the number of the new result among those of its artifact */
+    uint32_t result_slot; /* the number of the new result among those of its artifact */
 
     struct registration registration; /* that the event creates */
     struct usage usage;
@@ -92,10 +92,10 @@ struct facts {
     enum { WITHDRAWS_VOTE, WITHDRAWS_REQUEST, WITHDRAWS_APPROVAL } withdraws;
     struct approval approvals[REQUEST_APPROVALS_MAX]; /* that it relies on */
     uint32_t approvals_count;
-    uint32_t approval_place;  /* approval.granted: the vote's number in the request */
-    struct stage stage;       /* of the version there, before the event */
-    const char *version;      /* alias.*, deployment.*: which one it is about; NULL: none */
-    struct bytes environment; /* deployment.*: that of the endpoint */
+    uint32_t approval_position; /* approval.granted: the vote's number in the request */
+    struct stage stage;         /* of the version there, before the event */
+    const char *version;        /* alias.*, deployment.*: which one it is about; NULL: none */
+    struct bytes environment;   /* deployment.*: that of the endpoint */
     struct endpoint endpoint;
     struct served deployed; /* deployment.*: the item of the endpoint that it names */
 

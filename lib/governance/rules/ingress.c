@@ -165,7 +165,7 @@ enum tally_err ingress_known(const struct entries *entries, const struct batch *
     enum tally_err err = has_twins(batch, entries->arena, &twins);
 
     for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
-        struct event_place place = {0};
+        struct event_position position = {0};
         bool id_found, hash_found = false;
         uint64_t by_id = 0;
 
@@ -173,8 +173,8 @@ enum tally_err ingress_known(const struct entries *entries, const struct batch *
                            &id_found, &by_id);
         if (err != TALLY_OK || !id_found) continue;
         used++;
-        err = event_place_get(entries, &batch->events[i].hash, &hash_found, &place);
-        if (hash_found && by_id == place.index) same++;
+        err = event_position_get(entries, &batch->events[i].hash, &hash_found, &position);
+        if (hash_found && by_id == position.index) same++;
     }
     if (err != TALLY_OK) return err;
     *ret_known = INGRESS_CONFLICT;

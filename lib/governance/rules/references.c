@@ -9,17 +9,17 @@ enum tally_err references_gather(const struct entries *entries, const struct eve
 {
     for (uint32_t i = 0; i < event->refs_count; i++) {
         struct decide_ref *ref = &facts->refs[i];
-        struct event_place place = {0};
+        struct event_position position = {0};
         bool found;
         enum tally_err err =
-            event_place_get(entries, &event->refs[i].event_hash, &found, &place);
+            event_position_get(entries, &event->refs[i].event_hash, &found, &position);
 
         if (err != TALLY_OK) return err;
         *ref = (struct decide_ref){.state = DECIDE_REF_UNKNOWN};
         if (!found) continue;
-        ref->state = place.allowed ? DECIDE_REF_ALLOWED : DECIDE_REF_DENIED;
-        ref->type = (enum event_type)place.type;
-        ref->same_subject = facts->subject_found && place.list == facts->subject.list;
+        ref->state = position.allowed ? DECIDE_REF_ALLOWED : DECIDE_REF_DENIED;
+        ref->type = (enum event_type)position.type;
+        ref->same_subject = facts->subject_found && position.list == facts->subject.list;
         if (event_type_info(event->type)->effect != EFFECT_RETRACTS) continue;
         err = compromise_check_retracted(entries, &facts->compromises,
                                          &event->refs[i].event_hash, &ref->retracted);

@@ -35,18 +35,18 @@ static bool is_admin(const struct principal *principal, uint64_t time_ms)
     return false;
 }
 
-enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *ret_place)
+enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *ret_position)
 {
     struct facts_view *to = maker->to;
-    const uint32_t place = to->view.persons_count;
+    const uint32_t position = to->view.persons_count;
     struct policy_person *person;
     enum tally_err err;
     bool found, known = true;
 
-    *ret_place = POLICY_NOBODY;
-    for (uint32_t i = 0; i < place; i++) {
+    *ret_position = POLICY_NOBODY;
+    for (uint32_t i = 0; i < position; i++) {
         if (strcmp(to->persons[i].id, id) != 0) continue;
-        *ret_place = (uint8_t)i;
+        *ret_position = (uint8_t)i;
         return TALLY_OK;
     }
     err = principal_get(maker->entries, id, &found, &to->person);
@@ -54,13 +54,13 @@ enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *re
         err = compromise_check_principal(maker->entries, &maker->facts->compromises,
                                          &to->person, &known);
     if (err != TALLY_OK || !found) return err;
-    if (place == POLICY_PERSONS_MAX) {
+    if (position == POLICY_PERSONS_MAX) {
         maker->crowded = true;
         maker->facts->facts.governed.too_many =
             maker->facts->governance.level < LEVEL_STATUS_PROOFS;
         return TALLY_OK;
     }
-    person = &to->persons[place];
+    person = &to->persons[position];
     *person = (struct policy_person){
         .id = view_text(maker, bytes_of(id, strlen(id)), &err),
         .unit = view_text(maker, to->person.unit, &err),
@@ -68,12 +68,12 @@ enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *re
         .roles = roles_over(maker->policy, &to->person, maker->event->subject, to->view.now_ms),
         .kind = (enum policy_actor)to->person.kind,
         .active = known && !to->person.suspended};
-    to->is_admin[place] = is_admin(&to->person, to->view.now_ms);
-    to->responsible[place] = view_text(maker, to->person.responsible, &err);
+    to->is_admin[position] = is_admin(&to->person, to->view.now_ms);
+    to->responsible[position] = view_text(maker, to->person.responsible, &err);
     if (person->kind < POLICY_ACTOR_HUMAN || person->kind > POLICY_ACTOR_ROBOT)
         person->kind = POLICY_ACTOR_ROBOT;
     to->view.persons_count++;
-    *ret_place = (uint8_t)place;
+    *ret_position = (uint8_t)position;
     return err;
 }
 
@@ -85,16 +85,16 @@ enum tally_err view_party(struct view_maker *maker, const char *id, uint64_t *se
     enum tally_err err = TALLY_OK;
 
     for (int i = 0; i < most && next[0] != '\0' && err == TALLY_OK; i++) {
-        uint8_t place;
+        uint8_t position;
 
-        err = view_person(maker, next, &place);
+        err = view_person(maker, next, &position);
         if (err != TALLY_OK) return err;
-        if (place == POLICY_NOBODY) { /* who answers for it may have one */
+        if (position == POLICY_NOBODY) { /* who answers for it may have one */
             next = view_text(maker, maker->to->person.responsible, &err);
             continue;
         }
-        *set |= UINT64_C(1) << place;
-        next = maker->to->responsible[place];
+        *set |= UINT64_C(1) << position;
+        next = maker->to->responsible[position];
     }
     return err;
 }
@@ -121,13 +121,13 @@ static enum tally_err add_signers(struct view_maker *maker, const struct batch *
     for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++) {
         struct ledger_key key;
         bool found;
-        uint8_t place = POLICY_NOBODY;
+        uint8_t position = POLICY_NOBODY;
 
         err = key_get(maker->entries, batch->signers[i].key_id.bytes, &found, &key);
-        if (err == TALLY_OK && found) err = view_person(maker, key.principal, &place);
-        if (err != TALLY_OK || place == POLICY_NOBODY) continue;
+        if (err == TALLY_OK && found) err = view_person(maker, key.principal, &position);
+        if (err != TALLY_OK || position == POLICY_NOBODY) continue;
         to->approvals[to->view.approvals_count++] =
-            (struct policy_approval){.person = place,
+            (struct policy_approval){.person = position,
                                      .meaning = (enum policy_meaning)batch->signers[i].meaning,
                                      .stale = key.revoked,
                                      .time_ms = to->view.now_ms};
@@ -146,9 +146,9 @@ static enum tally_err add_voters(struct view_maker *maker)
         return TALLY_OK;
     for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++) {
         const char *by = view_text(maker, facts->approvals[i].by, &err);
-        uint8_t place;
+        uint8_t position;
 
-        if (err == TALLY_OK) err = view_person(maker, by, &place);
+        if (err == TALLY_OK) err = view_person(maker, by, &position);
     }
     return err;
 }

@@ -58,10 +58,10 @@ enum tally_err view_results(struct view_maker *maker)
 /* Does this result of the request's evidence still stand? Not when it was retracted, or a newer
  * one of the same kind and suite failed; from feature level 3 on also when that one was taken
  * back later: what a vote rested on is gone for good. */
-static bool stands(const struct facts *facts, uint32_t place)
+static bool stands(const struct facts *facts, uint32_t position)
 {
     const struct facts_view *view = &facts->view;
-    const struct policy_result *result = &view->results[place];
+    const struct policy_result *result = &view->results[position];
     const bool for_good = facts->governance.level >= LEVEL_STATUS_PROOFS;
 
     if (result->retracted) return false;
@@ -97,7 +97,7 @@ static enum tally_err add_approval(struct view_maker *maker, const struct approv
     struct facts_view *to = maker->to;
     enum tally_err err = TALLY_OK;
     const char *by = view_text(maker, approval->by, &err);
-    uint8_t place = POLICY_NOBODY;
+    uint8_t position = POLICY_NOBODY;
     struct ledger_key key;
     bool found = false, compromised = false, kept = true;
 
@@ -105,13 +105,13 @@ static enum tally_err add_approval(struct view_maker *maker, const struct approv
     if (err == TALLY_OK)
         err = compromise_check_record(maker->entries, &maker->facts->compromises,
                                       approval->index, &compromised);
-    if (err == TALLY_OK) err = view_person(maker, by, &place);
-    if (err == TALLY_OK && place != POLICY_NOBODY &&
+    if (err == TALLY_OK) err = view_person(maker, by, &position);
+    if (err == TALLY_OK && position != POLICY_NOBODY &&
         maker->facts->governance.level >= LEVEL_STATUS_PROOFS)
-        err = votes_kept(maker, approval, place, &kept);
-    if (err != TALLY_OK || place == POLICY_NOBODY) return err;
+        err = votes_kept(maker, approval, position, &kept);
+    if (err != TALLY_OK || position == POLICY_NOBODY) return err;
     to->approvals[to->view.approvals_count++] = (struct policy_approval){
-        .person = place,
+        .person = position,
         .meaning = POLICY_MEANING_APPROVE,
         .stale = stale || compromised || !kept || !found || (key.revoked && !key.rotated),
         .time_ms = approval->time_ms};

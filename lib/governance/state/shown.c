@@ -145,11 +145,11 @@ void shown_leaf(struct bytes key, struct bytes part, struct state_tree_leaf *ret
     const struct bytes group = group_of(key);
     struct tally_hash head;
 
-    hash_sha256(key.data, key.size, &ret_leaf->place);
+    hash_sha256(key.data, key.size, &ret_leaf->key_path);
     hash_sha256(group.data, group.size, &head);
-    memcpy(ret_leaf->place.bytes, head.bytes, GROUP_BYTES);
+    memcpy(ret_leaf->key_path.bytes, head.bytes, GROUP_BYTES);
     if (subgroup_of(key, &head))
-        memcpy(ret_leaf->place.bytes + GROUP_BYTES, head.bytes + GROUP_BYTES, GROUP_BYTES);
+        memcpy(ret_leaf->key_path.bytes + GROUP_BYTES, head.bytes + GROUP_BYTES, GROUP_BYTES);
     ret_leaf->value = (struct tally_hash){{0}};
     if (part.data != NULL) hash_sha256(part.data, part.size, &ret_leaf->value);
 }

@@ -92,18 +92,18 @@ enum tally_err approval_at(const struct entries *entries, const struct tally_has
 }
 
 /* Where the approval of an event is. */
-struct approval_place {
+struct approval_position {
     struct tally_hash request;
     uint16_t number;
 };
 
-static bool decode_place(struct bytes value, void *ret)
+static bool decode_position(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct approval_place *place = ret;
+    struct approval_position *position = ret;
 
-    bytes_get_copy(&reader, place->request.bytes, sizeof place->request.bytes);
-    place->number = bytes_get_u16(&reader);
+    bytes_get_copy(&reader, position->request.bytes, sizeof position->request.bytes);
+    position->number = bytes_get_u16(&reader);
     return bytes_reader_done(&reader);
 }
 
@@ -111,23 +111,23 @@ enum tally_err approval_get(const struct entries *entries, const struct tally_ha
                             bool *ret_found, struct tally_hash *ret_request,
                             struct approval *ret_approval)
 {
-    struct approval_place place;
+    struct approval_position position;
     struct entry_key key;
     enum tally_err err;
 
     entry_key_make('c', event->bytes, sizeof event->bytes, &key);
-    err = entry_read(entries, &key, "approval", decode_place, &place, ret_found);
+    err = entry_read(entries, &key, "approval", decode_position, &position, ret_found);
     if (err != TALLY_OK || !*ret_found) return err;
-    *ret_request = place.request;
-    return approval_at(entries, &place.request, place.number, ret_approval);
+    *ret_request = position.request;
+    return approval_at(entries, &position.request, position.number, ret_approval);
 }
 
 enum tally_err approval_put(const struct entries *entries, const struct tally_hash *request,
                             uint32_t number, const struct approval *approval)
 {
-    uint8_t value[1 + 2 * 32 + 2 * 8 + 2 + LIMIT_SUBJECT_SIZE], place[32 + 2];
+    uint8_t value[1 + 2 * 32 + 2 * 8 + 2 + LIMIT_SUBJECT_SIZE], position[32 + 2];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct bytes_writer placer = bytes_writer(place, sizeof place);
+    struct bytes_writer placer = bytes_writer(position, sizeof position);
     struct entry_key key;
     enum tally_err err;
 
@@ -143,7 +143,8 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
     bytes_put(&placer, request->bytes, sizeof request->bytes);
     bytes_put_u16(&placer, (uint16_t)number);
     entry_key_make('c', approval->event.bytes, sizeof approval->event.bytes, &key);
-    return err == TALLY_OK ? entry_put(entries, &key, bytes_of(place, sizeof place)) : err;
+    return err == TALLY_OK ? entry_put(entries, &key, bytes_of(position, sizeof position))
+                           : err;
 }
 
 /* ---- stages ---- */

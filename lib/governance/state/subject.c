@@ -227,41 +227,41 @@ enum tally_err about_put(const struct entries *entries, const char *path,
 
 /* ---- events ---- */
 
-static bool decode_place(struct bytes value, void *ret)
+static bool decode_position(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
-    struct event_place *place = ret;
+    struct event_position *position = ret;
     uint8_t allowed;
 
-    place->index = bytes_get_u64(&reader);
+    position->index = bytes_get_u64(&reader);
     allowed = bytes_get_u8(&reader);
-    place->allowed = allowed == 1;
-    place->type = bytes_get_u16(&reader);
-    place->list = bytes_get_u64(&reader);
+    position->allowed = allowed == 1;
+    position->type = bytes_get_u16(&reader);
+    position->list = bytes_get_u64(&reader);
     return bytes_reader_done(&reader) && allowed <= 1;
 }
 
-enum tally_err event_place_get(const struct entries *entries, const struct tally_hash *event,
-                               bool *ret_found, struct event_place *ret_place)
+enum tally_err event_position_get(const struct entries *entries, const struct tally_hash *event,
+                                  bool *ret_found, struct event_position *ret_position)
 {
     struct entry_key key;
 
     entry_key_make('e', event->bytes, sizeof event->bytes, &key);
-    return entry_read(entries, &key, "location of an event", decode_place, ret_place,
+    return entry_read(entries, &key, "location of an event", decode_position, ret_position,
                       ret_found);
 }
 
-enum tally_err event_place_put(const struct entries *entries, const struct tally_hash *event,
-                               const struct event_place *place)
+enum tally_err event_position_put(const struct entries *entries, const struct tally_hash *event,
+                                  const struct event_position *position)
 {
     uint8_t value[8 + 1 + 2 + 8];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct entry_key key;
 
-    bytes_put_u64(&writer, place->index);
-    bytes_put_u8(&writer, place->allowed ? 1 : 0);
-    bytes_put_u16(&writer, place->type);
-    bytes_put_u64(&writer, place->list);
+    bytes_put_u64(&writer, position->index);
+    bytes_put_u8(&writer, position->allowed ? 1 : 0);
+    bytes_put_u16(&writer, position->type);
+    bytes_put_u64(&writer, position->list);
     ASSERT(!writer.bad);
     entry_key_make('e', event->bytes, sizeof event->bytes, &key);
     return entry_put(entries, &key, bytes_of(value, sizeof value));

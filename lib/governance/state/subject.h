@@ -4,7 +4,7 @@
  *   's' path                       struct subject_state
  *   't' event type u16             struct subject_state
  *   'w' path                       struct about
- *   'e' event hash                 struct event_place
+ *   'e' event hash                 struct event_position
  *   'r' event hash                 u64: the record that retracted it
  *   'i' event id (16), actor id    u64: the record that used the event id
  *   'm' actor id                   the largest event id (16) that the actor used
@@ -91,18 +91,19 @@ TALLY_NODISCARD enum tally_err about_put(const struct entries *entries, const ch
                                          const struct about *about);
 
 /* The record of an event, and the facts that are needed to check references to it. */
-struct event_place {
+struct event_position {
     uint64_t index;
     bool allowed;
     uint16_t type;
     uint64_t list; /* list number of its subject, which identifies the subject */
 };
-TALLY_NODISCARD enum tally_err event_place_get(const struct entries *entries,
-                                               const struct tally_hash *event, bool *ret_found,
-                                               struct event_place *ret_place);
-TALLY_NODISCARD enum tally_err event_place_put(const struct entries *entries,
-                                               const struct tally_hash *event,
-                                               const struct event_place *place);
+TALLY_NODISCARD enum tally_err event_position_get(const struct entries *entries,
+                                                  const struct tally_hash *event,
+                                                  bool *ret_found,
+                                                  struct event_position *ret_position);
+TALLY_NODISCARD enum tally_err event_position_put(const struct entries *entries,
+                                                  const struct tally_hash *event,
+                                                  const struct event_position *position);
 
 /* Was the event retracted? If ret_index is not NULL, it receives the retracting record. */
 TALLY_NODISCARD enum tally_err retracted_get(const struct entries *entries,

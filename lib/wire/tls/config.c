@@ -52,7 +52,7 @@ static bool has_trusted_key(const struct tls_config *config, const X509 *cert)
 
 /* ---- what all connections share ---------------------------------------------------------- */
 
-static int config_place; /* of its configuration in an SSL, which holds it */
+static int config_location; /* of its configuration in an SSL, which holds it */
 
 /* In the place of OpenSSL's whole check, which is for all others. */
 static int check_peer(X509_STORE_CTX *store, void *context)
@@ -60,17 +60,18 @@ static int check_peer(X509_STORE_CTX *store, void *context)
     const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
 
     (void)context;
-    if (!has_trusted_key(SSL_get_ex_data(ssl, config_place), X509_STORE_CTX_get0_cert(store)))
+    if (!has_trusted_key(SSL_get_ex_data(ssl, config_location),
+                         X509_STORE_CTX_get0_cert(store)))
         return X509_verify_cert(store) == 1;
     X509_STORE_CTX_set_error(store, X509_V_OK);
     return 1;
 }
 
 /* OpenSSL tells that an SSL ends. */
-static void let_go(void *ssl, void *config, CRYPTO_EX_DATA *data, int place, long number,
+static void let_go(void *ssl, void *config, CRYPTO_EX_DATA *data, int position, long number,
                    void *context)
 {
-    (void)ssl, (void)data, (void)place, (void)number, (void)context;
+    (void)ssl, (void)data, (void)position, (void)number, (void)context;
     tls_config_release(config);
 }
 
@@ -104,8 +105,8 @@ static void start(void)
 {
     /* Connections may still be at work when the program exits. */
     if (OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) != 1) return;
-    config_place = SSL_get_ex_new_index(0, NULL, NULL, NULL, let_go);
-    if (config_place < 0 || !tls_session_start()) return;
+    config_location = SSL_get_ex_new_index(0, NULL, NULL, NULL, let_go);
+    if (config_location < 0 || !tls_session_start()) return;
     contexts[false] = context_new(TLS_client_method());
     contexts[true] = context_new(TLS_server_method());
 }
@@ -124,7 +125,7 @@ static bool configure(SSL *ssl, struct tls_config *config)
 {
     const bool checks = config->trusted != NULL;
 
-    if (SSL_set_ex_data(ssl, config_place, config) != 1) return false;
+    if (SSL_set_ex_data(ssl, config_location, config) != 1) return false;
     (void)tls_config_hold(config);
     if (checks && SSL_set1_verify_cert_store(ssl, config->trusted) != 1) return false;
     SSL_set_verify(ssl, checks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0,

@@ -35,9 +35,9 @@ struct listing {
     struct store *store;
     const struct tally_serving_query *query;
     uint64_t now_ms;
-    struct arena *arena;  /* of the result */
-    struct entries place; /* its arena holds one endpoint or alias */
-    struct entries item;  /* its arena holds what one item needs */
+    struct arena *arena;   /* of the result */
+    struct entries target; /* its arena holds one endpoint or alias */
+    struct entries item;   /* its arena holds what one item needs */
     struct tally_serving *items;
     uint32_t count, examined;
     size_t answers_size;
@@ -209,7 +209,7 @@ static enum tally_err visit_keys(struct listing *listing, char letter, const cha
     for (size_t i = 0; i < from.size; i++)
         if (from.data[i] == ' ') from.data[i] = 0;
     err = store_scan(listing->store, STORE_STATE, codec_bytes(&first), codec_bytes(&from),
-                     add_key, &keys, listing->place.diag);
+                     add_key, &keys, listing->target.diag);
     if (listing->no_memory) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         listing->full |= i == KEYS_MAX;
@@ -243,7 +243,7 @@ static enum tally_err model_of(const struct entries *entries, const struct endpo
 static enum tally_err add_endpoint_from(struct listing *listing, const char *name,
                                         uint64_t first)
 {
-    const struct entries *entries = &listing->place;
+    const struct entries *entries = &listing->target;
     struct tally_serving item = {.subject = name};
     struct endpoint endpoint = {.count = 0};
     enum tally_err err;
@@ -290,7 +290,7 @@ static enum tally_err add_endpoints(struct listing *listing, const char *after)
         return only != NULL ? add_endpoint(listing, only)
                             : visit_keys(listing, 'd', "endpoint/", after, add_endpoint);
     if (!decimal_parse(space + 1, strlen(space + 1), INT64_MAX, &last)) {
-        tally_diag_set(listing->place.diag,
+        tally_diag_set(listing->target.diag,
                        "invalid page position '%s': pass the `next` value of the previous page",
                        after);
         return TALLY_E_INVALID;
@@ -313,12 +313,12 @@ static enum tally_err add_alias(struct listing *listing, const char *text)
     (void)snprintf(model, sizeof model, "%s", text);
     environment = strchr(model, ' ');
     alias = environment == NULL ? NULL : strchr(environment + 1, ' ');
-    if (alias == NULL) return entry_damaged(&listing->place, "key of an alias");
+    if (alias == NULL) return entry_damaged(&listing->target, "key of an alias");
     *environment++ = '\0';
     *alias++ = '\0';
     if (environment[0] == '\0' || !wants_environment(listing, environment)) return TALLY_OK;
-    arena_reset(listing->place.arena, 0);
-    err = alias_get(&listing->place, model, environment, alias, &target);
+    arena_reset(listing->target.arena, 0);
+    err = alias_get(&listing->target, model, environment, alias, &target);
     if (err != TALLY_OK || target.version[0] == '\0') return err;
     return add_item(
         listing, &target, model,
@@ -347,18 +347,18 @@ enum tally_err ledger_serving(struct store *store, struct arena *arena,
                               .query = query,
                               .now_ms = now_ms,
                               .arena = arena,
-                              .place = entries_stored(store, NULL, diag),
+                              .target = entries_stored(store, NULL, diag),
                               .item = entries_stored(store, NULL, diag)};
     uint64_t size = 0;
     enum tally_err err = ledger_read_size(store, &size, diag);
 
-    if (err == TALLY_OK) err = arena_open(0, &listing.place.arena);
+    if (err == TALLY_OK) err = arena_open(0, &listing.target.arena);
     if (err == TALLY_OK) err = arena_open(0, &listing.item.arena);
     /* An empty list for a mistyped name would look as if everything may run. */
     if (err == TALLY_OK && check_named(query->environment) != NULL)
-        err = eligibility_environment(&listing.place, text_bytes(query->environment));
+        err = eligibility_environment(&listing.target, text_bytes(query->environment));
     if (err == TALLY_OK) err = fill_page(&listing);
-    arena_close(listing.place.arena);
+    arena_close(listing.target.arena);
     arena_close(listing.item.arena);
     if (err != TALLY_OK) return err;
     *ret_result = (struct tally_serving_result){

@@ -35,8 +35,8 @@ void apply_signers(const struct batch *batch, struct record *record);
  * current size and time, and write its effects. `record` holds the signers, and `part` is the
  * batch's position in the block. */
 TALLY_NODISCARD enum tally_err apply_event(struct apply *apply, const struct batch *batch,
-                                           uint32_t part, uint32_t place, struct record *record,
-                                           struct facts *facts,
+                                           uint32_t part, uint32_t position,
+                                           struct record *record, struct facts *facts,
                                            struct decide_verdict *ret_verdict);
 /* Add the StateRoot leaf that ends a boundary block. */
 TALLY_NODISCARD enum tally_err apply_boundary(struct apply *apply);

@@ -15,7 +15,7 @@ struct item {
 struct batch_cache {
     pthread_mutex_t lock;
     size_t size, count;
-    struct item items[BATCH_CACHE_PLACES]; /* the oldest first */
+    struct item items[BATCH_CACHE_SLOTS]; /* the oldest first */
 };
 
 struct batch_cache *batch_cache_open(void)
@@ -31,14 +31,14 @@ static size_t size_of(const struct item *item)
     return arena_used(item->arena) + item->bytes->size;
 }
 
-static void drop(struct batch_cache *batch_cache, size_t place)
+static void drop(struct batch_cache *batch_cache, size_t slot)
 {
-    struct item *item = &batch_cache->items[place];
+    struct item *item = &batch_cache->items[slot];
 
     batch_cache->size -= size_of(item);
     arena_close(item->arena);
     buffer_release(item->bytes);
-    memmove(item, item + 1, (--batch_cache->count - place) * sizeof *item);
+    memmove(item, item + 1, (--batch_cache->count - slot) * sizeof *item);
 }
 
 void batch_cache_close(struct batch_cache *batch_cache)
@@ -52,13 +52,13 @@ void batch_cache_close(struct batch_cache *batch_cache)
 /* The oldest go, but for those that apply looks at. */
 static bool make_room(struct batch_cache *batch_cache, size_t size)
 {
-    for (size_t place = 0; batch_cache->count == BATCH_CACHE_PLACES ||
-                           batch_cache->size + size > BATCH_CACHE_SIZE;) {
-        if (place == batch_cache->count) return false;
-        if (batch_cache->items[place].found > 0)
-            place++;
+    for (size_t slot = 0; batch_cache->count == BATCH_CACHE_SLOTS ||
+                          batch_cache->size + size > BATCH_CACHE_SIZE;) {
+        if (slot == batch_cache->count) return false;
+        if (batch_cache->items[slot].found > 0)
+            slot++;
         else
-            drop(batch_cache, place);
+            drop(batch_cache, slot);
     }
     return true;
 }
@@ -96,8 +96,8 @@ const struct body_part *batch_cache_find(void *context, struct bytes batch)
     const struct body_part *part = NULL;
 
     (void)pthread_mutex_lock(&batch_cache->lock);
-    for (size_t place = 0; place < batch_cache->count && part == NULL; place++) {
-        struct item *item = &batch_cache->items[place];
+    for (size_t slot = 0; slot < batch_cache->count && part == NULL; slot++) {
+        struct item *item = &batch_cache->items[slot];
 
         if (item->found < item->count && same(item->parts[item->found].batch.bytes, batch))
             part = &item->parts[item->found++];
@@ -109,7 +109,7 @@ const struct body_part *batch_cache_find(void *context, struct bytes batch)
 void batch_cache_sweep(struct batch_cache *batch_cache)
 {
     (void)pthread_mutex_lock(&batch_cache->lock);
-    for (size_t place = batch_cache->count; place-- > 0;)
-        if (batch_cache->items[place].found > 0) drop(batch_cache, place);
+    for (size_t slot = batch_cache->count; slot-- > 0;)
+        if (batch_cache->items[slot].found > 0) drop(batch_cache, slot);
     (void)pthread_mutex_unlock(&batch_cache->lock);
 }

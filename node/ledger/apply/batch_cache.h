@@ -10,7 +10,7 @@
 #include "base/buffer.h"
 #include "formats/record/body.h"
 
-enum { BATCH_CACHE_PLACES = 128, BATCH_CACHE_SIZE = 16 << 20 };
+enum { BATCH_CACHE_SLOTS = 128, BATCH_CACHE_SIZE = 16 << 20 };
 
 struct batch_cache;
 

@@ -71,7 +71,7 @@ enum tally_err effects_put(struct ledger *ledger, const struct event *event,
     const uint64_t index = ledger->applied.size - 1;
     struct govern *govern = &ledger->govern; /* still at this record */
     const struct entries *entries = &govern->entries;
-    struct event_place place = {
+    struct event_position position = {
         .index = index, .allowed = allowed, .type = (uint16_t)event->type};
     struct entry_key key;
     enum tally_err err = list_above(ledger, event, index, diag);
@@ -79,10 +79,10 @@ enum tally_err effects_put(struct ledger *ledger, const struct event *event,
     ASSERT(govern->index == index);
     if (err == TALLY_OK)
         err = effects_list(ledger, &facts->subject, facts->subject_found, index, event->type);
-    place.list = facts->subject.list;
+    position.list = facts->subject.list;
     subject_state_add_leaf(&facts->subject, &ledger->leaf);
     if (err == TALLY_OK) err = event_id_put(entries, event->id, event->actor, index);
-    if (err == TALLY_OK) err = event_place_put(entries, &event->hash, &place);
+    if (err == TALLY_OK) err = event_position_put(entries, &event->hash, &position);
     if (err != TALLY_OK) return err;
     if (allowed) subjects_change_state(event, index, &facts->subject);
     subject_state_key(event->subject, strlen(event->subject), &key);

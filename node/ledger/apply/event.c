@@ -65,7 +65,7 @@ static enum tally_err void_batch(struct apply *apply, const struct batch *batch,
 
 /* The record that event number `place` of its batch becomes. `record` has the signers. */
 static struct bytes event_leaf(const struct ledger *ledger, uint64_t index,
-                               const struct event *event, uint32_t place,
+                               const struct event *event, uint32_t position,
                                const struct decide_verdict *verdict, struct record *record,
                                struct arena *arena)
 {
@@ -82,13 +82,13 @@ static struct bytes event_leaf(const struct ledger *ledger, uint64_t index,
                                  .has_policy_digest = policy->version > 0,
                                  .policy_digest = policy->digest};
     for (uint32_t i = 0; i < record->event.signers_count; i++)
-        record->event.signers[i].batch_index = place;
+        record->event.signers[i].batch_index = position;
     return record_encode(record, arena);
 }
 
 /* The leaf of one event and where it is: event number `place` of batch number `part`. */
 static enum tally_err add_event(struct apply *apply, const struct event *event, uint32_t part,
-                                uint32_t place, const struct decide_verdict *verdict,
+                                uint32_t position, const struct decide_verdict *verdict,
                                 struct record *record)
 {
     struct ledger *ledger = apply->ledger;
@@ -97,11 +97,11 @@ static enum tally_err add_event(struct apply *apply, const struct event *event, 
                                     .time_ms = ledger->applied.time_ms,
                                     .block = apply->header.index,
                                     .batch = (uint16_t)part,
-                                    .place = (uint16_t)place,
+                                    .position = (uint16_t)position,
                                     .allowed = verdict->allowed,
                                     .policy = ledger->govern.policy.version,
                                     .failed_count = verdict->failed_count};
-    const struct bytes leaf = event_leaf(ledger, ledger->applied.size, event, place, verdict,
+    const struct bytes leaf = event_leaf(ledger, ledger->applied.size, event, position, verdict,
                                          record, ledger->scratch);
 
     if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
@@ -138,18 +138,18 @@ void apply_signers(const struct batch *batch, struct record *record)
 }
 
 enum tally_err apply_event(struct apply *apply, const struct batch *batch, uint32_t part,
-                           uint32_t place, struct record *record, struct facts *facts,
+                           uint32_t position, struct record *record, struct facts *facts,
                            struct decide_verdict *ret_verdict)
 {
     struct ledger *ledger = apply->ledger;
-    const struct event *event = &batch->events[place];
+    const struct event *event = &batch->events[position];
     enum tally_err err;
 
     arena_reset(ledger->scratch, 0);
     err = govern_gather(ledger_govern(ledger, apply->diag), batch, event, facts);
     if (err != TALLY_OK) return err;
     decide(&facts->facts, event, ret_verdict);
-    err = add_event(apply, event, part, place, ret_verdict, record);
+    err = add_event(apply, event, part, position, ret_verdict, record);
     if (err != TALLY_OK) return err;
     return effects_put(ledger, event, facts, ret_verdict->allowed, apply->diag);
 }

@@ -10,7 +10,7 @@ enum tally_err ledger_first_results(const struct entries *entries, const struct 
 {
     for (uint32_t i = 0; i < batch->events_count; i++) {
         struct ledger_event_result *result = &ret_results[i];
-        struct event_place place = {0};
+        struct event_position position = {0};
         struct locator locator;
         uint16_t *failed;
         bool found;
@@ -18,11 +18,11 @@ enum tally_err ledger_first_results(const struct entries *entries, const struct 
 
         *result = (struct ledger_event_result){.event_hash = batch->events[i].hash,
                                                .outcome = LEDGER_REPEATED};
-        err = event_place_get(entries, &result->event_hash, &found, &place);
+        err = event_position_get(entries, &result->event_hash, &found, &position);
         if (err != TALLY_OK) return err;
         ASSERT(found); /* ingress_known said so */
-        result->index = place.index;
-        result->allowed = place.allowed;
+        result->index = position.index;
+        result->allowed = position.allowed;
         err = locators_get(entries, result->index, &locator);
         if (err != TALLY_OK) return err;
         failed = arena_alloc(results, sizeof *failed * locator.failed_count);

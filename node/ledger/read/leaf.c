@@ -86,7 +86,7 @@ enum tally_err ledger_leaf_signers(struct arena *arena, struct ledger_leaf *leaf
             hash_leaves(batch->events, batch->events_count, batch->hashes);
     }
     if (proof == NULL || keys == NULL || batch->hashes == NULL) return TALLY_E_NO_MEMORY;
-    merkle_path(batch->hashes, batch->events_count, leaf->place, proof);
+    merkle_path(batch->hashes, batch->events_count, leaf->position, proof);
     for (uint32_t i = 0; i < batch->signers_count; i++)
         memcpy(keys[i], batch->signers[i].public_key, SIGN_PUBLIC_BYTES);
     leaf->batch_path = proof->hashes;
@@ -107,7 +107,7 @@ static enum tally_err encode_event(const struct locator *locator, struct arena *
 
     if (failed == NULL) return TALLY_E_NO_MEMORY;
     for (uint16_t i = 0; i < locator->failed_count; i++) failed[i] = codec_failed(locator, i);
-    record.event.event = batch->events[leaf->place];
+    record.event.event = batch->events[leaf->position];
     record.event.decision =
         (struct record_decision){.allowed = locator->allowed,
                                  .failed_rules_count = locator->failed_count,
@@ -122,7 +122,7 @@ static enum tally_err encode_event(const struct locator *locator, struct arena *
         signer->key_id = batch->signers[i].key_id;
         signer->meaning = batch->signers[i].meaning;
         signer->batch_size = batch->events_count;
-        signer->batch_index = leaf->place;
+        signer->batch_index = leaf->position;
         memcpy(signer->signature, batch->signers[i].signature, SIGN_SIGNATURE_BYTES);
     }
     leaf->record = record_encode(&record, arena);
@@ -152,9 +152,9 @@ static enum tally_err rebuild_event(struct store *store, const struct locator *l
     if (leaf->batch == NULL || leaf->batch->number != locator->batch)
         err = split(locator->batch, arena, leaf, diag);
     if (err != TALLY_OK) return err;
-    if (locator->place >= leaf->batch->events_count)
+    if (locator->position >= leaf->batch->events_count)
         return lost(leaf->index, "its event is missing from the batch", diag);
-    leaf->place = locator->place;
+    leaf->position = locator->position;
     err = find_policy(store, locator->policy, arena, leaf, diag);
     return err == TALLY_OK ? encode_event(locator, arena, leaf) : err;
 }
@@ -217,11 +217,11 @@ struct ledger_ahead {
     struct arena *arena;
 };
 
-static void take_locator(void *context, uint32_t place, struct bytes locator)
+static void take_locator(void *context, uint32_t position, struct bytes locator)
 {
     struct ledger_ahead *ahead = context;
 
-    ahead->locators[place] = arena_copy(ahead->arena, locator);
+    ahead->locators[position] = arena_copy(ahead->arena, locator);
 }
 
 static bool is_ahead(const struct ledger_leaf *leaf, uint64_t index)

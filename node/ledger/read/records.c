@@ -37,14 +37,14 @@ struct node_source {
     struct ledger_nodes *nodes;
 };
 
-static void take_leaf(void *context, uint32_t place, struct bytes locator)
+static void take_leaf(void *context, uint32_t position, struct bytes locator)
 {
     struct ledger_nodes *nodes = context;
 
     _Static_assert(sizeof nodes->leaves == LOCATORS_PAGE * sizeof nodes->leaves[0], "a page");
     if (locator.size < TALLY_HASH_BYTES) return;
-    memcpy(nodes->leaves[place].bytes, locator.data, TALLY_HASH_BYTES);
-    nodes->known |= UINT32_C(1) << place;
+    memcpy(nodes->leaves[position].bytes, locator.data, TALLY_HASH_BYTES);
+    nodes->known |= UINT32_C(1) << position;
 }
 
 /* One that is stored, or within a page. */
@@ -55,8 +55,8 @@ static enum tally_err find_node(const struct node_source *source, uint32_t level
         return ledger_read_node(source->store, level, index, ret_hash, source->diag);
     struct ledger_nodes *nodes = source->nodes;
     const uint64_t first = index << level;
-    const uint32_t count = UINT32_C(1) << level, place = first % LOCATORS_PAGE;
-    const uint32_t needed = ((UINT32_C(1) << count) - 1) << place;
+    const uint32_t count = UINT32_C(1) << level, position = first % LOCATORS_PAGE;
+    const uint32_t needed = ((UINT32_C(1) << count) - 1) << position;
 
     if ((nodes->known & needed) != needed || nodes->page != first / LOCATORS_PAGE) {
         nodes->page = first / LOCATORS_PAGE;
@@ -67,7 +67,7 @@ static enum tally_err find_node(const struct node_source *source, uint32_t level
         if (err != TALLY_OK) return err;
     }
     if ((nodes->known & needed) != needed) return lost(level, index, source->diag);
-    merkle_root(&nodes->leaves[place], count, ret_hash);
+    merkle_root(&nodes->leaves[position], count, ret_hash);
     return TALLY_OK;
 }
 
@@ -78,8 +78,9 @@ static enum tally_err read_node(void *ctx, uint32_t level, uint64_t index,
     struct ledger_nodes *nodes = source->nodes;
 
     /* A path has two nodes of a level at most. */
-    struct ledger_node *node = &nodes->places[(index % 8 + UINT64_C(8) * level) %
-                                              (sizeof nodes->places / sizeof nodes->places[0])];
+    struct ledger_node *node =
+        &nodes->positions[(index % 8 + UINT64_C(8) * level) %
+                          (sizeof nodes->positions / sizeof nodes->positions[0])];
     if (!node->known || node->level != level || node->index != index) {
         node->known = false;
         const enum tally_err err = find_node(source, level, index, &node->hash);

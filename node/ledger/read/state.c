@@ -91,13 +91,13 @@ enum tally_err ledger_read_policy(struct store *store, uint64_t time_ms, uint64_
 static enum tally_err ask_event_index(const struct entries *entries, const void *what,
                                       void *ret)
 {
-    struct event_place place = {0};
+    struct event_position position = {0};
     bool found = false;
-    const enum tally_err err = event_place_get(entries, what, &found, &place);
+    const enum tally_err err = event_position_get(entries, what, &found, &position);
 
     if (err != TALLY_OK) return err;
     if (!found) return TALLY_E_NOT_FOUND;
-    *(uint64_t *)ret = place.index;
+    *(uint64_t *)ret = position.index;
     return TALLY_OK;
 }
 

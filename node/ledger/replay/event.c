@@ -11,7 +11,8 @@
 /* ---- a batch, from its records ---- */
 
 /* Do the records of one batch say the same of it? */
-static bool same_batch(const struct record *first, const struct record *record, uint32_t place)
+static bool same_batch(const struct record *first, const struct record *record,
+                       uint32_t position)
 {
     if (record->event.signers_count != first->event.signers_count) return false;
     if (record->time_ms != first->time_ms) return false;
@@ -21,21 +22,21 @@ static bool same_batch(const struct record *first, const struct record *record, 
 
         if (!hash_equal(&a->key_id, &b->key_id) || a->meaning != b->meaning ||
             memcmp(a->signature, b->signature, sizeof a->signature) != 0 ||
-            b->batch_size != first->event.signers[0].batch_size || b->batch_index != place) {
+            b->batch_size != first->event.signers[0].batch_size || b->batch_index != position) {
             return false;
         }
     }
     return true;
 }
 
-static enum tally_err check_place(const struct ledger_replay *replay,
-                                  const struct replay_item *item, struct tally_diag *diag)
+static enum tally_err check_position(const struct ledger_replay *replay,
+                                     const struct replay_item *item, struct tally_diag *diag)
 {
-    const uint32_t place = replay->pending_count;
-    const struct replay_item *first = place == 0 ? item : replay->pending[0];
+    const uint32_t position = replay->pending_count;
+    const struct replay_item *first = position == 0 ? item : replay->pending[0];
 
-    if (same_batch(&first->record, &item->record, place)) return TALLY_OK;
-    if (place == 0) {
+    if (same_batch(&first->record, &item->record, position)) return TALLY_OK;
+    if (position == 0) {
         tally_diag_set(
             diag,
             "the record should be the first event of its batch, but has batch index %" PRIu64,
@@ -44,7 +45,7 @@ static enum tally_err check_place(const struct ledger_replay *replay,
         tally_diag_set(diag,
                        "the record should be event %u of the batch of %" PRIu64
                        " events that began at record %" PRIu64,
-                       (unsigned)place, first->record.event.signers[0].batch_size,
+                       (unsigned)position, first->record.event.signers[0].batch_size,
                        first->record.index);
     }
     return TALLY_E_MISMATCH;
@@ -297,10 +298,10 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
 }
 
 static enum tally_err judge_cut(struct ledger_replay *replay, const struct batch *batch,
-                                uint32_t place, struct tally_diag *diag)
+                                uint32_t position, struct tally_diag *diag)
 {
-    const struct replay_item *item = replay->pending[place];
-    const struct event *event = &batch->events[place];
+    const struct replay_item *item = replay->pending[position];
+    const struct event *event = &batch->events[position];
     uint8_t locator[CODEC_INLINE_HEAD];
     enum tally_err err;
 
@@ -367,7 +368,7 @@ static enum tally_err finish(struct ledger_replay *replay, struct tally_diag *di
 enum tally_err replay_event(struct ledger_replay *replay, const struct replay_item *item,
                             struct tally_diag *diag)
 {
-    enum tally_err err = check_place(replay, item, diag);
+    enum tally_err err = check_position(replay, item, diag);
 
     if (err == TALLY_OK) err = check_signers(replay, item, diag);
     if (err != TALLY_OK) return err;

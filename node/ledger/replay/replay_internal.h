@@ -41,7 +41,7 @@ TALLY_NODISCARD enum tally_err replay_event(struct ledger_replay *replay,
 /* why.c: pass the decision on event number `place` of the pending batch to the sink, if
  * the sink requested it. */
 TALLY_NODISCARD enum tally_err replay_why(struct ledger_replay *replay,
-                                          const struct batch *batch, uint32_t place,
+                                          const struct batch *batch, uint32_t position,
                                           struct tally_diag *diag);
 /* void.c: check that a Void record is plausible, as far as its leaf shows. */
 TALLY_NODISCARD enum tally_err replay_void(struct ledger_replay *replay,

@@ -21,10 +21,10 @@ static struct decide_verdict verdict_said(const struct record_decision *said)
 
 /* Gather, decide unless the verdict is `said`, and hand out. */
 static enum tally_err tell(struct ledger_replay *replay, const struct batch *batch,
-                           uint32_t place, const struct record_decision *said,
+                           uint32_t position, const struct record_decision *said,
                            struct tally_diag *diag)
 {
-    const struct event *event = &batch->events[place];
+    const struct event *event = &batch->events[position];
     struct decide_verdict verdict;
     enum tally_err err;
 
@@ -47,12 +47,13 @@ static enum tally_err tell(struct ledger_replay *replay, const struct batch *bat
 }
 
 enum tally_err replay_why(struct ledger_replay *replay, const struct batch *batch,
-                          uint32_t place, struct tally_diag *diag)
+                          uint32_t position, struct tally_diag *diag)
 {
-    const struct record *record = &replay->pending[place]->record;
+    const struct record *record = &replay->pending[position]->record;
 
     if (replay->sink.decision == NULL || record->index != replay->sink.asked) return TALLY_OK;
-    return tell(replay, batch, place, record->event.cut ? &record->event.decision : NULL, diag);
+    return tell(replay, batch, position, record->event.cut ? &record->event.decision : NULL,
+                diag);
 }
 
 /* Would it get as far as a decision? */

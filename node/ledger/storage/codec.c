@@ -99,7 +99,7 @@ size_t codec_locator_put(const struct locator *locator, const uint16_t *failed,
     bytes_put_u64(&writer, locator->block);
     if (locator->form == LOCATOR_EVENT) {
         bytes_put_u16(&writer, locator->batch);
-        bytes_put_u16(&writer, locator->place);
+        bytes_put_u16(&writer, locator->position);
         bytes_put_u8(&writer, locator->allowed ? 1 : 0);
         bytes_put_u64(&writer, locator->policy);
         for (uint16_t i = 0; i < locator->failed_count; i++) bytes_put_u16(&writer, failed[i]);
@@ -136,7 +136,7 @@ bool codec_locator_get(struct bytes value, struct locator *ret_locator)
     }
     if (locator.form == LOCATOR_EVENT) {
         locator.batch = bytes_get_u16(&reader);
-        locator.place = bytes_get_u16(&reader);
+        locator.position = bytes_get_u16(&reader);
         locator.allowed = bytes_get_u8(&reader) == 1;
         locator.policy = bytes_get_u64(&reader);
         rest = reader.size - reader.at;
@@ -159,24 +159,24 @@ uint16_t codec_failed(const struct locator *locator, uint16_t i)
     return bytes_get_u16(&reader);
 }
 
-void codec_entry_put(const struct list_entry *entry, uint32_t place,
+void codec_entry_put(const struct list_entry *entry, uint32_t position,
                      uint8_t entries[LIST_CHUNK_SIZE])
 {
     struct bytes_writer writer =
-        bytes_writer(entries + (size_t)place * LIST_ENTRY_SIZE, LIST_ENTRY_SIZE);
+        bytes_writer(entries + (size_t)position * LIST_ENTRY_SIZE, LIST_ENTRY_SIZE);
 
-    ASSERT(place < LIST_CHUNK);
+    ASSERT(position < LIST_CHUNK);
     bytes_put_u64(&writer, entry->index);
     bytes_put_u16(&writer, entry->type);
 }
 
-void codec_entry_get(const uint8_t entries[LIST_CHUNK_SIZE], uint32_t place,
+void codec_entry_get(const uint8_t entries[LIST_CHUNK_SIZE], uint32_t position,
                      struct list_entry *ret_entry)
 {
     struct bytes_reader reader =
-        bytes_reader(entries + (size_t)place * LIST_ENTRY_SIZE, LIST_ENTRY_SIZE);
+        bytes_reader(entries + (size_t)position * LIST_ENTRY_SIZE, LIST_ENTRY_SIZE);
 
-    ASSERT(place < LIST_CHUNK);
+    ASSERT(position < LIST_CHUNK);
     ret_entry->index = bytes_get_u64(&reader);
     ret_entry->type = bytes_get_u16(&reader);
 }

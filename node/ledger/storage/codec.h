@@ -59,13 +59,13 @@ struct locator {
     struct tally_hash hash; /* decoded: the leaf hash */
     enum locator_form form;
     uint64_t time_ms;
-    uint64_t block;        /* EVENT, BODY */
-    uint16_t batch, place; /* EVENT: which batch of the block, which event of it */
-    bool allowed;          /* EVENT, BODY */
-    uint64_t policy;       /* EVENT: version of the policy that decided; 0: none did */
-    uint16_t failed_count; /* EVENT */
-    const uint8_t *failed; /* decoded: failed_count numbers of 16 bits; see codec_failed */
-    struct bytes record;   /* INLINE */
+    uint64_t block;           /* EVENT, BODY */
+    uint16_t batch, position; /* EVENT: which batch of the block, which event of it */
+    bool allowed;             /* EVENT, BODY */
+    uint64_t policy;          /* EVENT: version of the policy that decided; 0: none did */
+    uint16_t failed_count;    /* EVENT */
+    const uint8_t *failed;    /* decoded: failed_count numbers of 16 bits; see codec_failed */
+    struct bytes record;      /* INLINE */
 };
 enum { CODEC_LOCATOR_MAX = 32 + 1 + 8 + 8 + 2 + 2 + 1 + 8 + 2 * DECIDE_FAILED_MAX };
 /* EVENT and BODY only; `failed` are the rules. The first 32 bytes are left zero for the leaf
@@ -84,9 +84,9 @@ struct list_entry {
     uint16_t type;
 };
 /* Entry number `place` of encoded ones. */
-void codec_entry_put(const struct list_entry *entry, uint32_t place,
+void codec_entry_put(const struct list_entry *entry, uint32_t position,
                      uint8_t entries[LIST_CHUNK_SIZE]);
-void codec_entry_get(const uint8_t entries[LIST_CHUNK_SIZE], uint32_t place,
+void codec_entry_get(const uint8_t entries[LIST_CHUNK_SIZE], uint32_t position,
                      struct list_entry *ret_entry);
 
 /* The progress of apply. */

@@ -35,7 +35,8 @@ enum tally_err locators_get(const struct entries *entries, uint64_t index,
     if (value.data != NULL) {
         struct bytes_reader page = bytes_reader(value.data, value.size);
 
-        for (uint32_t place = 0; place <= index % LOCATORS_PAGE; place++) value = next(&page);
+        for (uint32_t position = 0; position <= index % LOCATORS_PAGE; position++)
+            value = next(&page);
     } else {
         codec_key_record(index, &key);
         err = entry_get(entries, &key, &value);
@@ -57,11 +58,11 @@ static bool visit_key(void *context, struct bytes key, struct bytes value)
 {
     const struct scan *scan = context;
     struct bytes_reader reader = bytes_reader(key.data, key.size);
-    const uint64_t place = bytes_get_u64(&reader) - scan->first;
+    const uint64_t position = bytes_get_u64(&reader) - scan->first;
 
-    if (!bytes_reader_done(&reader) || place >= LOCATORS_PAGE) return false;
-    scan->visit(scan->context, (uint32_t)place, value);
-    return place + 1 < LOCATORS_PAGE;
+    if (!bytes_reader_done(&reader) || position >= LOCATORS_PAGE) return false;
+    scan->visit(scan->context, (uint32_t)position, value);
+    return position + 1 < LOCATORS_PAGE;
 }
 
 enum tally_err locators_read(struct store *store, uint64_t index, locators_visit *visit,
@@ -80,10 +81,10 @@ enum tally_err locators_read(struct store *store, uint64_t index, locators_visit
     }
     if (err != TALLY_OK) return err;
     struct bytes_reader page = bytes_reader(value.data, value.size);
-    for (uint32_t place = 0; place < LOCATORS_PAGE; place++) {
+    for (uint32_t position = 0; position < LOCATORS_PAGE; position++) {
         const struct bytes locator = next(&page);
 
-        if (locator.data != NULL) visit(context, place, locator);
+        if (locator.data != NULL) visit(context, position, locator);
     }
     store_value_free(&value);
     return TALLY_OK;

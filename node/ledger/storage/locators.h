@@ -24,7 +24,7 @@ TALLY_NODISCARD enum tally_err locators_get(const struct entries *entries, uint6
                                             struct locator *ret_locator);
 
 /* `place`: in the page. The bytes are valid for the call. */
-typedef void locators_visit(void *context, uint32_t place, struct bytes locator);
+typedef void locators_visit(void *context, uint32_t position, struct bytes locator);
 /* Visit the stored locators of the page that contains this record. Missing ones are skipped. */
 TALLY_NODISCARD enum tally_err locators_read(struct store *store, uint64_t index,
                                              locators_visit *visit, void *context,

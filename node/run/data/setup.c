@@ -175,7 +175,7 @@ enum tally_err setup_data(const struct node_config *config, uint32_t member,
     size_t size = 0;
 
     (void)snprintf(path, sizeof path, "%s/node.key", config->data);
-    if (config->init.place.line == 0 || disk_exists(path)) return TALLY_OK;
+    if (config->init.location.line == 0 || disk_exists(path)) return TALLY_OK;
     if (disk_exists(config->data)) {
         tally_diag_set(diag,
                        "data directory %s has no node key, so the first start did not finish; "

@@ -22,7 +22,7 @@ struct run_monitor {
 
 void run_count_sync(struct run *run, uint64_t us)
 {
-    atomic_fetch_add(&run->counted.syncs[monitor_sync_place(us)], 1);
+    atomic_fetch_add(&run->counted.syncs[monitor_sync_bucket(us)], 1);
     atomic_fetch_add(&run->counted.syncs_us, us);
 }
 

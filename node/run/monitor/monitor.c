@@ -62,12 +62,12 @@ bool monitor_ready(const struct watch *watch, uint64_t now_ms, struct text *to)
     return true;
 }
 
-size_t monitor_sync_place(uint64_t us)
+size_t monitor_sync_bucket(uint64_t us)
 {
-    size_t place = 0;
+    size_t position = 0;
 
-    while (place < MONITOR_SYNC_BOUNDS && us > UINT64_C(1000) << place) place++;
-    return place;
+    while (position < MONITOR_SYNC_BOUNDS && us > UINT64_C(1000) << position) position++;
+    return position;
 }
 
 /* ---- the text format: prometheus.io/docs/instrumenting/exposition_formats ---- */

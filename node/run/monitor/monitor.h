@@ -60,7 +60,7 @@ struct monitor_values {
     uint64_t started_s;
 };
 /* Return the histogram bucket in `syncs` for a duration in microseconds. */
-size_t monitor_sync_place(uint64_t us);
+size_t monitor_sync_bucket(uint64_t us);
 void monitor_metrics(const struct watch *watch, const struct monitor_values *metrics,
                      struct text *to);
 

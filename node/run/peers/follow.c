@@ -198,8 +198,8 @@ static uint32_t list_urls(struct run *run, char (*ret_urls)[LIMIT_URL_SIZE + 1])
                        run->config->peers[i].client_url);
     pthread_mutex_lock(&run->directory.lock);
     for (uint32_t i = 0; i < run->directory.count && count < URLS_MAX; i++)
-        if (run->directory.places[i].client_url[0] != '\0')
-            memcpy(ret_urls[count++], run->directory.places[i].client_url, LIMIT_URL_SIZE + 1);
+        if (run->directory.slots[i].client_url[0] != '\0')
+            memcpy(ret_urls[count++], run->directory.slots[i].client_url, LIMIT_URL_SIZE + 1);
     pthread_mutex_unlock(&run->directory.lock);
     return count;
 }
@@ -251,7 +251,7 @@ static bool is_heard(struct run *run)
     pthread_mutex_lock(&run->directory.lock);
     heard = run->directory.count == 0 && run->config->peers_count == 0;
     for (uint32_t i = 0; i < run->directory.count && !heard; i++)
-        heard = peer_net_connected(run->peers, run->directory.places[i].id);
+        heard = peer_net_connected(run->peers, run->directory.slots[i].id);
     pthread_mutex_unlock(&run->directory.lock);
     return heard;
 }

@@ -25,7 +25,7 @@ static void tell(struct run *run, const struct peer_introduction *who)
 
     if (peer_message_encode(&message, &bytes, NULL) != TALLY_OK) return;
     for (uint32_t i = 0; i < run->directory.count; i++) {
-        const uint32_t to = run->directory.places[i].id;
+        const uint32_t to = run->directory.slots[i].id;
 
         if (to != who->member)
             (void)peer_net_send(run->peers, to, PEER_CONTROL, buffer_bytes(bytes));
@@ -72,7 +72,7 @@ enum tally_err run_guests_configured(struct run *run, struct peer_net_peer *peer
 static bool is_listed(const struct run *run, uint32_t id)
 {
     for (uint32_t i = 0; i < run->directory.count; i++)
-        if (run->directory.places[i].id == id) return true;
+        if (run->directory.slots[i].id == id) return true;
     return false;
 }
 
@@ -103,7 +103,7 @@ static void forget_guests(struct run *run, uint64_t now_ms)
 static bool is_new(const struct run *run, uint32_t id)
 {
     for (uint32_t i = 0; i < run->directory.count; i++)
-        if (run->directory.places[i].id >= id) return false;
+        if (run->directory.slots[i].id >= id) return false;
     return id != run->publish.self && node_member(run->node, id) == NULL;
 }
 
@@ -180,5 +180,5 @@ void run_introduce(struct run *run, uint64_t now_ms)
     forget_guests(run, now_ms);
     meet(run);
     for (uint32_t i = 0; i < run->directory.count; i++)
-        tell(run, &run->directory.places[i].introduction);
+        tell(run, &run->directory.slots[i].introduction);
 }

@@ -39,21 +39,21 @@ static void enter(struct run *run, const struct publish_member *member,
 {
     const struct run_peer *configured = run_peer_named(run, member->name);
     const char *url = configured != NULL ? configured->client_url : member->client_url;
-    struct run_place *place;
+    struct run_peer_slot *slot;
     uint32_t at = 0;
 
     pthread_mutex_lock(&run->directory.lock);
-    while (at < run->directory.count && run->directory.places[at].id != member->id) at++;
+    while (at < run->directory.count && run->directory.slots[at].id != member->id) at++;
     if (at < NODE_PEERS_MAX) {
-        place = &run->directory.places[at];
+        slot = &run->directory.slots[at];
         if (at == run->directory.count) run->directory.count++;
-        place->id = member->id;
-        snprintf(place->client_url, sizeof place->client_url, "%s", url);
-        place->introduction =
+        slot->id = member->id;
+        snprintf(slot->client_url, sizeof slot->client_url, "%s", url);
+        slot->introduction =
             (struct peer_introduction){.member = peer->id, .incarnation = peer->incarnation};
-        memcpy(place->introduction.public_key, peer->public_key, sizeof peer->public_key);
-        memcpy(place->introduction.tls_key, peer->tls_key, sizeof peer->tls_key);
-        snprintf(place->introduction.url, sizeof place->introduction.url, "%s", peer->url);
+        memcpy(slot->introduction.public_key, peer->public_key, sizeof peer->public_key);
+        memcpy(slot->introduction.tls_key, peer->tls_key, sizeof peer->tls_key);
+        snprintf(slot->introduction.url, sizeof slot->introduction.url, "%s", peer->url);
     }
     pthread_mutex_unlock(&run->directory.lock);
 }
@@ -64,8 +64,8 @@ bool run_client_url(struct run *run, uint32_t member, char ret_url[LIMIT_URL_SIZ
 
     pthread_mutex_lock(&run->directory.lock);
     for (uint32_t i = 0; i < run->directory.count; i++) {
-        if (run->directory.places[i].id != member) continue;
-        memcpy(ret_url, run->directory.places[i].client_url, LIMIT_URL_SIZE + 1);
+        if (run->directory.slots[i].id != member) continue;
+        memcpy(ret_url, run->directory.slots[i].client_url, LIMIT_URL_SIZE + 1);
         found = ret_url[0] != '\0';
     }
     pthread_mutex_unlock(&run->directory.lock);
@@ -78,17 +78,17 @@ static void forget_others(struct run *run, const struct node_action *action)
 
     pthread_mutex_lock(&run->directory.lock);
     for (uint32_t i = 0; i < run->directory.count; i++) {
-        const struct run_place place = run->directory.places[i];
+        const struct run_peer_slot slot = run->directory.slots[i];
         bool listed = false;
 
         for (uint32_t k = 0; k < action->members.count; k++) {
-            if (action->members.list[k].id == place.id) listed = true;
+            if (action->members.list[k].id == slot.id) listed = true;
         }
         if (listed) {
-            run->directory.places[kept++] = place;
+            run->directory.slots[kept++] = slot;
         } else {
-            run_log(run, RUN_LOG_INFO, "member_left", "member=%u", (unsigned)place.id);
-            peer_net_remove(run->peers, place.id);
+            run_log(run, RUN_LOG_INFO, "member_left", "member=%u", (unsigned)slot.id);
+            peer_net_remove(run->peers, slot.id);
         }
     }
     run->directory.count = kept;

@@ -47,7 +47,7 @@ struct buffer *run_ask_block(void *context, uint64_t index, const struct tally_h
     if (peer_message_encode(&question, &bytes, NULL) != TALLY_OK) return NULL;
     pthread_mutex_lock(&run->directory.lock);
     count = run->directory.count;
-    for (uint32_t i = 0; i < count; i++) members[i] = run->directory.places[i].id;
+    for (uint32_t i = 0; i < count; i++) members[i] = run->directory.slots[i].id;
     pthread_mutex_unlock(&run->directory.lock);
     want(run, index, hash);
     for (int round = 0; round < ROUNDS_MAX && block == NULL; round++) {

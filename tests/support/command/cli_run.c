@@ -27,11 +27,11 @@ void cli_run_open(void)
     ASSERT(chdir(folder) == 0);
 }
 
-static int remove_one(const char *path, const struct stat *info, int type, struct FTW *place)
+static int remove_one(const char *path, const struct stat *info, int type, struct FTW *position)
 {
     (void)info;
     (void)type;
-    (void)place;
+    (void)position;
     return remove(path);
 }
 

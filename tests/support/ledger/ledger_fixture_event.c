@@ -79,15 +79,15 @@ static void put_signers(struct fixture *fixture, const struct fixture_spec *spec
     event->n_required_signers = count;
     for (uint32_t i = 0; i < count; i++) {
         Tally__RequiredSigner *signer = must_alloc(fixture, 1, sizeof *signer);
-        uint32_t place = 0;
+        uint32_t position = 0;
 
         for (uint32_t k = 0; k < count; k++) {
-            if (memcmp(from[k].key_id.bytes, from[i].key_id.bytes, 32) < 0) place++;
+            if (memcmp(from[k].key_id.bytes, from[i].key_id.bytes, 32) < 0) position++;
         }
         tally__required_signer__init(signer);
         signer->key_id = data_of(&from[i].key_id);
         signer->meaning = (Tally__Meaning)from[i].meaning;
-        event->required_signers[place] = signer;
+        event->required_signers[position] = signer;
     }
 }
 

@@ -40,9 +40,9 @@ enum { NOT_ABLE = 77, LINE_MAX_SIZE = 512, IPV4_HEADER = 20, DESTINATION = 16, L
 static const uint8_t network[LAST_BYTE] = {198, 18, 0};
 
 struct world {
-    size_t places;
-    int tun[FAULTS_PLACES_MAX];
-    pid_t holder[FAULTS_PLACES_MAX];
+    size_t hosts;
+    int tun[FAULTS_HOSTS_MAX];
+    pid_t holder[FAULTS_HOSTS_MAX];
     struct faults_sky *sky;
     char line[LINE_MAX_SIZE];
     size_t line_size;
@@ -74,11 +74,11 @@ static bool device_up(const char *name, uint32_t address)
 }
 
 /* A new namespace for this process, with its TUN device; -1 and errno. */
-static int namespace_new(size_t place)
+static int namespace_new(size_t host)
 {
     struct ifreq request = {.ifr_flags = IFF_TUN | IFF_NO_PI};
     const uint32_t address = (uint32_t)network[0] << 24 | (uint32_t)network[1] << 16 |
-                             (uint32_t)network[2] << 8 | (uint32_t)(place + 1);
+                             (uint32_t)network[2] << 8 | (uint32_t)(host + 1);
 
     if (unshare(CLONE_NEWNET) != 0) return -1;
     const int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
@@ -140,13 +140,13 @@ static int hear(int channel)
 }
 
 /* The process that keeps a namespace alive, as long as its parent lives. */
-static void hold(int channel, size_t place)
+static void hold(int channel, size_t host)
 {
     const pid_t parent = getppid();
 
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) _exit(1);
-    const int fd = namespace_new(place);
+    const int fd = namespace_new(host);
     tell(channel, fd);
     if (fd >= 0) close(fd);
     close(channel);
@@ -155,7 +155,7 @@ static void hold(int channel, size_t place)
     for (;;) pause();
 }
 
-static bool place_open(struct world *world, size_t place)
+static bool host_open(struct world *world, size_t host)
 {
     int pair[2] = {-1, -1};
 
@@ -163,22 +163,22 @@ static bool place_open(struct world *world, size_t place)
     const pid_t pid = fork();
     if (pid == 0) {
         close(pair[0]);
-        hold(pair[1], place);
+        hold(pair[1], host);
     }
     close(pair[1]);
     if (pid > 0) {
-        world->holder[place] = pid;
-        world->tun[place] = hear(pair[0]);
+        world->holder[host] = pid;
+        world->tun[host] = hear(pair[0]);
     }
     const int error = errno;
     close(pair[0]);
     errno = error;
-    return pid > 0 && world->tun[place] >= 0;
+    return pid > 0 && world->tun[host] >= 0;
 }
 
 static void world_close(struct world *world)
 {
-    for (size_t i = 0; i < world->places; i++) {
+    for (size_t i = 0; i < world->hosts; i++) {
         if (world->tun[i] >= 0) close(world->tun[i]);
         if (world->holder[i] <= 0) continue;
         (void)kill(world->holder[i], SIGKILL);
@@ -218,7 +218,7 @@ static void receive(struct world *world, size_t from)
         if (size <= 0) return;
         if (size < IPV4_HEADER || data[0] >> 4 != 4 || memcmp(to, network, sizeof network) != 0)
             continue;
-        if (to[LAST_BYTE] == 0 || to[LAST_BYTE] > world->places) continue;
+        if (to[LAST_BYTE] == 0 || to[LAST_BYTE] > world->hosts) continue;
         faults_send(world->sky, from, (size_t)to[LAST_BYTE] - 1, data, (size_t)size, now_ns());
     }
 }
@@ -237,14 +237,14 @@ static double *field(struct faults_rule *rule, const char *name)
 }
 
 /* "3" is place 2 alone, "*" all of them: from *first to before *end. */
-static bool places_of(const struct world *world, const char *word, size_t *first, size_t *end)
+static bool hosts_of(const struct world *world, const char *word, size_t *first, size_t *end)
 {
     if (word == NULL) return false;
     *first = 0;
-    *end = world->places;
+    *end = world->hosts;
     if (strcmp(word, "*") == 0) return true;
     const unsigned long number = strtoul(word, NULL, 10);
-    if (number == 0 || number > world->places) return false;
+    if (number == 0 || number > world->hosts) return false;
     *first = number - 1;
     *end = number;
     return true;
@@ -276,8 +276,8 @@ static bool command_link(struct world *world, char **state)
 {
     size_t from = 0, from_end = 0, to_first = 0, to_end = 0;
 
-    if (!places_of(world, strtok_r(NULL, " ", state), &from, &from_end) ||
-        !places_of(world, strtok_r(NULL, " ", state), &to_first, &to_end))
+    if (!hosts_of(world, strtok_r(NULL, " ", state), &from, &from_end) ||
+        !hosts_of(world, strtok_r(NULL, " ", state), &to_first, &to_end))
         return false;
     for (; from < from_end; from++)
         for (size_t to = to_first; to < to_end; to++)
@@ -294,8 +294,8 @@ static void command(struct world *world, char *line)
     if (name != NULL && strcmp(name, "link") == 0) {
         puts(command_link(world, &state) ? "ok" : "error: link FROM TO key=number ...");
     } else if (name != NULL && strcmp(name, "clear") == 0) {
-        for (size_t i = 0; i < world->places; i++)
-            for (size_t j = 0; j < world->places; j++)
+        for (size_t i = 0; i < world->hosts; i++)
+            for (size_t j = 0; j < world->hosts; j++)
                 *faults_rule(world->sky, i, j) = (struct faults_rule){0};
         puts("ok");
     } else if (name != NULL && strcmp(name, "stats") == 0) {
@@ -332,10 +332,10 @@ static bool commands(struct world *world)
 
 static void run(struct world *world)
 {
-    struct pollfd polled[FAULTS_PLACES_MAX + 1];
-    const size_t input = world->places;
+    struct pollfd polled[FAULTS_HOSTS_MAX + 1];
+    const size_t input = world->hosts;
 
-    for (size_t i = 0; i < world->places; i++)
+    for (size_t i = 0; i < world->hosts; i++)
         polled[i] = (struct pollfd){.fd = world->tun[i], .events = POLLIN};
     polled[input] = (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
     for (;;) {
@@ -347,7 +347,7 @@ static void run(struct world *world)
             if (errno == EINTR) continue;
             return;
         }
-        for (size_t i = 0; i < world->places; i++)
+        for (size_t i = 0; i < world->hosts; i++)
             if (polled[i].revents != 0) receive(world, i);
         if (polled[input].revents != 0 && !commands(world)) return;
     }
@@ -357,16 +357,16 @@ int main(int argc, char **argv)
 {
     struct world world = {0};
 
-    if (argc != 3 || (world.places = strtoul(argv[1], NULL, 10)) < 1 ||
-        world.places > FAULTS_PLACES_MAX) {
+    if (argc != 3 || (world.hosts = strtoul(argv[1], NULL, 10)) < 1 ||
+        world.hosts > FAULTS_HOSTS_MAX) {
         (void)fprintf(stderr, "usage: weather PLACES SEED (1 to %d places)\n",
-                      FAULTS_PLACES_MAX);
+                      FAULTS_HOSTS_MAX);
         return 64;
     }
     memset(world.tun, -1, sizeof world.tun);
-    world.sky = faults_sky_new(world.places, strtoull(argv[2], NULL, 10));
+    world.sky = faults_sky_new(world.hosts, strtoull(argv[2], NULL, 10));
     bool good = world.sky != NULL;
-    for (size_t i = 0; good && i < world.places; i++) good = place_open(&world, i);
+    for (size_t i = 0; good && i < world.hosts; i++) good = host_open(&world, i);
     if (!good) {
         printf("weather: no network namespace with a TUN device: %s (needs root and "
                "/dev/net/tun)\n",
@@ -375,7 +375,7 @@ int main(int argc, char **argv)
         return NOT_ABLE;
     }
     printf("ready");
-    for (size_t i = 0; i < world.places; i++) printf(" %d", (int)world.holder[i]);
+    for (size_t i = 0; i < world.hosts; i++) printf(" %d", (int)world.holder[i]);
     printf("\n");
     (void)fflush(stdout);
     run(&world);

@@ -14,23 +14,23 @@ struct packet {
 };
 
 struct faults_sky {
-    size_t places;
+    size_t hosts;
     uint64_t random, sent;
-    struct faults_rule rules[FAULTS_PLACES_MAX][FAULTS_PLACES_MAX];
-    double free_ns[FAULTS_PLACES_MAX][FAULTS_PLACES_MAX]; /* when a slow link is idle again */
+    struct faults_rule rules[FAULTS_HOSTS_MAX][FAULTS_HOSTS_MAX];
+    double free_ns[FAULTS_HOSTS_MAX][FAULTS_HOSTS_MAX]; /* when a slow link is idle again */
     struct packet **heap;
     size_t heap_count, heap_size;
     struct faults_counts counts;
 };
 
-struct faults_sky *faults_sky_new(size_t places, uint64_t seed)
+struct faults_sky *faults_sky_new(size_t hosts, uint64_t seed)
 {
     struct faults_sky *sky = NULL;
 
-    if (places > FAULTS_PLACES_MAX) return NULL;
+    if (hosts > FAULTS_HOSTS_MAX) return NULL;
     sky = calloc(1, sizeof *sky);
     if (sky == NULL) return NULL;
-    sky->places = places;
+    sky->hosts = hosts;
     sky->random = seed;
     return sky;
 }

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { FAULTS_PLACES_MAX = 16, FAULTS_PACKET_MAX = 2048 };
+enum { FAULTS_HOSTS_MAX = 16, FAULTS_PACKET_MAX = 2048 };
 
 /* What a link does to packets. All zero: they arrive at once. */
 struct faults_rule {
@@ -32,9 +32,9 @@ struct faults_sky;
 /* Hands over a packet that has arrived at `to`, a place of the sky. */
 typedef void faults_deliver(void *context, size_t to, const uint8_t *data, size_t size);
 
-/* A sky over places 0 to `places`-1 (at most FAULTS_PLACES_MAX), all links clear; NULL: no
+/* A sky over places 0 to `places`-1 (at most FAULTS_HOSTS_MAX), all links clear; NULL: no
  * memory. Ends with faults_sky_free. */
-struct faults_sky *faults_sky_new(size_t places, uint64_t seed);
+struct faults_sky *faults_sky_new(size_t hosts, uint64_t seed);
 
 /* Also forgets the packets in flight. NULL is allowed. */
 void faults_sky_free(struct faults_sky *sky);

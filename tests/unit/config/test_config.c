@@ -46,7 +46,7 @@ START_TEST(node_plain)
     ck_assert_str_eq(node.peer_listen, "tcp://a:1");
     ck_assert_str_eq(node.advertise, "tcp://a:2"); /* the default */
     ck_assert_uint_eq(node.peers_count, 0);
-    ck_assert_uint_eq(node.tls_peers.place.line, 0);
+    ck_assert_uint_eq(node.tls_peers.location.line, 0);
     ck_assert_int_eq(node.profile, NODE_PROFILE_LAN);
     ck_assert_int_eq(node.log_level, NODE_LOG_INFO);
     ck_assert_ptr_null(node.watch);
@@ -333,7 +333,7 @@ END_TEST
 
 /* A table with the types that the two files do not use. */
 struct other {
-    struct config_place place;
+    struct config_location location;
     struct config_number flag, number;
 };
 static const struct config_field other_fields[] = {

@@ -90,9 +90,9 @@ START_TEST(whole_file)
     ck_assert_str_eq(policy->roles[0], "approver");
     ck_assert_str_eq(policy->roles[2], "reviewer");
     ck_assert_uint_eq(policy->rules_count, 3);
-    ck_assert_uint_eq(file.places[0].rule.line, 8);
-    ck_assert_uint_eq(file.places[2].rule.line, 5);
-    ck_assert_uint_eq(file.places[1].clauses[1].line, 21);
+    ck_assert_uint_eq(file.locations[0].rule.line, 8);
+    ck_assert_uint_eq(file.locations[2].rule.line, 5);
+    ck_assert_uint_eq(file.locations[1].clauses[1].line, 21);
 
     const struct policy_rule *rule = &policy->rules[0];
     ck_assert_uint_eq(rule->id, 1100);

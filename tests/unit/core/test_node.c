@@ -337,7 +337,7 @@ START_TEST(answered_when_applied)
 END_TEST
 
 /* Results are matched by counting events: an append that waited too long keeps its place. */
-START_TEST(late_append_keeps_its_place)
+START_TEST(late_append_keeps_its_position)
 {
     lone_node_lead(&lone);
     lone_node_append(&lone, 6, lone_node_batch(&lone, "model/first"), lone.now_ms + 1000);
@@ -456,7 +456,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(tcase, block_from_the_future, 0, sizeof clocks / sizeof clocks[0]);
     tcase_add_test(tcase, time_never_goes_backwards);
     tcase_add_test(tcase, answered_when_applied);
-    tcase_add_test(tcase, late_append_keeps_its_place);
+    tcase_add_test(tcase, late_append_keeps_its_position);
     tcase_add_test(tcase, no_result_of_another_leaders_block);
     tcase_add_test(tcase, refusal_needs_applied_state);
     tcase_add_test(tcase, no_campaign_without_space);

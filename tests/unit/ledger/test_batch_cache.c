@@ -93,7 +93,7 @@ START_TEST(the_oldest_go_but_for_one_in_use)
     put(used, 0);
     put(old, 0);
     const struct body_part *part = batch_cache_find(batch_cache, used);
-    for (int i = 0; i < (_i == 0 ? BATCH_CACHE_PLACES : 4); i++)
+    for (int i = 0; i < (_i == 0 ? BATCH_CACHE_SLOTS : 4); i++)
         put(later, _i * BATCH_CACHE_SIZE / 4);
     ck_assert_ptr_null(batch_cache_find(batch_cache, old));
     ck_assert_ptr_nonnull(batch_cache_find(batch_cache, later));

@@ -13,7 +13,7 @@
 #include "support/check_main.h"
 #include "support/folder.h"
 
-enum { PLACES = 3000, MANY = KEEPER_DUE / 3 };
+enum { KEY_PATHS = 3000, MANY = KEEPER_DUE / 3 };
 
 static char folder[64], database[80], path[96];
 static struct store *store;
@@ -45,10 +45,10 @@ static void change(size_t count)
 
     turn++;
     for (size_t i = 0; i < count; i++) {
-        const uint64_t place = (turn * 97 + i % 300) % PLACES;
+        const uint64_t key_path = (turn * 97 + i % 300) % KEY_PATHS;
 
-        leaves[i] =
-            (struct state_tree_leaf){.place = {{(uint8_t)(place >> 4), (uint8_t)(place << 4)}}};
+        leaves[i] = (struct state_tree_leaf){
+            .key_path = {{(uint8_t)(key_path >> 4), (uint8_t)(key_path << 4)}}};
         hash_sha256(&turn, sizeof turn, &leaves[i].value);
         copy[i] = leaves[i];
     }

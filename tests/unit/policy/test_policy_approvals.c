@@ -124,7 +124,7 @@ START_TEST(approvals_of_groups)
 END_TEST
 
 /* One person never fills two clauses, of one rule or of two; a PERMIT's count with them. */
-START_TEST(one_person_one_place)
+START_TEST(one_person_one_seat)
 {
     story.policy.rules_count = 3;
     (void)story_approvals(1, 1);
@@ -266,7 +266,7 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(all, story_begin, NULL);
     tcase_add_test(all, approvals_that_do_not_count);
     tcase_add_test(all, approvals_of_groups);
-    tcase_add_test(all, one_person_one_place);
+    tcase_add_test(all, one_person_one_seat);
     tcase_add_test(all, evidence);
     tcase_add_test(all, evidence_newest);
     tcase_add_test(all, evidence_suites);

@@ -335,7 +335,7 @@ enum { CLAUSES = 4, PERSONS = 7 };
 
 struct puzzle {
     struct policy_person persons[PERSONS];
-    struct policy_places_clause clauses[CLAUSES];
+    struct policy_seats_clause clauses[CLAUSES];
     uint32_t clauses_count, persons_count;
 };
 
@@ -356,7 +356,7 @@ static uint32_t brute_force(const struct puzzle *puzzle, uint32_t *holds, uint32
         return best;
     }
     for (uint32_t c = 0; c <= puzzle->clauses_count; c++) {
-        const struct policy_places_clause *clause = &puzzle->clauses[c];
+        const struct policy_seats_clause *clause = &puzzle->clauses[c];
         uint32_t held = 0;
         bool free_group = true;
 
@@ -395,25 +395,25 @@ static void make_puzzle(struct puzzle *puzzle, uint64_t seed)
 
         eligible |= draw(UINT64_C(1) << puzzle->persons_count); /* three in four */
         puzzle->clauses[i] =
-            (struct policy_places_clause){.eligible = eligible,
-                                          .count = (uint8_t)(1 + draw(3)),
-                                          .distinct = (enum policy_distinct)(1 + draw(3))};
+            (struct policy_seats_clause){.eligible = eligible,
+                                         .count = (uint8_t)(1 + draw(3)),
+                                         .distinct = (enum policy_distinct)(1 + draw(3))};
     }
 }
 
-static uint32_t fill(const struct puzzle *puzzle, struct policy_places *places)
+static uint32_t fill(const struct puzzle *puzzle, struct policy_seats *seats)
 {
     uint32_t filled = 0;
 
-    policy_places_begin(places, puzzle->persons, puzzle->persons_count);
+    policy_seats_begin(seats, puzzle->persons, puzzle->persons_count);
     for (uint32_t i = 0; i < puzzle->clauses_count; i++)
-        filled += policy_places_add(places, &puzzle->clauses[i]);
+        filled += policy_seats_add(seats, &puzzle->clauses[i]);
     return filled;
 }
 
-START_TEST(places_against_brute_force)
+START_TEST(seats_against_brute_force)
 {
-    struct policy_places places;
+    struct policy_seats seats;
     uint32_t holds[PERSONS], shared = 0;
 
     for (uint64_t seed = 0; seed < seeds(); seed++) {
@@ -422,12 +422,12 @@ START_TEST(places_against_brute_force)
 
         make_puzzle(&puzzle, seed);
         const uint32_t best = brute_force(&puzzle, holds, 0);
-        ck_assert_msg(fill(&puzzle, &places) == best, "seed %llu", (unsigned long long)seed);
+        ck_assert_msg(fill(&puzzle, &seats) == best, "seed %llu", (unsigned long long)seed);
         for (uint32_t i = 0; i < puzzle.clauses_count; i++) {
             wanted += puzzle.clauses[i].count;
-            alone += policy_places_alone(&places, &puzzle.clauses[i]);
+            alone += policy_seats_alone(&seats, &puzzle.clauses[i]);
         }
-        const uint32_t short_of = policy_places_short(&places);
+        const uint32_t short_of = policy_seats_short(&seats);
         ck_assert_msg((short_of == 0) == (best == wanted), "seed %llu",
                       (unsigned long long)seed);
         shared += alone == wanted && best < wanted ? 1 : 0;
@@ -440,22 +440,22 @@ END_TEST
  * helps, while taking another one away does not. */
 START_TEST(short_clauses_do_not_depend_on_order)
 {
-    struct policy_places places, again;
+    struct policy_seats seats, again;
     struct puzzle puzzle = {.persons_count = 0}, turned;
 
     for (uint64_t seed = 0; seed < seeds(); seed++) {
         make_puzzle(&puzzle, seed);
         for (uint32_t i = 0; i < puzzle.clauses_count; i++)
             puzzle.clauses[i].rule = (uint16_t)i;
-        (void)fill(&puzzle, &places);
-        const uint32_t short_of = policy_places_short(&places);
+        (void)fill(&puzzle, &seats);
+        const uint32_t short_of = policy_seats_short(&seats);
         turned = puzzle;
         shuffle(turned.clauses, turned.clauses_count, sizeof turned.clauses[0]);
         (void)fill(&turned, &again);
-        ck_assert_uint_eq(policy_places_short(&again), short_of);
+        ck_assert_uint_eq(policy_seats_short(&again), short_of);
         for (uint32_t i = 0; i < puzzle.clauses_count; i++)
             ck_assert_msg(again.clauses[i].short_of ==
-                              places.clauses[again.clauses[i].rule].short_of,
+                              seats.clauses[again.clauses[i].rule].short_of,
                           "seed %llu", (unsigned long long)seed);
     }
 }
@@ -477,7 +477,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, two_keys_of_one_person_count_once);
     tcase_add_test(all, less_known_never_allows);
     tcase_add_test(all, misses_are_those_that_failed);
-    tcase_add_test(all, places_against_brute_force);
+    tcase_add_test(all, seats_against_brute_force);
     tcase_add_test(all, short_clauses_do_not_depend_on_order);
     suite_add_tcase(suite, all);
     return suite;

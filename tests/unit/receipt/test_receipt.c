@@ -352,11 +352,11 @@ END_TEST
 static struct bytes flipped(struct bytes file, const char *after, size_t at)
 {
     char *text = copy(file.data, file.size);
-    char *place = strstr(text, after);
+    char *position = strstr(text, after);
 
-    ck_assert_ptr_nonnull(place);
-    place += strlen(after) + at;
-    *place = *place == 'B' ? 'C' : 'B';
+    ck_assert_ptr_nonnull(position);
+    position += strlen(after) + at;
+    *position = *position == 'B' ? 'C' : 'B';
     return bytes_of(text, file.size);
 }
 

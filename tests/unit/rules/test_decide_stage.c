@@ -51,8 +51,8 @@ static void be_honest(struct world *w, enum event_type type)
     w->facts.deploy = (struct decide_deploy){.version_known = true,
                                              .bytes_same = true,
                                              .approved = true,
-                                             .place_same = true,
-                                             .place_free = true};
+                                             .position_same = true,
+                                             .position_free = true};
     w->facts.emergency = (struct decide_emergency){.environment_known = true,
                                                    .known = true,
                                                    .over = type == EVENT_BREAKGLASS_REVIEWED,
@@ -186,11 +186,11 @@ static void not_approved(struct world *w)
 }
 static void elsewhere(struct world *w)
 {
-    w->facts.deploy = (struct decide_deploy){.place_free = true};
+    w->facts.deploy = (struct decide_deploy){.position_free = true};
 }
 static void busy(struct world *w)
 {
-    w->facts.deploy.place_free = false;
+    w->facts.deploy.position_free = false;
 }
 
 static void too_long(struct world *w)

@@ -209,19 +209,19 @@ START_TEST(holds)
 {
     const struct tally_hash target = commit(0);
     struct tally_hash request;
-    const char *place =
+    const char *position =
         "{\"hold_placed\": {\"scope\": \"%s\", \"authority\": "
         "\"HOLD_AUTHORITY_COURT\", \"order_digest\": \"%H\", \"until_ms\": %u}}";
 
     ck_assert_uint_eq(ask(&target, &request), 0);
     ck_assert_uint_eq(stage_run_append(&run, EVENT_HOLD_PLACED, FIXTURE_ADMIN, "hold/other",
-                                       NULL, place, "model/mm", &target, UINT64_C(0)),
+                                       NULL, position, "model/mm", &target, UINT64_C(0)),
                       0);
     ck_assert_uint_eq(stage_run_append(&run, EVENT_HOLD_PLACED, FIXTURE_ADMIN, "hold/one", NULL,
-                                       place, "model/m", &target, UINT64_C(0)),
+                                       position, "model/m", &target, UINT64_C(0)),
                       0);
     ck_assert_uint_eq(stage_run_append(&run, EVENT_HOLD_PLACED, FIXTURE_ADMIN, "hold/two", NULL,
-                                       place, "model", &target, now_ms() + 5000),
+                                       position, "model", &target, now_ms() + 5000),
                       0);
     ck_assert_uint_eq(erase(&request), RULE_HELD);
     ck_assert_uint_eq(stage_run_append(&run, EVENT_HOLD_RELEASED, FIXTURE_ADMIN, "hold/one",

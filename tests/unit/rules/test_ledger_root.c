@@ -295,19 +295,19 @@ START_TEST(every_type)
 END_TEST
 
 /* The leaf that a dishonest majority might write of event `place` of a batch of two. */
-static void forge(const struct bytes *events, const struct batch_signer *signer, uint32_t place,
-                  struct replay_item *ret_item)
+static void forge(const struct bytes *events, const struct batch_signer *signer,
+                  uint32_t position, struct replay_item *ret_item)
 {
     struct record record = {.kind = RECORD_EVENT,
-                            .index = ledger_size(run.ledger) + place,
+                            .index = ledger_size(run.ledger) + position,
                             .time_ms = ledger_time_ms(run.ledger),
-                            .event = {.event = events[place], .signers_count = 1}};
+                            .event = {.event = events[position], .signers_count = 1}};
 
     record.event.decision.allowed = true;
     record.event.signers[0] = (struct record_signer){.key_id = signer->key_id,
                                                      .meaning = signer->meaning,
                                                      .batch_size = 2,
-                                                     .batch_index = place};
+                                                     .batch_index = position};
     memcpy(record.event.signers[0].signature, signer->signature, sizeof signer->signature);
     ck_assert_int_eq(replay_decode(record_encode(&record, run.fixture.arena), record.index,
                                    run.fixture.arena, ret_item, NULL),

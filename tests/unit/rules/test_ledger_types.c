@@ -242,7 +242,7 @@ START_TEST(retractions)
 }
 END_TEST
 
-START_TEST(places)
+START_TEST(positions)
 {
     struct fixture_spec environment = about(EVENT_ENVIRONMENT_REGISTERED, NULL);
     const struct fixture_spec endpoint = about(EVENT_ENDPOINT_REGISTERED, "endpoint/e");
@@ -306,7 +306,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, an_incident);
     tcase_add_test(tc, a_model_ends);
     tcase_add_test(tc, retractions);
-    tcase_add_test(tc, places);
+    tcase_add_test(tc, positions);
     tcase_add_test(tc, risk_and_exports);
     suite_add_tcase(suite, tc);
     return suite;

@@ -53,7 +53,7 @@ START_TEST(names_do_not_share)
 }
 END_TEST
 
-START_TEST(names_beyond_the_table_share_one_place)
+START_TEST(names_beyond_the_table_share_one_position)
 {
     static char names[LOG_LIMIT_NAMES + 5][8];
 
@@ -75,7 +75,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, all_of_a_few);
     tcase_add_test(tc, a_flood_is_counted);
     tcase_add_test(tc, names_do_not_share);
-    tcase_add_test(tc, names_beyond_the_table_share_one_place);
+    tcase_add_test(tc, names_beyond_the_table_share_one_position);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -108,7 +108,7 @@ START_TEST(a_histogram_adds_up)
     struct monitor_values values = {.syncs_us = 106396002};
 
     for (size_t i = 0; i < sizeof took_us / sizeof took_us[0]; i++)
-        values.syncs[monitor_sync_place(took_us[i])]++;
+        values.syncs[monitor_sync_bucket(took_us[i])]++;
     look();
     const char *text = metrics(&values);
 #define SYNC "tally_disk_wal_fsync_duration_seconds"

@@ -38,9 +38,9 @@ static struct state_tree_leaf leaf_of(uint64_t number, uint64_t turn)
     struct state_tree_leaf leaf;
     struct tally_hash head;
 
-    hash_sha256(&number, sizeof number, &leaf.place);
+    hash_sha256(&number, sizeof number, &leaf.key_path);
     hash_sha256(&group, sizeof group, &head);
-    memcpy(leaf.place.bytes, head.bytes, 3);
+    memcpy(leaf.key_path.bytes, head.bytes, 3);
     hash_sha256(value, sizeof value, &leaf.value);
     return leaf;
 }
@@ -80,7 +80,7 @@ static void list_root(const struct state_tree_leaf *leaves, size_t count, uint32
     if (count == 0) return;
     memcpy(input + 1, leaves, 64);
     if (count > 1) {
-        while (left < count && (leaves[left].place.bytes[depth / 8] & 128 >> depth % 8) == 0)
+        while (left < count && (leaves[left].key_path.bytes[depth / 8] & 128 >> depth % 8) == 0)
             left++;
         list_root(leaves, left, depth + 1, &sides[0]);
         list_root(leaves + left, count - left, depth + 1, &sides[1]);
@@ -109,7 +109,7 @@ static size_t ask(const struct list *list, uint64_t range, struct state_tree_lea
         const struct state_tree_leaf *found;
 
         *leaf = leaf_of(draw(range), 0);
-        if (draw(4) == 0) leaf->place.bytes[draw(32)] ^= (uint8_t)(1u << draw(8));
+        if (draw(4) == 0) leaf->key_path.bytes[draw(32)] ^= (uint8_t)(1u << draw(8));
         found = bsearch(leaf, list->leaves, list->count, sizeof *leaf, compare);
         leaf->value = found == NULL ? (struct tally_hash){{0}} : found->value;
     }
@@ -145,7 +145,7 @@ static void check_proof(struct state_tree *state_tree, uint64_t number, const st
     if (count > 1 && !hash_is_zero(&leaves[count - 1].value))
         ck_assert(!state_tree_verify(&root, leaves, count - 1, proof));
     if (hash_is_zero(&leaves[one].value))
-        leaves[one].value = leaves[one].place;
+        leaves[one].value = leaves[one].key_path;
     else if (draw(2) == 0)
         leaves[one].value = (struct tally_hash){{0}};
     else
@@ -379,7 +379,7 @@ START_TEST(known_answer)
     struct tally_hash root;
 
     for (size_t i = 0; i < 3; i++) {
-        hash_sha256(&names[i], 1, &leaves[i].place);
+        hash_sha256(&names[i], 1, &leaves[i].key_path);
         hash_sha256(&values[i], 1, &leaves[i].value);
     }
     ck_assert(state_tree_put(state_tree, leaves, 3));

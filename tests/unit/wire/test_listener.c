@@ -69,24 +69,24 @@ static int connect_and_say_nothing(const char *url)
  * than there are places; those that are longest there have to go. */
 START_TEST(the_silent_make_room)
 {
-    enum { PLACES = 50 };
+    enum { POSITIONS = 50 };
     const struct wire_tls server = {cert.cert, cert.key, NULL};
     int silent[SILENT], gone = 0;
     struct echo echo;
     char url[64];
 
     endpoints_url(_i == 0 ? "tcp://" : "tls+tcp://", 2, PORT, url, sizeof url);
-    listener_limit(PLACES);
+    listener_limit(POSITIONS);
     echo_open(&echo, url, _i == 0 ? NULL : &server, 100);
     for (int i = 0; i < SILENT; i++) silent[i] = connect_and_say_nothing(url);
     must_be_served(url);
     for (int i = 0; i < SILENT; i++) {
         struct pollfd over = {.fd = silent[i], .events = POLLRDHUP};
 
-        gone += i < SILENT - 2 * PLACES ? poll(&over, 1, WIRE_ENDS_MS) : poll(&over, 1, 0);
+        gone += i < SILENT - 2 * POSITIONS ? poll(&over, 1, WIRE_ENDS_MS) : poll(&over, 1, 0);
         (void)close(silent[i]);
     }
-    ck_assert_int_ge(gone, SILENT - 2 * PLACES);
+    ck_assert_int_ge(gone, SILENT - 2 * POSITIONS);
     ck_assert_int_lt(gone, SILENT);
     echo_close(&echo);
     listener_limit(SIZE_MAX);

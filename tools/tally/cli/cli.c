@@ -149,7 +149,7 @@ bool cli_has(const struct cli *cli, const char *name)
     return find_option(cli, name) < cli->command->options_count;
 }
 
-static size_t option_place(const struct cli *cli, const char *name)
+static size_t option_position(const struct cli *cli, const char *name)
 {
     ASSERT(cli_has(cli, name));
     return find_option(cli, name);
@@ -157,14 +157,14 @@ static size_t option_place(const struct cli *cli, const char *name)
 
 const char *cli_text(const struct cli *cli, const char *name)
 {
-    return cli->options[option_place(cli, name)].value;
+    return cli->options[option_position(cli, name)].value;
 }
 
 void cli_default(struct cli *cli, const char *name, const char *value)
 {
-    const size_t place = option_place(cli, name);
+    const size_t position = option_position(cli, name);
 
-    if (cli->options[place].value == NULL) cli->options[place].value = value;
+    if (cli->options[position].value == NULL) cli->options[position].value = value;
 }
 
 bool cli_flag(const struct cli *cli, const char *name)
@@ -248,21 +248,21 @@ static void popt_table(const struct cli_command *command,
 
 /* Check and store one option's value, which must outlive the command. Returns 0 or
  * CLI_USAGE. */
-static int take_option(struct cli *cli, size_t place, const char *value)
+static int take_option(struct cli *cli, size_t position, const char *value)
 {
-    const struct cli_option *option = &cli->command->options[place];
+    const struct cli_option *option = &cli->command->options[position];
     uint64_t number = 0;
 
-    if (cli->options[place].value != NULL)
+    if (cli->options[position].value != NULL)
         return usage(cli->err, cli->command, "--%s is given twice", option->name);
     if (option->type == CLI_FLAG) {
-        cli->options[place].value = "";
+        cli->options[position].value = "";
         return 0;
     }
     if (value == NULL || value[0] == '\0')
         return usage(cli->err, cli->command, "--%s needs a value: --%s=%s", option->name,
                      option->name, option->argument);
-    cli->options[place].value = value;
+    cli->options[position].value = value;
     if (option->type != CLI_NUMBER) return 0;
     if (!decimal_parse(value, strlen(value), option->max, &number) || number < option->min)
         return usage(cli->err, cli->command,
@@ -332,11 +332,11 @@ static int parse(struct cli *cli, poptContext context, struct texts *texts)
 
     while (status == 0 && (value = poptGetNextOpt(context)) > 0) {
         if (value == CLI_OPTIONS_MAX + 1) return -1;
-        const size_t place = (size_t)value - 1;
+        const size_t position = (size_t)value - 1;
         char *text = poptGetOptArg(context);
 
-        if (text != NULL) (void)keep_text(texts, cli->command->options[place].type, text);
-        status = take_option(cli, place, text);
+        if (text != NULL) (void)keep_text(texts, cli->command->options[position].type, text);
+        status = take_option(cli, position, text);
     }
     if (status == 0 && value < -1)
         status = usage(cli->err, cli->command, "%s: %s",

@@ -27,7 +27,7 @@ static struct {
     struct secure *secure;
     visitors_serve *serve;
     void *context;
-    struct visitor places[VISITORS_MAX];
+    struct visitor slots[VISITORS_MAX];
 } all = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 void visitor_within(struct visitor *visitor, uint64_t ms)
@@ -77,7 +77,7 @@ static struct visitor *sweep(void)
 
     pthread_mutex_lock(&all.lock);
     for (size_t i = 0; i < VISITORS_MAX; i++) {
-        struct visitor *visitor = &all.places[i];
+        struct visitor *visitor = &all.slots[i];
 
         if (!visitor->here)
             empty = visitor;

@@ -7,7 +7,7 @@
 #include "explain/policy_load.h"
 #include "governance/policy/policy_text.h"
 
-enum { PLACE_SIZE = 512 };
+enum { PAIR_SIZE = 512 };
 
 static bool failed(const struct policy_why *why, uint16_t id)
 {
@@ -48,20 +48,21 @@ static bool is_told(const struct policy_why *why, uint32_t rule, uint32_t clause
 /* ---- text ---------------------------------------------------------------------------- */
 
 /* " (line 7)" of a clause, " (p.yaml:6)" of a rule; "" when no file has them. */
-static const char *clause_place(const struct policy_why *why, uint32_t rule, uint32_t clause,
-                                char to[PLACE_SIZE])
+static const char *clause_location(const struct policy_why *why, uint32_t rule, uint32_t clause,
+                                   char to[PAIR_SIZE])
 {
     to[0] = '\0';
-    if (why->places != NULL)
-        (void)snprintf(to, PLACE_SIZE, " (line %u)", why->places[rule].clauses[clause].line);
+    if (why->locations != NULL)
+        (void)snprintf(to, PAIR_SIZE, " (line %u)", why->locations[rule].clauses[clause].line);
     return to;
 }
 
-static const char *rule_place(const struct policy_why *why, uint32_t rule, char to[PLACE_SIZE])
+static const char *rule_location(const struct policy_why *why, uint32_t rule,
+                                 char to[PAIR_SIZE])
 {
     to[0] = '\0';
-    if (why->places != NULL)
-        (void)snprintf(to, PLACE_SIZE, " (%s:%u)", why->path, why->places[rule].rule.line);
+    if (why->locations != NULL)
+        (void)snprintf(to, PAIR_SIZE, " (%s:%u)", why->path, why->locations[rule].rule.line);
     return to;
 }
 
@@ -95,10 +96,10 @@ static void print_clause(struct cli *cli, const struct policy_why *why, uint32_t
 {
     const struct policy_clause *clause = &why->policy->rules[rule].clauses[number];
     const struct policy_miss *miss = miss_of(why, rule, number);
-    char text[POLICY_TEXT_SIZE], place[PLACE_SIZE];
+    char text[POLICY_TEXT_SIZE], location[PAIR_SIZE];
 
     out_line(cli, "  needs", "%s%s", policy_text_clause(why->policy, clause, text),
-             clause_place(why, rule, number, place));
+             clause_location(why, rule, number, location));
     if (why->view == NULL) return;
     if (miss != NULL)
         out_line(cli, "  missing", "%s", policy_text_lack(clause, why->view, miss, text));
@@ -112,13 +113,13 @@ static void print_clause(struct cli *cli, const struct policy_why *why, uint32_t
 static void print_forbid(struct cli *cli, const struct policy_why *why, uint32_t number)
 {
     const struct policy_rule *rule = &why->policy->rules[number];
-    char text[POLICY_TEXT_SIZE], place[PLACE_SIZE];
+    char text[POLICY_TEXT_SIZE], location[PAIR_SIZE];
 
     if (rule->clauses_count == 0) out_line(cli, "  because", "the rule matches the event");
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         out_line(cli, "  because", "there is %s%s",
                  policy_text_clause(why->policy, &rule->clauses[i], text),
-                 clause_place(why, number, i, place));
+                 clause_location(why, number, i, location));
 }
 
 static void print_rule(struct cli *cli, const struct policy_why *why, uint32_t number)
@@ -127,10 +128,10 @@ static void print_rule(struct cli *cli, const struct policy_why *why, uint32_t n
     const char *word = failed(why, rule->id)                  ? "failed"
                        : rule->effect == POLICY_EFFECT_PERMIT ? "permits"
                                                               : "held";
-    char place[PLACE_SIZE];
+    char location[PAIR_SIZE];
 
     out_line(cli, word, "%s %u %s%s", policy_word_text(POLICY_WORD_EFFECT, rule->effect),
-             rule->id, rule->name, rule_place(why, number, place));
+             rule->id, rule->name, rule_location(why, number, location));
     if (rule->effect == POLICY_EFFECT_FORBID) {
         print_forbid(cli, why, number);
         return;
@@ -177,9 +178,9 @@ static json_t *json_clause(const struct policy_why *why, uint32_t rule, uint32_t
     char text[POLICY_TEXT_SIZE];
     json_t *object = json_pack("{s:s}", "needs", policy_text_clause(why->policy, clause, text));
 
-    if (why->places != NULL)
+    if (why->locations != NULL)
         (void)json_object_set_new(object, "line",
-                                  json_integer(why->places[rule].clauses[number].line));
+                                  json_integer(why->locations[rule].clauses[number].line));
     if (why->view == NULL) return object;
     if (miss != NULL)
         (void)json_object_set_new(object, "missing",
@@ -200,8 +201,9 @@ static json_t *json_rule(const struct policy_why *why, uint32_t number)
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         if (is_told(why, number, i))
             (void)json_array_append_new(clauses, json_clause(why, number, i));
-    if (why->places != NULL)
-        (void)json_object_set_new(object, "line", json_integer(why->places[number].rule.line));
+    if (why->locations != NULL)
+        (void)json_object_set_new(object, "line",
+                                  json_integer(why->locations[number].rule.line));
     return object;
 }
 

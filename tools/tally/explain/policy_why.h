@@ -19,7 +19,7 @@ struct policy_why {
     /* The policy's file and the positions of its rules; NULL if the policy came from a
      * ledger. */
     const char *path;
-    const struct policy_rule_place *places;
+    const struct policy_rule_location *locations;
 };
 
 /* Print one or more lines for each rule that matched. */

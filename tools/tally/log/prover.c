@@ -16,7 +16,7 @@ struct rows {
     size_t count, room;
 };
 
-struct place {
+struct position {
     uint64_t hash; /* prefix of the hash of an event or a subject */
     uint64_t index;
 };
@@ -30,7 +30,7 @@ struct known_key {
 struct prover {
     struct source *source;
     struct rows hashes[TILES_LEVELS]; /* of the perfect subtrees of 256^level leaves */
-    struct rows places, keys;
+    struct rows positions, keys;
     bool sorted;
     struct cached {
         struct source_page page; /* count 0: the slot is empty */
@@ -57,7 +57,7 @@ void prover_close(struct prover *prover)
 {
     if (prover == NULL) return;
     for (uint32_t i = 0; i < TILES_LEVELS; i++) free(prover->hashes[i].items);
-    free(prover->places.items);
+    free(prover->positions.items);
     free(prover->keys.items);
     for (uint32_t i = 0; i < PAGES; i++) source_page_free(&prover->pages[i].page);
     free(prover);
@@ -151,12 +151,12 @@ static uint64_t begin_of(const struct tally_hash *hash)
     return bytes_little(hash->bytes, sizeof(uint64_t));
 }
 
-static enum tally_err add_place(struct prover *prover, const struct tally_hash *hash,
-                                uint64_t index)
+static enum tally_err add_position(struct prover *prover, const struct tally_hash *hash,
+                                   uint64_t index)
 {
-    const struct place place = {.hash = begin_of(hash), .index = index};
+    const struct position position = {.hash = begin_of(hash), .index = index};
 
-    return add(&prover->places, &place, sizeof place);
+    return add(&prover->positions, &position, sizeof position);
 }
 
 /* Returns whether the event describes its subject. */
@@ -189,15 +189,15 @@ enum tally_err prover_take(struct prover *prover, const struct replay_item *item
     enum tally_err err = add_hash(prover, item->hash);
 
     if (err != TALLY_OK || item->record.kind != RECORD_EVENT) return err;
-    err = add_place(prover, &event->hash, index);
+    err = add_position(prover, &event->hash, index);
     if (err == TALLY_OK && event_subject_kind(event->subject, NULL) == SUBJECT_VERSION) {
         prover_about(event->subject, true, &about);
-        err = add_place(prover, &about, index);
+        err = add_position(prover, &about, index);
     }
     if (err != TALLY_OK || !item->record.event.decision.allowed) return err;
     if (describes(event)) {
         prover_about(event->subject, false, &about);
-        err = add_place(prover, &about, index);
+        err = add_position(prover, &about, index);
     }
     return err == TALLY_OK ? learn_keys(prover, index, event) : err;
 }
@@ -250,9 +250,9 @@ enum tally_err prover_record(struct prover *prover, uint64_t index, struct arena
     return err == TALLY_E_NO_MEMORY ? err : TALLY_E_MISMATCH;
 }
 
-static int compare_places(const void *a, const void *b)
+static int compare_positions(const void *a, const void *b)
 {
-    const struct place *one = a, *other = b;
+    const struct position *one = a, *other = b;
 
     if (one->hash != other->hash) return one->hash < other->hash ? -1 : 1;
     return one->index < other->index ? -1 : one->index > other->index;
@@ -262,22 +262,22 @@ bool prover_next(struct prover *prover, const struct tally_hash *hash, size_t *a
                  uint64_t *ret_index)
 {
     const uint64_t begin = begin_of(hash);
-    struct place *places = prover->places.items;
-    size_t from = 0, to = prover->places.count;
+    struct position *positions = prover->positions.items;
+    size_t from = 0, to = prover->positions.count;
 
-    if (!prover->sorted && to > 0) qsort(places, to, sizeof *places, compare_places);
+    if (!prover->sorted && to > 0) qsort(positions, to, sizeof *positions, compare_positions);
     prover->sorted = true;
     while (from < to) {
         const size_t middle = from + (to - from) / 2;
 
-        if (places[middle].hash < begin)
+        if (positions[middle].hash < begin)
             from = middle + 1;
         else
             to = middle;
     }
     from += *at;
-    if (from >= prover->places.count || places[from].hash != begin) return false;
-    *ret_index = places[from].index;
+    if (from >= prover->positions.count || positions[from].hash != begin) return false;
+    *ret_index = positions[from].index;
     ++*at;
     return true;
 }

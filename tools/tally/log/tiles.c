@@ -87,11 +87,11 @@ enum tally_err tiles_add(struct tiles_builder *builder, const struct tally_hash 
 
     for (uint32_t level = 0; level < TILES_LEVELS; level++) {
         const uint64_t number = builder->size >> level * LEVEL_BITS;
-        const uint32_t place = (uint32_t)(number % TILES_WIDTH);
+        const uint32_t position = (uint32_t)(number % TILES_WIDTH);
         enum tally_err err;
 
-        builder->hashes[level][place] = hash;
-        if (place + 1 < TILES_WIDTH) break;
+        builder->hashes[level][position] = hash;
+        if (position + 1 < TILES_WIDTH) break;
         err = visit(context, level, number / TILES_WIDTH, builder->hashes[level], TILES_WIDTH,
                     diag);
         if (err != TALLY_OK) return err;

@@ -106,15 +106,15 @@ static int set_answer(json_t *row, const struct served *item, const struct tally
 }
 
 static enum tally_err add_line(struct report *report, struct ledger_replay *replay,
-                               const struct report_place *place, struct line line)
+                               const struct report_target *target, struct line line)
 {
-    const struct served *rollout = endpoint_find(&place->served, SERVED_ROLLOUT, NULL);
+    const struct served *rollout = endpoint_find(&target->served, SERVED_ROLLOUT, NULL);
     struct eligibility eligibility;
     int status = 0;
 
     if (line.checked != NULL) {
         const enum tally_err err =
-            report_serving_answer(report, replay, place, line.checked, &eligibility);
+            report_serving_answer(report, replay, target, line.checked, &eligibility);
 
         if (err != TALLY_OK) return err;
     }
@@ -123,11 +123,11 @@ static enum tally_err add_line(struct report *report, struct ledger_replay *repl
         status |= set_text(row, live_columns[i], "");
     status |=
         json_object_set_new(row, "warnings", json_array()) |
-        set_text(row, "endpoint", place->endpoint) | set_text(row, "alias", place->alias) |
-        set_text(row, "environment", place->environment) | set_text(row, "state", line.state);
+        set_text(row, "endpoint", target->endpoint) | set_text(row, "alias", target->alias) |
+        set_text(row, "environment", target->environment) | set_text(row, "state", line.state);
     if (rollout != NULL) status |= set_text(row, "under_way", rollout->version);
     if (line.deployed != NULL) status |= set_deployed(row, line.deployed);
-    if (line.seen != NULL) status |= set_seen(report, row, place->endpoint, line.seen);
+    if (line.seen != NULL) status |= set_seen(report, row, target->endpoint, line.seen);
     if (line.checked != NULL) status |= set_answer(row, line.checked, &eligibility.answer);
     if (status == 0) return report_add(report, row);
     json_decref(row);
@@ -159,21 +159,21 @@ static struct line line_of(const struct endpoint *served, const struct served *i
 }
 
 /* What was observed comes first: it is the best evidence of what the endpoint serves. */
-static enum tally_err add_place(struct report *report, struct ledger_replay *replay,
-                                const struct report_place *place)
+static enum tally_err add_target(struct report *report, struct ledger_replay *replay,
+                                 const struct report_target *target)
 {
     static const enum served_how order[] = {SERVED_OBSERVED, SERVED_LIVE, SERVED_ROLLOUT,
                                             SERVED_ALIAS};
-    const struct endpoint *served = &place->served;
+    const struct endpoint *served = &target->served;
     enum tally_err err = TALLY_OK;
 
     if (served->count == endpoint_count(served, SERVED_ROLLOUT))
-        err = add_line(report, replay, place, (struct line){.state = "nothing"});
+        err = add_line(report, replay, target, (struct line){.state = "nothing"});
     for (size_t k = 0; k < CLI_COUNT(order); k++) {
         for (uint32_t i = 0; i < served->count && err == TALLY_OK; i++) {
             if (served->items[i].how != order[k]) continue;
             const struct line line = line_of(served, &served->items[i]);
-            if (line.state != NULL) err = add_line(report, replay, place, line);
+            if (line.state != NULL) err = add_line(report, replay, target, line);
         }
     }
     return err;
@@ -181,7 +181,7 @@ static enum tally_err add_place(struct report *report, struct ledger_replay *rep
 
 static enum tally_err live_state(struct report *report, struct ledger_replay *replay)
 {
-    return report_serving_visit(report, replay, add_place);
+    return report_serving_visit(report, replay, add_target);
 }
 
 const struct report_kind report_live = {.command = "report live",

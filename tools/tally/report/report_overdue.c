@@ -17,9 +17,9 @@ struct duty {
     const char *what, *subject, *note;
     const char *suite; /* of an evaluation; or NULL */
     uint64_t due_ms;
-    const struct report_place *place; /* that it is about; NULL: none */
-    const struct tally_hash *root;    /* of the artifact there */
-    const struct tally_hash *event;   /* that asks for it, or was the last of its kind */
+    const struct report_target *target; /* that it is about; NULL: none */
+    const struct tally_hash *root;      /* of the artifact there */
+    const struct tally_hash *event;     /* that asks for it, or was the last of its kind */
 };
 
 static enum tally_err overdue_record(struct report *report, const struct replay_item *item)
@@ -42,22 +42,23 @@ static enum tally_err overdue_record(struct report *report, const struct replay_
 
 static enum tally_err add_duty(struct report *report, const struct duty *duty)
 {
-    static const struct report_place nowhere = {.endpoint = "", .alias = "", .environment = ""};
-    const struct report_place *place = duty->place == NULL ? &nowhere : duty->place;
+    static const struct report_target nowhere = {
+        .endpoint = "", .alias = "", .environment = ""};
+    const struct report_target *target = duty->target == NULL ? &nowhere : duty->target;
     uint64_t late_ms = report_moment(report) - duty->due_ms;
     char late[DURATION_TEXT_SIZE], root[OUT_HEX_SIZE] = "", event[OUT_HEX_SIZE] = "";
 
     if (late_ms > MINUTE_MS) late_ms -= late_ms % MINUTE_MS;
     if (duty->root != NULL) (void)out_hex(duty->root->bytes, root);
     if (duty->event != NULL) (void)out_hex(duty->event->bytes, event);
-    return report_add(report,
-                      json_pack("{s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}",
-                                "what", duty->what, "subject", duty->subject, "due",
-                                out_json_time(duty->due_ms), "late_by",
-                                duration_format(late_ms, late), "note", duty->note, "endpoint",
-                                place->endpoint, "environment", place->environment,
-                                "manifest_root", root, "event_hash", event, "alias",
-                                place->alias, "suite", duty->suite == NULL ? "" : duty->suite));
+    return report_add(
+        report,
+        json_pack("{s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "what", duty->what,
+                  "subject", duty->subject, "due", out_json_time(duty->due_ms), "late_by",
+                  duration_format(late_ms, late), "note", duty->note, "endpoint",
+                  target->endpoint, "environment", target->environment, "manifest_root", root,
+                  "event_hash", event, "alias", target->alias, "suite",
+                  duty->suite == NULL ? "" : duty->suite));
 }
 
 /* ---- what is serving ---- */
@@ -89,7 +90,8 @@ static bool is_repeated(const struct history *all, uint32_t at)
 
 /* Each suite whose newest result did not pass or is too old. A failure that the artifact's own
  * results do not show, such as one of its source, comes from the answer. */
-static enum tally_err check_evaluations(struct report *report, const struct report_place *place,
+static enum tally_err check_evaluations(struct report *report,
+                                        const struct report_target *target,
                                         const struct served *served,
                                         const struct tally_answer *answer)
 {
@@ -97,8 +99,8 @@ static enum tally_err check_evaluations(struct report *report, const struct repo
     const char *version = served->version[0] != '\0' ? served->version : answer->check.version;
     char note[NOTE_SIZE];
     struct duty duty = {.what = "evaluation",
-                        .subject = version[0] != '\0' ? version : place->endpoint,
-                        .place = place,
+                        .subject = version[0] != '\0' ? version : target->endpoint,
+                        .target = target,
                         .root = &served->manifest_root};
     bool all_passed = true;
     enum tally_err err = TALLY_OK;
@@ -146,15 +148,16 @@ static enum tally_err add_breach(struct report *report, struct duty duty,
 }
 
 /* A breach counts until a newer report of the same kind is better. */
-static enum tally_err check_monitoring(struct report *report, const struct report_place *place,
+static enum tally_err check_monitoring(struct report *report,
+                                       const struct report_target *target,
                                        const struct served *served)
 {
     const struct history *all = report->state;
     struct duty duty = {.what = "monitoring",
-                        .subject = place->endpoint,
+                        .subject = target->endpoint,
                         .note = "this artifact has no monitoring report",
                         .due_ms = served->time_ms + report->max_age_ms,
-                        .place = place,
+                        .target = target,
                         .root = &served->manifest_root};
     uint64_t kinds = 0; /* of which a newer report was seen */
     enum tally_err err = TALLY_OK;
@@ -165,7 +168,7 @@ static enum tally_err check_monitoring(struct report *report, const struct repor
 
         if (event->type != EVENT_MONITORING_REPORTED ||
             !hash_equal(&event->monitoring.manifest_root, duty.root) ||
-            strcmp(event->subject, place->endpoint) != 0)
+            strcmp(event->subject, target->endpoint) != 0)
             continue;
         if (kinds == 0) {
             duty.note = "the newest report is too old";
@@ -192,20 +195,20 @@ static bool is_checked_otherwise(const struct endpoint *served, const struct ser
             endpoint_find(served, SERVED_ROLLOUT, root) != NULL);
 }
 
-static enum tally_err check_place(struct report *report, struct ledger_replay *replay,
-                                  const struct report_place *place)
+static enum tally_err check_target(struct report *report, struct ledger_replay *replay,
+                                   const struct report_target *target)
 {
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < place->served.count && err == TALLY_OK; i++) {
-        const struct served *item = &place->served.items[i];
+    for (uint32_t i = 0; i < target->served.count && err == TALLY_OK; i++) {
+        const struct served *item = &target->served.items[i];
         struct eligibility eligibility;
 
-        if (is_checked_otherwise(&place->served, item)) continue;
-        err = report_serving_answer(report, replay, place, item, &eligibility);
-        if (err == TALLY_OK) err = check_evaluations(report, place, item, &eligibility.answer);
+        if (is_checked_otherwise(&target->served, item)) continue;
+        err = report_serving_answer(report, replay, target, item, &eligibility);
+        if (err == TALLY_OK) err = check_evaluations(report, target, item, &eligibility.answer);
         if (err == TALLY_OK && item->how != SERVED_ALIAS)
-            err = check_monitoring(report, place, item);
+            err = check_monitoring(report, target, item);
     }
     return err;
 }
@@ -221,7 +224,7 @@ static enum tally_err check_approval(struct report *report, struct ledger_replay
                                                   .environment = text_bytes(event->environment),
                                                   .version = event->subject,
                                                   .time_ms = report_moment(report)};
-    const struct report_place place = {
+    const struct report_target target = {
         .endpoint = "", .alias = "", .environment = event->environment};
     struct eligibility eligibility;
     struct terms terms;
@@ -234,7 +237,7 @@ static enum tally_err check_approval(struct report *report, struct ledger_replay
                               .subject = event->subject,
                               .note = "the approval expired: renew or withdraw it",
                               .due_ms = terms.expires_ms,
-                              .place = &place,
+                              .target = &target,
                               .root = &question.root,
                               .event = &event->hash};
     err = replay_eligibility(replay, &question, &eligibility, &report->refusal);
@@ -298,7 +301,7 @@ static enum tally_err overdue_state(struct report *report, struct ledger_replay 
     enum tally_err err = all == NULL ? TALLY_E_NO_MEMORY : report_history(report, all);
 
     report->state = all;
-    if (err == TALLY_OK) err = report_serving_visit(report, replay, check_place);
+    if (err == TALLY_OK) err = report_serving_visit(report, replay, check_target);
     for (uint32_t i = 0; err == TALLY_OK && i < all->count; i++) {
         const struct event *event = &all->events[i].event;
 

@@ -50,9 +50,9 @@ static enum tally_err keep_items(struct report *report, const struct served *ite
     return TALLY_OK;
 }
 
-static enum tally_err read_place(struct report *report, struct ledger_replay *replay,
-                                 int state_tree, const char *key,
-                                 struct report_place *ret_place)
+static enum tally_err read_target(struct report *report, struct ledger_replay *replay,
+                                  int state_tree, const char *key,
+                                  struct report_target *ret_target)
 {
     const struct entries *entries = replay_entries(replay, &report->refusal);
     const json_t *names = json_object_get(report->maps[state_tree], key);
@@ -61,20 +61,21 @@ static enum tally_err read_place(struct report *report, struct ledger_replay *re
     struct served target;
     enum tally_err err;
 
-    *ret_place = (struct report_place){.endpoint = "", .alias = "", .environment = environment};
+    *ret_target =
+        (struct report_target){.endpoint = "", .alias = "", .environment = environment};
     if (state_tree == ENDPOINTS) {
-        ret_place->endpoint = key;
+        ret_target->endpoint = key;
         err = endpoint_get(entries, key, &endpoint);
         return err == TALLY_OK
-                   ? keep_items(report, endpoint.items, endpoint.count, &ret_place->served)
+                   ? keep_items(report, endpoint.items, endpoint.count, &ret_target->served)
                    : err;
     }
-    ret_place->alias = keep(report, key, strcspn(key, " "));
-    if (ret_place->alias == NULL) return TALLY_E_NO_MEMORY;
+    ret_target->alias = keep(report, key, strcspn(key, " "));
+    if (ret_target->alias == NULL) return TALLY_E_NO_MEMORY;
     err = alias_get(entries, json_string_value(json_array_get(names, 1)), environment,
                     json_string_value(json_array_get(names, 2)), &target);
     if (err != TALLY_OK || target.version[0] == '\0') return err;
-    return keep_items(report, &target, 1, &ret_place->served);
+    return keep_items(report, &target, 1, &ret_target->served);
 }
 
 static int compare_texts(const void *a, const void *b)
@@ -83,7 +84,7 @@ static int compare_texts(const void *a, const void *b)
 }
 
 static enum tally_err visit_state_tree(struct report *report, struct ledger_replay *replay,
-                                       int state_tree, report_place_visitor *visit)
+                                       int state_tree, report_target_visitor *visit)
 {
     const char **keys =
         arena_zalloc(report->arena, json_object_size(report->maps[state_tree]), sizeof *keys);
@@ -96,17 +97,17 @@ static enum tally_err visit_state_tree(struct report *report, struct ledger_repl
     json_object_foreach(report->maps[state_tree], key, value) keys[count++] = key;
     qsort(keys, count, sizeof *keys, compare_texts);
     for (size_t i = 0; i < count && err == TALLY_OK; i++) {
-        struct report_place place;
+        struct report_target target;
 
-        err = read_place(report, replay, state_tree, keys[i], &place);
-        if (err == TALLY_OK && (state_tree == ENDPOINTS || place.served.count > 0))
-            err = visit(report, replay, &place);
+        err = read_target(report, replay, state_tree, keys[i], &target);
+        if (err == TALLY_OK && (state_tree == ENDPOINTS || target.served.count > 0))
+            err = visit(report, replay, &target);
     }
     return err;
 }
 
 enum tally_err report_serving_visit(struct report *report, struct ledger_replay *replay,
-                                    report_place_visitor *visit)
+                                    report_target_visitor *visit)
 {
     const enum tally_err err = visit_state_tree(report, replay, ENDPOINTS, visit);
 
@@ -114,20 +115,20 @@ enum tally_err report_serving_visit(struct report *report, struct ledger_replay 
 }
 
 enum tally_err report_serving_answer(struct report *report, struct ledger_replay *replay,
-                                     const struct report_place *place,
+                                     const struct report_target *target,
                                      const struct served *item,
                                      struct eligibility *ret_eligibility)
 {
     struct eligibility_question question = {.root = item->manifest_root,
-                                            .environment = text_bytes(place->environment),
+                                            .environment = text_bytes(target->environment),
                                             .time_ms = report_moment(report)};
     const struct served *deployed = item;
     char model[LIMIT_SUBJECT_SIZE + 1];
 
     if (item->how == SERVED_OBSERVED)
-        deployed = endpoint_find(&place->served, SERVED_LIVE, &item->manifest_root);
+        deployed = endpoint_find(&target->served, SERVED_LIVE, &item->manifest_root);
     if (deployed == NULL)
-        deployed = endpoint_find(&place->served, SERVED_ROLLOUT, &item->manifest_root);
+        deployed = endpoint_find(&target->served, SERVED_ROLLOUT, &item->manifest_root);
     if (deployed != NULL) question.model = report_model_of(deployed->version, model);
     return replay_eligibility(replay, &question, ret_eligibility, &report->refusal);
 }

@@ -10,7 +10,7 @@
 #include "report/report.h"
 
 /* An endpoint or an alias of an environment, and what it serves. */
-struct report_place {
+struct report_target {
     const char *endpoint;    /* endpoint/<name>; "" for an alias */
     const char *alias;       /* model/<name>@<alias>; "" for an endpoint */
     const char *environment; /* its name */
@@ -21,19 +21,20 @@ struct report_place {
 TALLY_NODISCARD enum tally_err report_serving_learn(struct report *report,
                                                     const struct replay_item *item);
 
-typedef enum tally_err report_place_visitor(struct report *report, struct ledger_replay *replay,
-                                            const struct report_place *place);
+typedef enum tally_err report_target_visitor(struct report *report,
+                                             struct ledger_replay *replay,
+                                             const struct report_target *target);
 /* Visit the endpoints and then the aliases, each by name. A place lives in report->arena.
  * Errors: TALLY_E_NO_MEMORY, or those of `visit`. */
 TALLY_NODISCARD enum tally_err report_serving_visit(struct report *report,
                                                     struct ledger_replay *replay,
-                                                    report_place_visitor *visit);
+                                                    report_target_visitor *visit);
 
 /* May this item of the place run there at the report's moment? The result lives until the
  * replay is used again. Errors: as replay_eligibility. */
 TALLY_NODISCARD enum tally_err report_serving_answer(struct report *report,
                                                      struct ledger_replay *replay,
-                                                     const struct report_place *place,
+                                                     const struct report_target *target,
                                                      const struct served *item,
                                                      struct eligibility *ret_eligibility);
 

@@ -22,7 +22,7 @@ static const char segment_rule[] =
 static void check_segment(struct config *config, const struct config_text *text)
 {
     if (text->text != NULL && !event_segment_valid(text->text))
-        config_fault(config, text->place, segment_rule, text->text);
+        config_fault(config, text->location, segment_rule, text->text);
 }
 
 /* Reads one public key file, and records a configuration error if that fails. */
@@ -35,7 +35,7 @@ static bool load_user_key(struct config *config, const struct config_text *path,
     if (path->text == NULL || path->text[0] == '\0') return false;
     const enum tally_err err = keyfile_user_public_load(path->text, &vkey, &diag);
     if (err != TALLY_OK) {
-        config_fault(config, path->place, "cannot load the public key file: %s", diag.text);
+        config_fault(config, path->location, "cannot load the public key file: %s", diag.text);
         return false;
     }
     memcpy(ret_key, vkey.public_key, SIGN_PUBLIC_BYTES);
@@ -52,7 +52,7 @@ static uint8_t (*load_user_keys(struct config *config, const struct config_texts
         if (!load_user_key(config, &paths->items[i], keys[i])) continue;
         for (uint32_t j = 0; j < i; j++)
             if (memcmp(keys[i], keys[j], SIGN_PUBLIC_BYTES) == 0)
-                config_fault(config, paths->items[i].place,
+                config_fault(config, paths->items[i].location,
                              "this key is the same as '%.80s'; list each key only once",
                              paths->items[j].text);
     }
@@ -67,16 +67,16 @@ static void build_member(struct config *config, const struct genesis_config_memb
 
     check_segment(config, &from->site);
     if (from->name.text != NULL && !keyfile_name_valid(from->name.text))
-        config_fault(config, from->name.place, segment_rule, from->name.text);
+        config_fault(config, from->name.location, segment_rule, from->name.text);
     if (from->name.text == NULL || from->site.text == NULL || from->key.text == NULL) return;
     const enum tally_err err = keyfile_node_public_load(from->key.text, &keys, &diag);
     if (err != TALLY_OK) {
-        config_fault(config, from->key.place, "cannot load the node's public key file: %s",
+        config_fault(config, from->key.location, "cannot load the node's public key file: %s",
                      diag.text);
         return;
     }
     if (strcmp(keys.name, from->name.text) != 0)
-        config_fault(config, from->key.place,
+        config_fault(config, from->key.location,
                      "the key file belongs to the node '%s', not to '%.80s'", keys.name,
                      from->name.text);
     *to = (struct ledger_member){.id = id, .voter = true};
@@ -94,7 +94,7 @@ static void build_node(struct config *config, const struct config_text *line, ui
 
     if (line->text == NULL) return;
     if (member_line_take(line->text, to, &diag) != TALLY_OK) {
-        config_fault(config, line->place, "%s", diag.text);
+        config_fault(config, line->location, "%s", diag.text);
         return;
     }
     to->id = id;
@@ -102,7 +102,7 @@ static void build_node(struct config *config, const struct config_text *line, ui
     if (level < LEVEL_STATUS_PROOFS) memset(to->tls_key, 0, sizeof to->tls_key);
     for (uint32_t i = 0; i + 1 < id; i++)
         if (strcmp(members->members[i].name, to->name) == 0)
-            config_fault(config, line->place,
+            config_fault(config, line->location,
                          "two nodes are named '%s'; each node needs a unique name", to->name);
 }
 
@@ -121,7 +121,7 @@ static enum tally_err load_policy(struct config *config, const struct config_tex
 {
     struct policy *policy = arena_zalloc(arena, 1, sizeof *policy);
     struct config *yaml = NULL;
-    struct policy_file file = {.places = NULL};
+    struct policy_file file = {.locations = NULL};
     struct tally_diag diag = {""};
     enum tally_err err = TALLY_OK;
 
@@ -141,7 +141,7 @@ static enum tally_err load_policy(struct config *config, const struct config_tex
     if (err == TALLY_OK) *ret_encoded = file.encoded;
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
     config_fault(
-        config, path->place, "%s",
+        config, path->location, "%s",
         err == TALLY_E_MALFORMED
             ? "the policy file is invalid; run 'tally policy check' on it to list the errors"
             : diag.text);
@@ -154,7 +154,7 @@ static void check_level(struct config *config, const struct config_text *path,
 {
     if (policy == NULL || level < LEVEL_STATUS_PROOFS || policy_level(policy) <= level) return;
     config_fault(
-        config, path->place,
+        config, path->location,
         "the policy %s requires feature level %u, but the ledger starts at level %u; raise the "
         "level, or name an installed policy to get its edition for this level",
         policy->name, policy_level(policy), level);
@@ -178,7 +178,7 @@ static enum tally_err check_lock_out(struct config *config, const struct config_
             persons[i].roles |= policy_role_bit(policy, principals[i].roles[k]);
     }
     if (!policy_gate_publishable(policy, persons, count, findings))
-        config_fault(config, path->place,
+        config_fault(config, path->location,
                      "the initial principals could never change this policy; the installed "
                      "policies require two admins, and 'tally policy check --persons=FILE' "
                      "checks other policies");
@@ -196,12 +196,12 @@ static void check_role(struct config *config, const struct policy *policy,
     if (policy != NULL && policy_role_bit(policy, role->text) == 0) {
         for (uint32_t i = 0; i < policy->roles_count; i++)
             text_put(&text, "%s%s", i == 0 ? "" : ", ", policy->roles[i]);
-        config_fault(config, role->place,
+        config_fault(config, role->location,
                      "the role '%.80s' is not defined in the policy %s, whose roles are %s",
                      role->text, policy->name, known);
     }
     if (policy == NULL && role_named(role->text, strlen(role->text)) == ROLE_NONE)
-        config_fault(config, role->place,
+        config_fault(config, role->location,
                      "unknown role '%.80s'; use admin, author, evaluator, approver, deployer "
                      "or auditor, or add 'policy: FILE' with a policy that defines it",
                      role->text);
@@ -242,7 +242,7 @@ static void check_shared_keys(struct config *config, const struct genesis_config
             for (uint32_t j = 0; j < principals[other].keys_count; j++)
                 if (memcmp(principals[at].public_keys[i], principals[other].public_keys[j],
                            EVENT_KEY_BYTES) == 0)
-                    config_fault(config, from[at].keys.items[i].place,
+                    config_fault(config, from[at].keys.items[i].location,
                                  "this key already belongs to the principal '%.80s'; "
                                  "principals cannot share a key",
                                  from[other].id.text == NULL ? "?" : from[other].id.text);
@@ -253,7 +253,7 @@ static uint32_t feature_level(struct config *config, const struct config_number 
 {
     if (said->value == 0) return LEVEL_NEWEST;
     if (said->value > LEVEL_NEWEST)
-        config_fault(config, said->place,
+        config_fault(config, said->location,
                      "unsupported feature level; this program supports levels 1 to %d",
                      LEVEL_NEWEST);
     return (uint32_t)said->value;

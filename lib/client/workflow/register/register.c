@@ -104,16 +104,16 @@ static enum tally_err check_names(const struct command_context *context)
 static void find_hint(const struct command_context *context, struct arena *arena,
                       struct adapter_view *ret_view)
 {
-    static const char *const places[] = {"", "/*"};
+    static const char *const positions[] = {"", "/*"};
     const char *directory = context->directory;
     char pattern[DISK_PATH_MAX];
     struct bytes json = {0};
     glob_t found;
 
     *ret_view = adapter_nothing();
-    for (size_t i = 0; i < sizeof places / sizeof places[0] && !ret_view->found; i++) {
+    for (size_t i = 0; i < sizeof positions / sizeof positions[0] && !ret_view->found; i++) {
         (void)snprintf(pattern, sizeof pattern, "%s%s/adapter_config.json", directory,
-                       places[i]);
+                       positions[i]);
         if (glob(pattern, 0, NULL, &found) != 0) continue;
         if (disk_read(found.gl_pathv[0], ADAPTER_CONFIG_SIZE_MAX, arena, &json, NULL) ==
                 TALLY_OK &&

@@ -55,22 +55,22 @@ enum { RESULTS_OF_ONE_MAX = 64 };
  * only a share of the slots, so that no single one can fill them. From feature level 3 on, a
  * result can replace an older one that has no effect any more, and a failure always gets a slot
  * if any slot holds a result that is not a failure. */
-struct places {
+struct slots {
     const struct entries *entries;
     const struct tally_hash *about;
     const struct result *newer; /* the new one, without its event */
     uint32_t count, own;
     uint64_t failed_index; /* of the newest of the same tests by the same actor that failed */
-    struct place {
+    struct slot {
         uint32_t number;
         uint64_t index;         /* UINT64_MAX: there is none */
     } same, own_passed, passed; /* the oldest of each kind */
 };
 
-static void take_older(struct place *place, uint32_t number, const struct result *result)
+static void take_older(struct slot *slot, uint32_t number, const struct result *result)
 {
-    if (result->index >= place->index) return;
-    *place = (struct place){.number = number, .index = result->index};
+    if (result->index >= slot->index) return;
+    *slot = (struct slot){.number = number, .index = result->index};
 }
 
 static bool is_same_test(const struct result *a, const struct result *b)
@@ -80,58 +80,58 @@ static bool is_same_test(const struct result *a, const struct result *b)
 }
 
 /* Twice: what the second pass asks, the first one found. */
-static enum tally_err look_at_places(struct places *places, bool second)
+static enum tally_err look_at_slots(struct slots *slots, bool second)
 {
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < places->count && err == TALLY_OK; i++) {
+    for (uint32_t i = 0; i < slots->count && err == TALLY_OK; i++) {
         struct result result;
 
-        err = result_get(places->entries, places->about, i, &result);
+        err = result_get(slots->entries, slots->about, i, &result);
         if (err != TALLY_OK) return err;
         const bool failed = result.verdict == POLICY_VERDICT_FAILED;
-        const bool own = result.by.count > 0 && places->newer->by.count > 0 &&
-                         bytes_equal(result.by.items[0], places->newer->by.items[0]);
-        const bool same = own && is_same_test(&result, places->newer);
+        const bool own = result.by.count > 0 && slots->newer->by.count > 0 &&
+                         bytes_equal(result.by.items[0], slots->newer->by.items[0]);
+        const bool same = own && is_same_test(&result, slots->newer);
 
         if (!second) {
-            if (own) places->own++;
-            if (same && failed && result.index > places->failed_index)
-                places->failed_index = result.index;
+            if (own) slots->own++;
+            if (same && failed && result.index > slots->failed_index)
+                slots->failed_index = result.index;
             continue;
         }
-        if (same && (!failed || places->newer->verdict == POLICY_VERDICT_FAILED ||
-                     result.index < places->failed_index))
-            take_older(&places->same, i, &result);
-        if (own && !failed) take_older(&places->own_passed, i, &result);
-        if (!failed) take_older(&places->passed, i, &result);
+        if (same && (!failed || slots->newer->verdict == POLICY_VERDICT_FAILED ||
+                     result.index < slots->failed_index))
+            take_older(&slots->same, i, &result);
+        if (own && !failed) take_older(&slots->own_passed, i, &result);
+        if (!failed) take_older(&slots->passed, i, &result);
     }
     return err;
 }
 
-static enum tally_err find_place(const struct entries *entries, const struct tally_hash *about,
-                                 const struct result *newer, bool replaces,
-                                 uint32_t *ret_number, bool *ret_full)
+static enum tally_err find_slot(const struct entries *entries, const struct tally_hash *about,
+                                const struct result *newer, bool replaces, uint32_t *ret_number,
+                                bool *ret_full)
 {
-    const struct place none = {.index = UINT64_MAX};
-    struct places places = {.entries = entries,
-                            .about = about,
-                            .newer = newer,
-                            .same = none,
-                            .own_passed = none,
-                            .passed = none};
-    const struct place *found = &places.same;
-    enum tally_err err = results_count(entries, about, &places.count);
+    const struct slot none = {.index = UINT64_MAX};
+    struct slots slots = {.entries = entries,
+                          .about = about,
+                          .newer = newer,
+                          .same = none,
+                          .own_passed = none,
+                          .passed = none};
+    const struct slot *found = &slots.same;
+    enum tally_err err = results_count(entries, about, &slots.count);
 
-    *ret_number = places.count;
+    *ret_number = slots.count;
     *ret_full = false;
-    if (err != TALLY_OK || places.count < RESULTS_OF_ONE_MAX) return err;
-    err = look_at_places(&places, false);
-    if (err != TALLY_OK || (places.count < RESULTS_MAX && places.own < RESULTS_OF_ONE_MAX))
+    if (err != TALLY_OK || slots.count < RESULTS_OF_ONE_MAX) return err;
+    err = look_at_slots(&slots, false);
+    if (err != TALLY_OK || (slots.count < RESULTS_MAX && slots.own < RESULTS_OF_ONE_MAX))
         return err;
-    if (replaces) err = look_at_places(&places, true);
+    if (replaces) err = look_at_slots(&slots, true);
     if (found->index == UINT64_MAX && newer->verdict == POLICY_VERDICT_FAILED)
-        found = places.own < RESULTS_OF_ONE_MAX ? &places.passed : &places.own_passed;
+        found = slots.own < RESULTS_OF_ONE_MAX ? &slots.passed : &slots.own_passed;
     *ret_full = found->index == UINT64_MAX;
     *ret_number = found->number;
     return err;
@@ -166,11 +166,11 @@ enum tally_err evidence_gather(const struct govern *govern, const struct event *
     enum tally_err err = make_result(govern, event, facts, &result);
 
     if (err == TALLY_OK)
-        err = find_place(entries, root, &result, legacy_result, &facts->result_place,
-                         &facts->facts.results_full);
+        err = find_slot(entries, root, &result, legacy_result, &facts->result_slot,
+                        &facts->facts.results_full);
     if (err != TALLY_OK || facts->governance.level != LEVEL_STATUS_PROOFS) return err;
     err = weights_in(entries, root, &weights);
-    if (err == TALLY_OK) err = find_place(entries, &weights, &result, true, &number, &full);
+    if (err == TALLY_OK) err = find_slot(entries, &weights, &result, true, &number, &full);
     if (full) facts->facts.results_full = true;
     return err;
 }
@@ -188,10 +188,10 @@ enum tally_err evidence_change(struct govern *govern, const struct event *event,
     bool full;
     enum tally_err err = make_result(govern, event, facts, &result);
 
-    if (err == TALLY_OK) err = result_put(entries, root, facts->result_place, &result);
+    if (err == TALLY_OK) err = result_put(entries, root, facts->result_slot, &result);
     if (err != TALLY_OK || facts->governance.level >= LEVEL_ELIGIBILITY) return err;
     err = weights_in(entries, root, &weights);
     if (err != TALLY_OK || hash_equal(&weights, root)) return err;
-    err = find_place(entries, &weights, &result, true, &number, &full);
+    err = find_slot(entries, &weights, &result, true, &number, &full);
     return err != TALLY_OK || full ? err : result_put(entries, &weights, number, &result);
 }

@@ -47,11 +47,11 @@ enum tally_err findings_of_event(const struct entries *entries, const struct fin
                                  const struct tally_hash *event,
                                  const struct finding **ret_finding)
 {
-    struct event_place place;
+    struct event_position position;
     bool found = false;
-    const enum tally_err err = event_place_get(entries, event, &found, &place);
+    const enum tally_err err = event_position_get(entries, event, &found, &position);
 
-    *ret_finding = err == TALLY_OK && found ? findings_at(findings, place.index) : NULL;
+    *ret_finding = err == TALLY_OK && found ? findings_at(findings, position.index) : NULL;
     return err;
 }
 
@@ -287,10 +287,10 @@ static enum tally_err end_finding(const struct govern *govern, const struct even
 {
     const struct entries *entries = &govern->entries;
     const bool retracts = event_type_info(event->type)->effect == EFFECT_RETRACTS;
-    struct event_place place = {.index = 0};
+    struct event_position position = {.index = 0};
     struct hashes keys = {.count = 0};
     bool found;
-    enum tally_err err = event_place_get(entries, ended, &found, &place);
+    enum tally_err err = event_position_get(entries, ended, &found, &position);
 
     ending.index = govern->index;
     if (err == TALLY_OK) err = keys_of_subject(entries, event, facts, &keys);
@@ -299,7 +299,7 @@ static enum tally_err end_finding(const struct govern *govern, const struct even
         struct finding *finding;
 
         err = content_get(entries, &keys.items[i], &content);
-        finding = findings_at(&content.findings, place.index);
+        finding = findings_at(&content.findings, position.index);
         /* Below level 4 others could retract a failure. That does not end it. */
         if (err != TALLY_OK || finding == NULL ||
             (retracts && strcmp(finding->actor, event->actor) != 0))

@@ -55,7 +55,7 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
                                  const struct event *event, struct facts *facts)
 {
     struct decide_objection *objection = &facts->facts.objection;
-    struct event_place place = {.allowed = false};
+    struct event_position position = {.allowed = false};
     bool found = false, answered = false, retracted = false, holds = false;
     enum tally_err err;
 
@@ -65,14 +65,14 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
         return TALLY_OK;
     const struct tally_hash *own_assertions = &event_ref(event, REL_CORRECTS)->event_hash;
 
-    err = event_place_get(&govern->entries, own_assertions, &found, &place);
+    err = event_position_get(&govern->entries, own_assertions, &found, &position);
     if (err == TALLY_OK) err = retracted_get(&govern->entries, own_assertions, &answered, NULL);
     if (err == TALLY_OK)
         err = compromise_check_retracted(&govern->entries, &facts->compromises, own_assertions,
                                          &retracted);
-    facts->objection = (enum event_type)place.type;
+    facts->objection = (enum event_type)position.type;
     /* An assertion applies again if its override depends on a compromised key. */
-    if (err == TALLY_OK && place.allowed && !answered)
+    if (err == TALLY_OK && position.allowed && !answered)
         err = authorised(&govern->entries, &facts->subject, own_assertions, facts->objection,
                          &holds);
     if (answered && !retracted) holds = true;

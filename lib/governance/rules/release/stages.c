@@ -33,21 +33,22 @@ static bool same_request(const struct request *request, const struct event *even
 }
 
 /* The newest approval of a person takes the place of the one before: so nobody can fill all. */
-static enum tally_err gather_place(const struct entries *entries, const struct event *event,
-                                   struct facts *facts)
+static enum tally_err gather_position(const struct entries *entries, const struct event *event,
+                                      struct facts *facts)
 {
     const uint32_t count = facts->request.approvals_count;
     enum tally_err err = TALLY_OK;
 
-    facts->approval_place = count;
-    for (uint32_t i = 0; i < count && err == TALLY_OK && facts->approval_place == count; i++) {
+    facts->approval_position = count;
+    for (uint32_t i = 0; i < count && err == TALLY_OK && facts->approval_position == count;
+         i++) {
         struct approval *approval = &facts->approvals[0];
 
         err = approval_at(entries, &event->transition.request, i, approval);
         if (err == TALLY_OK && bytes_equal(approval->by, text_bytes(event->actor)))
-            facts->approval_place = i;
+            facts->approval_position = i;
     }
-    facts->facts.stage.approvals_full = facts->approval_place == REQUEST_APPROVALS_MAX;
+    facts->facts.stage.approvals_full = facts->approval_position == REQUEST_APPROVALS_MAX;
     return err;
 }
 
@@ -56,7 +57,7 @@ static enum tally_err gather_place(const struct entries *entries, const struct e
 static enum tally_err is_outdated(const struct govern *govern, const struct tally_hash *request,
                                   const struct facts *facts, bool *ret_outdated)
 {
-    struct event_place place;
+    struct event_position position;
     struct policy_note published = {.index = 0};
     bool found;
     enum tally_err err;
@@ -64,10 +65,10 @@ static enum tally_err is_outdated(const struct govern *govern, const struct tall
     *ret_outdated = false;
     if (facts->governance.level < LEVEL_STATUS_PROOFS || govern->policy.version == 0)
         return TALLY_OK;
-    err = event_place_get(&govern->entries, request, &found, &place);
+    err = event_position_get(&govern->entries, request, &found, &position);
     if (err == TALLY_OK)
         err = policy_note_get(&govern->entries, govern->policy.version, &published);
-    *ret_outdated = found && published.index > place.index;
+    *ret_outdated = found && published.index > position.index;
     return err;
 }
 
@@ -76,17 +77,17 @@ static enum tally_err is_outdated(const struct govern *govern, const struct tall
 static enum tally_err is_superseded(const struct entries *entries, const struct event *event,
                                     const struct facts *facts, bool *ret_superseded)
 {
-    struct event_place place = {.index = 0};
+    struct event_position position = {.index = 0};
     struct terms terms = {.changed_index = 0};
     bool found;
     enum tally_err err;
 
     *ret_superseded = false;
     if (facts->governance.level < LEVEL_ELIGIBILITY) return TALLY_OK;
-    err = event_place_get(entries, &event->transition.request, &found, &place);
+    err = event_position_get(entries, &event->transition.request, &found, &position);
     if (err == TALLY_OK)
         err = terms_get(entries, event->subject, facts->request.environment, &terms);
-    *ret_superseded = place.index < terms.changed_index;
+    *ret_superseded = position.index < terms.changed_index;
     return err;
 }
 
@@ -113,7 +114,7 @@ static enum tally_err gather_request(const struct govern *govern, const struct e
         stage->request = DECIDE_REQUEST_OTHER;
     else
         stage->request = DECIDE_REQUEST_OPEN;
-    return event->type == EVENT_APPROVAL_GRANTED ? gather_place(entries, event, facts)
+    return event->type == EVENT_APPROVAL_GRANTED ? gather_position(entries, event, facts)
                                                  : TALLY_OK;
 }
 
@@ -339,7 +340,7 @@ static enum tally_err add_approval(struct govern *govern, const struct event *ev
                                       .index = govern->index,
                                       .by = text_bytes(event->actor)};
     const struct tally_hash *request = &event->transition.request;
-    const uint32_t number = facts->approval_place;
+    const uint32_t number = facts->approval_position;
     const enum tally_err err = approval_put(&govern->entries, request, number, &approval);
 
     if (err != TALLY_OK || number < facts->request.approvals_count) return err;

@@ -31,11 +31,11 @@ enum tally_err votes_gather(const struct govern *govern, const struct batch *bat
 }
 
 enum tally_err votes_kept(struct view_maker *maker, const struct approval *approval,
-                          uint8_t place, bool *ret_kept)
+                          uint8_t position, bool *ret_kept)
 {
     const struct policy_approval vote = {
-        .person = place, .meaning = POLICY_MEANING_APPROVE, .time_ms = approval->time_ms};
-    struct policy_person *person = &maker->to->persons[place];
+        .person = position, .meaning = POLICY_MEANING_APPROVE, .time_ms = approval->time_ms};
+    struct policy_person *person = &maker->to->persons[position];
     const uint64_t roles = person->roles;
     struct principal *principal = &maker->to->person;
     bool found = false, known = false;

@@ -18,7 +18,7 @@ TALLY_NODISCARD enum tally_err votes_gather(const struct govern *govern,
 /* Has the person at this index of the view held, ever since the vote, a role that makes it
  * count? */
 TALLY_NODISCARD enum tally_err votes_kept(struct view_maker *maker,
-                                          const struct approval *approval, uint8_t place,
+                                          const struct approval *approval, uint8_t position,
                                           bool *ret_kept);
 
 #endif

@@ -70,9 +70,9 @@ static void times_sort(struct bench_times *times)
 uint32_t bench_percentile(const struct bench_times *times, uint32_t permille)
 {
     if (times->count == 0) return 0;
-    const size_t place = (times->count * permille + 999) / 1000;
+    const size_t position = (times->count * permille + 999) / 1000;
 
-    return times->items[place == 0 ? 0 : place - 1];
+    return times->items[position == 0 ? 0 : position - 1];
 }
 
 void bench_times_free(struct bench_times *times)

@@ -141,7 +141,7 @@ static json_t *json_case(const struct policy *policy, const struct policy_case *
                          const struct policy_decision *decision)
 {
     return json_pack("{s:s, s:i, s:b, s:b, s:o, s:b, s:o}", "case", test->name, "line",
-                     (int)test->place.line, "passed", as_expected(policy, test, decision),
+                     (int)test->location.line, "passed", as_expected(policy, test, decision),
                      "expected_allowed", test->allowed, "expected_failed",
                      json_names(policy, test->failed, test->failed_count), "allowed",
                      decision->allowed, "failed",
@@ -170,8 +170,8 @@ static void print_difference(struct cli *cli, const struct policy *policy,
 {
     char expected[DURATION_TEXT_SIZE], actual[DURATION_TEXT_SIZE];
 
-    (void)fprintf(cli->out, "FAIL  %s:%u:%u: %s\n", cli->arguments[1], test->place.line,
-                  test->place.column, test->name);
+    (void)fprintf(cli->out, "FAIL  %s:%u:%u: %s\n", cli->arguments[1], test->location.line,
+                  test->location.column, test->name);
     if (!test->expected) {
         (void)fprintf(cli->out, "      the case has no 'expect' key; the decision is: %s\n",
                       decision->allowed ? "allowed" : "denied");
@@ -210,8 +210,8 @@ static uint32_t print_unseen(struct cli *cli, const struct policy_load *load,
             (void)fprintf(
                 cli->out,
                 "%s:%u:%u: rule '%s' is not covered: there is no case in which it %s\n",
-                cli->arguments[0], load->file.places[i].rule.line,
-                load->file.places[i].rule.column, rule->name,
+                cli->arguments[0], load->file.locations[i].rule.line,
+                load->file.locations[i].rule.column, rule->name,
                 rule->effect == POLICY_EFFECT_PERMIT ? "permits the event" : "fails");
     }
     return count;

@@ -81,11 +81,11 @@ static void describe(const struct policy_load *load, const struct policy_finding
     const struct policy_rule *rule =
         finding->rule == POLICY_NO_RULE ? NULL : &policy->rules[finding->rule];
     const char *name = rule == NULL ? "" : rule->name;
-    char place[WHERE_SIZE], asked[POLICY_TEXT_SIZE] = "an actor";
+    char location[WHERE_SIZE], asked[POLICY_TEXT_SIZE] = "an actor";
 
     if (rule != NULL && finding->clause < rule->clauses_count)
         (void)policy_text_clause(policy, &rule->clauses[finding->clause], asked);
-    (void)where(policy, finding, place);
+    (void)where(policy, finding, location);
     switch (finding->type) {
     case POLICY_FINDING_NEVER_MATCHES:
         (void)snprintf(
@@ -122,8 +122,8 @@ static void describe(const struct policy_load *load, const struct policy_finding
     case POLICY_FINDING_GATE_APPROVALS:
     case POLICY_FINDING_GATE_EVIDENCE:
         (void)snprintf(to, TEXT_SIZE,
-                       "nobody can satisfy rule '%s' (%s): it requires %s, but %s", name, place,
-                       asked, why_closed(finding));
+                       "nobody can satisfy rule '%s' (%s): it requires %s, but %s", name,
+                       location, asked, why_closed(finding));
         return;
     case POLICY_FINDING_LOCK_OUT:
         (void)snprintf(to, TEXT_SIZE,
@@ -136,7 +136,7 @@ static void describe(const struct policy_load *load, const struct policy_finding
         (void)snprintf(to, TEXT_SIZE,
                        "note: nobody could satisfy rule '%s' (%s) if the person whom it "
                        "excludes is one of: %s",
-                       name, place, asked);
+                       name, location, asked);
         return;
     case POLICY_FINDING_CUT:
         (void)snprintf(to, TEXT_SIZE, "note: only the first %d combinations of %s were checked",
@@ -146,11 +146,11 @@ static void describe(const struct policy_load *load, const struct policy_finding
 }
 
 /* Returns the source position of a problem: that of its clause, or else of its rule. */
-static struct config_place place_of(const struct policy_load *load,
-                                    const struct policy_finding *finding)
+static struct config_location location_of(const struct policy_load *load,
+                                          const struct policy_finding *finding)
 {
-    if (finding->rule == POLICY_NO_RULE) return (struct config_place){1, 1};
-    const struct policy_rule_place *place = &load->file.places[finding->rule];
+    if (finding->rule == POLICY_NO_RULE) return (struct config_location){1, 1};
+    const struct policy_rule_location *location = &load->file.locations[finding->rule];
     const bool is_clause = finding->type == POLICY_FINDING_CONTRADICTION ||
                            finding->type == POLICY_FINDING_NO_APPROVAL ||
                            finding->type == POLICY_FINDING_GATE_ROLE ||
@@ -158,18 +158,19 @@ static struct config_place place_of(const struct policy_load *load,
                            finding->type == POLICY_FINDING_GATE_EVIDENCE ||
                            finding->type == POLICY_FINDING_NARROW;
 
-    return is_clause && finding->clause < POLICY_CLAUSES_MAX ? place->clauses[finding->clause]
-                                                             : place->rule;
+    return is_clause && finding->clause < POLICY_CLAUSES_MAX
+               ? location->clauses[finding->clause]
+               : location->rule;
 }
 
-static void sort_by_place(const struct policy_load *load, struct policy_findings *findings)
+static void sort_by_location(const struct policy_load *load, struct policy_findings *findings)
 {
     for (uint32_t i = 1; i < findings->count; i++) {
         const struct policy_finding one = findings->items[i];
         uint32_t at = i;
 
         for (; at > 0 &&
-               place_of(load, &findings->items[at - 1]).line > place_of(load, &one).line;
+               location_of(load, &findings->items[at - 1]).line > location_of(load, &one).line;
              at--)
             findings->items[at] = findings->items[at - 1];
         findings->items[at] = one;
@@ -194,22 +195,23 @@ static void tell(struct report *report, const struct policy_findings *findings,
     report->wrong += findings->lost;
     for (uint32_t i = 0; i < findings->count; i++) {
         const struct policy_finding *finding = &findings->items[i];
-        const struct config_place place = place_of(load, finding);
+        const struct config_location location = location_of(load, finding);
         const bool note = policy_finding_is_note(finding->type);
 
         describe(load, finding, text);
         *(note ? &report->notes : &report->wrong) += 1;
         if (cli_flag(report->cli, "json"))
             (void)json_array_append_new(
-                report->list, json_pack("{s:i, s:i, s:s?, s:b, s:s*, s:s}", "line",
-                                        (int)place.line, "column", (int)place.column, "rule",
-                                        finding->rule == POLICY_NO_RULE
-                                            ? NULL
-                                            : load->file.policy.rules[finding->rule].name,
-                                        "note", note, "away", away, "text", text));
+                report->list,
+                json_pack("{s:i, s:i, s:s?, s:b, s:s*, s:s}", "line", (int)location.line,
+                          "column", (int)location.column, "rule",
+                          finding->rule == POLICY_NO_RULE
+                              ? NULL
+                              : load->file.policy.rules[finding->rule].name,
+                          "note", note, "away", away, "text", text));
         else
             out_line(report->cli, NULL, "%s:%u:%u: %s%s%s%s", report->cli->arguments[0],
-                     place.line, place.column, away == NULL ? "" : "while ",
+                     location.line, location.column, away == NULL ? "" : "while ",
                      away == NULL ? "" : away, away == NULL ? "" : " is absent: ", text);
     }
 }
@@ -262,7 +264,7 @@ static void survey(struct report *report, struct policy_findings findings[2])
     struct policy_person persons[POLICY_PERSONS_MAX];
 
     policy_survey(&load->file.policy, load->cases.persons, count, &findings[0]);
-    sort_by_place(load, &findings[0]);
+    sort_by_location(load, &findings[0]);
     tell(report, &findings[0], NULL);
     for (uint32_t i = 0; i < count && cli_flag(report->cli, "one-away"); i++) {
         if (!load->cases.persons[i].active) continue;
@@ -270,7 +272,7 @@ static void survey(struct report *report, struct policy_findings findings[2])
         persons[i].active = false;
         policy_survey(&load->file.policy, persons, count, &findings[1]);
         drop_known(&findings[1], &findings[0]);
-        sort_by_place(load, &findings[1]);
+        sort_by_location(load, &findings[1]);
         tell(report, &findings[1], persons[i].id);
     }
 }

@@ -17,7 +17,7 @@
 static void print_case(struct cli *cli, const struct policy_why *why,
                        const struct policy_case *test)
 {
-    out_line(cli, "case", "%s (%s:%u)", test->name, cli->arguments[1], test->place.line);
+    out_line(cli, "case", "%s (%s:%u)", test->name, cli->arguments[1], test->location.line);
     out_line(cli, "event", "%s %s by %s", policy_event(test->view.event)->name,
              test->view.subject, test->view.persons[test->view.actor].id);
     out_line(cli, "decision", "%s", why->decision.allowed ? "allowed" : "denied");
@@ -27,7 +27,7 @@ static void print_case(struct cli *cli, const struct policy_why *why,
 static json_t *json_case(const struct policy_why *why, const struct policy_case *test)
 {
     json_t *object = json_pack("{s:s, s:i, s:b}", "case", test->name, "line",
-                               (int)test->place.line, "allowed", why->decision.allowed);
+                               (int)test->location.line, "allowed", why->decision.allowed);
     json_t *rules = policy_why_json(why);
 
     (void)json_object_update(object, rules);
@@ -41,7 +41,7 @@ static enum tally_err explain_cases(struct cli *cli, const struct policy_load *l
     struct policy_why why = {.policy = &load->file.policy,
                              .misses = malloc(sizeof *why.misses),
                              .path = cli->arguments[0],
-                             .places = load->file.places};
+                             .locations = load->file.locations};
     json_t *list = json_array();
     uint32_t count = 0;
     enum tally_err err = TALLY_OK;

@@ -247,9 +247,9 @@ static enum tally_err take(struct reader *reader, uint64_t number, struct bytes 
     return reader->newest.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-static void read_receipt(struct reader *reader, uint32_t place)
+static void read_receipt(struct reader *reader, uint32_t position)
 {
-    const uint64_t number = reader->numbers[place];
+    const uint64_t number = reader->numbers[position];
     char path[PATH_SIZE], name[PACK_PATH_SIZE];
     struct tally_receipt *receipt = NULL;
     struct tally_diag diag = {""};
@@ -257,16 +257,16 @@ static void read_receipt(struct reader *reader, uint32_t place)
     struct bytes file;
 
     arena_reset(reader->file, 0);
-    reader->notes[place] = NOTES_MAX;
+    reader->notes[position] = NOTES_MAX;
     (void)snprintf(path, sizeof path, "%s/%s", reader->directory, pack_path(number, name));
     enum tally_err err = disk_read(path, LIMIT_PROOF_FILE_SIZE, reader->file, &file, &diag);
-    if (err == TALLY_OK) err = find_note(reader, file, &reader->notes[place], &diag);
+    if (err == TALLY_OK) err = find_note(reader, file, &reader->notes[position], &diag);
     if (err == TALLY_OK)
         err = receipt_judge(reader->judge, file, NULL, &verdict, &receipt, &diag);
     if (err == TALLY_OK) err = take(reader, number, file, receipt, &diag);
     tally_receipt_free(receipt);
     if (err == TALLY_OK) return;
-    reader->notes[place] = NOTES_MAX; /* one fault is enough */
+    reader->notes[position] = NOTES_MAX; /* one fault is enough */
     keep(reader, pack_fault(reader->faults, name, err, "%s%s%s", tally_err_text(err),
                             diag.text[0] == '\0' ? "" : ": ", diag.text));
 }
@@ -308,12 +308,12 @@ static enum tally_err learn_subjects(struct reader *reader)
         err = record_decode(leaf, reader->file, record, NULL);
         if (err == TALLY_OK) err = record_event(record, reader->file, event, NULL);
         if (err != TALLY_OK) break;
-        const json_t *place = json_object_get(known, event->subject);
+        const json_t *position = json_object_get(known, event->subject);
         const uint32_t number =
-            place == NULL ? pack->subjects_count++ : (uint32_t)json_integer_value(place);
+            position == NULL ? pack->subjects_count++ : (uint32_t)json_integer_value(position);
         struct pack_subject *subject = &pack->subjects[number];
 
-        if (place == NULL) {
+        if (position == NULL) {
             const struct bytes name = bytes_of(event->subject, strlen(event->subject));
 
             subject->name = (const char *)arena_copy(reader->arena, name).data;

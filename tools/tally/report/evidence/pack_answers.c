@@ -41,20 +41,20 @@ static const char *asked_environment(const struct report *report)
 }
 
 /* What began to serve after the interval is not part of the question. */
-static enum tally_err choose_for_place(struct report *report, struct ledger_replay *replay,
-                                       const struct report_place *place)
+static enum tally_err choose_for_target(struct report *report, struct ledger_replay *replay,
+                                        const struct report_target *target)
 {
     enum tally_err err = TALLY_OK;
 
-    if (strcmp(place->environment, asked_environment(report)) != 0) return TALLY_OK;
-    for (uint32_t i = 0; i < place->served.count && err == TALLY_OK; i++) {
-        const struct served *item = &place->served.items[i];
+    if (strcmp(target->environment, asked_environment(report)) != 0) return TALLY_OK;
+    for (uint32_t i = 0; i < target->served.count && err == TALLY_OK; i++) {
+        const struct served *item = &target->served.items[i];
         struct eligibility eligibility;
 
         if (report->has_to && item->time_ms >= report->to_ms) continue;
         err = pack_choose(report->work, item->index);
         if (err == TALLY_OK)
-            err = report_serving_answer(report, replay, place, item, &eligibility);
+            err = report_serving_answer(report, replay, target, item, &eligibility);
         if (err == TALLY_OK) err = choose_authorisation(report->work, &eligibility);
     }
     return err;
@@ -76,7 +76,8 @@ static enum tally_err choose_for_environment(struct pack_work *work,
             err = choose_for_version(work, replay, item->event.subject,
                                      asked_environment(work->report));
     }
-    return err == TALLY_OK ? report_serving_visit(work->report, replay, choose_for_place) : err;
+    return err == TALLY_OK ? report_serving_visit(work->report, replay, choose_for_target)
+                           : err;
 }
 
 enum tally_err pack_choose_answers(struct pack_work *work, struct ledger_replay *replay)

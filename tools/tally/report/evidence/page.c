@@ -18,9 +18,9 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
 
 /* ---- what the records are ---------------------------------------------------------------- */
 
-enum tally_err page_item(struct page *page, uint32_t place, struct replay_item *ret_item)
+enum tally_err page_item(struct page *page, uint32_t position, struct replay_item *ret_item)
 {
-    const struct pack_record *record = &page->pack->records[place];
+    const struct pack_record *record = &page->pack->records[position];
     struct tally_diag diag;
 
     arena_reset(page->scratch, 0);
@@ -30,21 +30,21 @@ enum tally_err page_item(struct page *page, uint32_t place, struct replay_item *
 uint32_t page_find(const struct page *page, const struct tally_hash *event)
 {
     char hex[OUT_HEX_SIZE];
-    const json_t *place = json_object_get(page->hashes, out_hex(event->bytes, hex));
+    const json_t *position = json_object_get(page->hashes, out_hex(event->bytes, hex));
 
-    return place == NULL ? UINT32_MAX : (uint32_t)json_integer_value(place);
+    return position == NULL ? UINT32_MAX : (uint32_t)json_integer_value(position);
 }
 
 /* Index the hashes by which other records refer to this one. */
-static int learn_hashes(struct page *page, uint32_t place, const struct replay_item *item)
+static int learn_hashes(struct page *page, uint32_t position, const struct replay_item *item)
 {
     const struct event *event = &item->event;
     const struct event_type_info *info = event_type_info(event->type);
     const struct event_artifact *artifact =
         info == NULL || info->artifact == NULL ? NULL : event_artifact(event, info->artifact);
     char hex[OUT_HEX_SIZE];
-    int status =
-        json_object_set_new(page->hashes, out_hex(event->hash.bytes, hex), json_integer(place));
+    int status = json_object_set_new(page->hashes, out_hex(event->hash.bytes, hex),
+                                     json_integer(position));
 
     if (!report_allowed(item)) return status;
     if (artifact != NULL)
@@ -53,7 +53,7 @@ static int learn_hashes(struct page *page, uint32_t place, const struct replay_i
     if (event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
         status |= json_object_set_new(page->compromised,
                                       out_hex(event->key_revoked.key_id.bytes, hex),
-                                      json_integer(place));
+                                      json_integer(position));
     if (event->type == EVENT_POLICY_PUBLISHED) {
         struct tally_hash digest;
 
@@ -65,12 +65,12 @@ static int learn_hashes(struct page *page, uint32_t place, const struct replay_i
     return status;
 }
 
-static enum tally_err learn(struct page *page, uint32_t place)
+static enum tally_err learn(struct page *page, uint32_t position)
 {
-    struct page_event *event = &page->events[place];
+    struct page_event *event = &page->events[position];
     struct arena *arena = page->names.arena;
     struct replay_item *item = malloc(sizeof *item);
-    enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : page_item(page, place, item);
+    enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : page_item(page, position, item);
 
     if (err == TALLY_OK) err = report_learn(&page->names, item);
     if (err == TALLY_OK) {
@@ -88,7 +88,7 @@ static enum tally_err learn(struct page *page, uint32_t place)
             .subject = (const char *)arena_copy(arena, bytes_of(subject, strlen(subject))).data,
 
         };
-        if (event->subject == NULL || learn_hashes(page, place, item) != 0)
+        if (event->subject == NULL || learn_hashes(page, position, item) != 0)
             err = TALLY_E_NO_MEMORY;
     }
     if (err == TALLY_OK && page->pack->edition >= 2)
@@ -240,10 +240,10 @@ static void put_key_compromise(struct page *page, const struct tally_hash *key_i
                                uint64_t index)
 {
     char hex[OUT_HEX_SIZE];
-    const json_t *place = json_object_get(page->compromised, out_hex(key_id->bytes, hex));
+    const json_t *position = json_object_get(page->compromised, out_hex(key_id->bytes, hex));
 
-    if (place == NULL) return;
-    const struct page_event *event = &page->events[json_integer_value(place)];
+    if (position == NULL) return;
+    const struct page_event *event = &page->events[json_integer_value(position)];
     if (index < event->compromised_since || index >= event->index) return;
     (void)fputs(" <b class=denied>with a key that record ", page->to);
     page_number(page, event->index);
@@ -273,11 +273,11 @@ static void put_signers(struct page *page, const struct replay_item *item)
     (void)fputs("</p>\n", page->to);
 }
 
-static enum tally_err put_record(struct page *page, uint32_t place, struct replay_item *item)
+static enum tally_err put_record(struct page *page, uint32_t position, struct replay_item *item)
 {
-    const struct page_event *event = &page->events[place];
+    const struct page_event *event = &page->events[position];
     char time[OUT_TIME_SIZE];
-    const enum tally_err err = page_item(page, place, item);
+    const enum tally_err err = page_item(page, position, item);
     json_t *row = err == TALLY_OK ? report_event(&page->names, item) : NULL;
 
     if (row == NULL) return err == TALLY_OK ? TALLY_E_NO_MEMORY : err;

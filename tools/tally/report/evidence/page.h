@@ -73,7 +73,7 @@ void page_mark(struct page *page, uint64_t index);
 /* Write the names of the rules that denied a record; `row` comes from report_event(). */
 void page_rules(struct page *page, const struct json_t *row);
 /* Decode a record into page->scratch, which is emptied first. */
-TALLY_NODISCARD enum tally_err page_item(struct page *page, uint32_t place,
+TALLY_NODISCARD enum tally_err page_item(struct page *page, uint32_t position,
                                          struct replay_item *ret_item);
 /* "2026-12-19 22:44:16" */
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE]);

@@ -25,7 +25,7 @@ static bool decides(enum event_type type)
     }
 }
 
-static int compare_places(const void *a, const void *b)
+static int compare_positions(const void *a, const void *b)
 {
     const uint32_t one = *(const uint32_t *)a, other = *(const uint32_t *)b;
 
@@ -37,21 +37,21 @@ static enum tally_err put_authorisation(struct page *page, const char *word,
                                         const struct tally_hash *events, uint32_t events_count,
                                         struct replay_item *item)
 {
-    uint32_t places[LIMIT_REPEATED], count = 0;
+    uint32_t positions[LIMIT_REPEATED], count = 0;
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < events_count && count < LIMIT_REPEATED; i++) {
-        places[count] = page_find(page, &events[i]);
-        if (places[count] != UINT32_MAX) count++;
+        positions[count] = page_find(page, &events[i]);
+        if (positions[count] != UINT32_MAX) count++;
     }
-    qsort(places, count, sizeof *places, compare_places);
+    qsort(positions, count, sizeof *positions, compare_positions);
     if (count > 0) (void)fprintf(page->to, "<dt>%s</dt>\n", word);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        err = page_item(page, places[i], item);
+        err = page_item(page, positions[i], item);
         if (err != TALLY_OK) return err;
         (void)fputs("<dd>", page->to);
         page_sentence(page, item);
-        page_mark(page, page->events[places[i]].index);
+        page_mark(page, page->events[positions[i]].index);
         (void)fputs("</dd>\n", page->to);
     }
     return err;
@@ -121,11 +121,12 @@ static enum tally_err put_denial(struct page *page, const struct replay_item *it
     return TALLY_OK;
 }
 
-static enum tally_err put_decision(struct page *page, uint32_t place, struct replay_item *item)
+static enum tally_err put_decision(struct page *page, uint32_t position,
+                                   struct replay_item *item)
 {
-    const struct page_event *event = &page->events[place];
+    const struct page_event *event = &page->events[position];
     char time[OUT_TIME_SIZE];
-    enum tally_err err = page_item(page, place, item);
+    enum tally_err err = page_item(page, position, item);
 
     if (err != TALLY_OK) return err;
     (void)fprintf(page->to, "<li><time>%s</time>\n<p>", page_time(event->time_ms, time));

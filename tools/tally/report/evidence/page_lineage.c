@@ -95,12 +95,12 @@ static void lead(struct picture *picture, const char *from, const char *to)
 static void add_origins(struct picture *picture, const struct event *event)
 {
     for (uint32_t i = 0; i < event->refs_count; i++) {
-        const uint32_t place = page_find(picture->page, &event->refs[i].event_hash);
+        const uint32_t position = page_find(picture->page, &event->refs[i].event_hash);
         const enum event_rel rel = event->refs[i].rel;
 
-        if (place != UINT32_MAX && (rel == REL_BASE || rel == REL_TRAINED_ON ||
-                                    rel == REL_PRODUCED_BY || rel == REL_MERGES))
-            lead(picture, picture->page->events[place].subject, event->subject);
+        if (position != UINT32_MAX && (rel == REL_BASE || rel == REL_TRAINED_ON ||
+                                       rel == REL_PRODUCED_BY || rel == REL_MERGES))
+            lead(picture, picture->page->events[position].subject, event->subject);
     }
 }
 

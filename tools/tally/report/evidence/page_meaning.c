@@ -42,9 +42,9 @@ static const struct page_words sentences[ORDINARY] = {
 
 static struct page_event *event_of(struct page *page, const struct tally_hash *hash)
 {
-    const uint32_t place = page_find(page, hash);
+    const uint32_t position = page_find(page, hash);
 
-    return place == UINT32_MAX ? NULL : &page->events[place];
+    return position == UINT32_MAX ? NULL : &page->events[position];
 }
 
 static struct page_event *referred(struct page *page, const struct event *event,

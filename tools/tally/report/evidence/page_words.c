@@ -22,9 +22,9 @@ static const struct page_words *words_of(const struct page *page, enum event_typ
 /* What the page has learnt about an event; NULL if it has not learnt it. */
 static const struct page_event *learnt(const struct page *page, const struct event *event)
 {
-    const uint32_t place = page_find(page, &event->hash);
+    const uint32_t position = page_find(page, &event->hash);
 
-    return place == UINT32_MAX ? NULL : &page->events[place];
+    return position == UINT32_MAX ? NULL : &page->events[position];
 }
 
 static const struct page_words *words_for(const struct page *page, const struct event *event)
@@ -177,13 +177,13 @@ static bool is_told(const struct page_words *words, const char *name)
  * of the subject `about` is written in full. */
 static void put_hash(struct page *page, const char *hex, const char *about)
 {
-    const json_t *place = json_object_get(page->hashes, hex);
+    const json_t *position = json_object_get(page->hashes, hex);
     const char *owner = json_string_value(json_object_get(page->roots, hex));
     const json_t *policy = json_object_get(page->policies, hex);
 
-    if (place != NULL) {
+    if (position != NULL) {
         (void)fputs("record ", page->to);
-        page_number(page, page->events[json_integer_value(place)].index);
+        page_number(page, page->events[json_integer_value(position)].index);
     } else if (policy != NULL) {
         (void)fputs(page->edition->texts.same_policy, page->to);
         page_number(page, (uint64_t)json_integer_value(policy));
@@ -214,13 +214,13 @@ static bool put_decimal(FILE *to, const json_t *object)
         return true;
     }
     const json_int_t number = json_integer_value(value);
-    const int places = (int)-exponent;
+    const int positions = (int)-exponent;
     const int size =
-        snprintf(digits, sizeof digits, "%0*llu", places + 1,
+        snprintf(digits, sizeof digits, "%0*llu", positions + 1,
                  number < 0 ? 0ULL - (unsigned long long)number : (unsigned long long)number);
 
-    (void)fprintf(to, "%s%.*s%s%s", number < 0 ? "-" : "", size - places, digits,
-                  places > 0 ? "." : "", digits + size - places);
+    (void)fprintf(to, "%s%.*s%s%s", number < 0 ? "-" : "", size - positions, digits,
+                  positions > 0 ? "." : "", digits + size - positions);
     return true;
 }
 
