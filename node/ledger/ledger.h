@@ -233,7 +233,7 @@ struct ledger_nodes {
         uint32_t level;
         uint64_t index;
         struct tally_hash hash;
-    } positions[256];
+    } slots[256];
     uint64_t size;  /* a lower bound on the tree size */
     uint64_t page;  /* of `leaves` */
     uint32_t known; /* bitmap of the valid `leaves` */

@@ -54,9 +54,9 @@ static void replaced(struct state_tree *state_tree, struct node *node)
         return;
     }
     old = &state_tree->versions[state_tree->versions_count - 1].old;
-    if (old->count == old->room) {
-        old->room = old->room == 0 ? 64 : 2 * old->room;
-        old->items = realloc(old->items, old->room * sizeof *old->items);
+    if (old->count == old->capacity) {
+        old->capacity = old->capacity == 0 ? 64 : 2 * old->capacity;
+        old->items = realloc(old->items, old->capacity * sizeof *old->items);
         ASSERT(old->items != NULL);
     }
     old->items[old->count++] = node;
@@ -212,10 +212,10 @@ bool state_tree_put(struct state_tree *state_tree, struct state_tree_leaf *leave
     }
     count = kept + 1;
     if (!state_tree_fetch(state_tree, leaves, count)) return false;
-    if (state_tree->merge_room < count + BUCKET_MAX) {
-        state_tree->merge_room = count + BUCKET_MAX;
+    if (state_tree->merge_capacity < count + BUCKET_MAX) {
+        state_tree->merge_capacity = count + BUCKET_MAX;
         free(state_tree->merge);
-        state_tree->merge = malloc(state_tree->merge_room * sizeof *state_tree->merge);
+        state_tree->merge = malloc(state_tree->merge_capacity * sizeof *state_tree->merge);
         ASSERT(state_tree->merge != NULL);
     }
     state_tree->root = change_tree(state_tree, &state_tree->root, leaves, count, 0);

@@ -49,12 +49,12 @@ static bool are_bucket(const struct state_tree_leaf *leaves, uint32_t count, uin
 }
 
 static const struct node *read_node(const struct state_tree_file *file, const struct side *side,
-                                    uint32_t depth, struct state_tree_room *room)
+                                    uint32_t depth, struct state_tree_node_buffer *buffer)
 {
     const uint32_t count = side->filed % 8;
     const size_t size = count == 0 ? 2 * SIDE : count * sizeof(struct state_tree_leaf);
-    struct bucket *const bucket = (struct bucket *)room->bytes;
-    struct fork *const fork = (struct fork *)room->bytes;
+    struct bucket *const bucket = (struct bucket *)buffer->bytes;
+    struct fork *const fork = (struct fork *)buffer->bytes;
     uint8_t bytes[NODE_MAX] = {0};
     struct bytes_reader reader = bytes_reader(bytes, size);
     struct tally_hash hash;
@@ -75,12 +75,12 @@ static const struct node *read_node(const struct state_tree_file *file, const st
 }
 
 const struct node *state_tree_look(struct state_tree *state_tree, const struct side *side,
-                                   uint32_t depth, struct state_tree_room *room)
+                                   uint32_t depth, struct state_tree_node_buffer *buffer)
 {
     const struct node *node = side->node;
 
     if (node == NULL && !hash_is_zero(&side->hash)) {
-        node = read_node(&state_tree->file, side, depth, room);
+        node = read_node(&state_tree->file, side, depth, buffer);
         if (node == NULL) state_tree->file.damaged = true;
     }
     return node;
@@ -94,8 +94,8 @@ static bool fetch(struct state_tree *state_tree, struct side *side,
 
     if (count == 0 || hash_is_zero(&side->hash)) return true;
     if (side->node == NULL) {
-        struct state_tree_room room = {{0}};
-        const struct node *node = state_tree_look(state_tree, side, depth, &room);
+        struct state_tree_node_buffer buffer = {{0}};
+        const struct node *node = state_tree_look(state_tree, side, depth, &buffer);
         const size_t size = node == NULL ? 0
                             : node->leaves_count > 0
                                 ? sizeof(struct bucket) + node->leaves_count * sizeof *leaves
@@ -130,7 +130,7 @@ bool state_tree_load(struct state_tree *state_tree, const char *path, uint64_t *
     struct state_tree_file file = {.fd = open(path, O_RDONLY | O_CLOEXEC)};
     uint8_t end[END];
     struct bytes_reader reader = bytes_reader(end, sizeof end);
-    struct state_tree_room room = {{0}};
+    struct state_tree_node_buffer buffer = {{0}};
     struct stat status;
     struct side side;
 
@@ -144,7 +144,7 @@ bool state_tree_load(struct state_tree *state_tree, const char *path, uint64_t *
         goto other;
     side = get_side(&reader);
     file.whole = bytes_get_u64(&reader);
-    if (read_node(&file, &side, 0, &room) == NULL) goto other;
+    if (read_node(&file, &side, 0, &buffer) == NULL) goto other;
     state_tree->root = side;
     state_tree->file = file;
     return true;
@@ -199,34 +199,34 @@ static uint64_t save(struct saver *saver, const struct side *side, uint32_t dept
 {
     const struct fork *fork;
     const struct node *node;
-    struct state_tree_room room = {{0}};
+    struct state_tree_node_buffer buffer = {{0}};
     uint8_t bytes[2 * SIDE];
     struct bytes_writer writer = bytes_writer(bytes, sizeof bytes);
-    uint64_t left, right, key_path;
+    uint64_t left, right, position;
 
     if (side->filed != 0 && !saver->whole) return side->filed;
     if (saver->err != TALLY_OK || hash_is_zero(&side->hash)) return 0;
     (void)pthread_mutex_lock(&saver->state_tree->lock);
-    node = state_tree_look(saver->state_tree, side, depth, &room);
+    node = state_tree_look(saver->state_tree, side, depth, &buffer);
     (void)pthread_mutex_unlock(&saver->state_tree->lock);
     if (node == NULL) {
         saver->err = TALLY_E_CORRUPT;
         return 0;
     }
     if (node->leaves_count > 0) {
-        key_path = saver->at * 8 + node->leaves_count;
+        position = saver->at * 8 + node->leaves_count;
         put(saver, bytes_of(((const struct bucket *)node)->leaves,
                             node->leaves_count * sizeof(struct state_tree_leaf)));
-        return key_path;
+        return position;
     }
     fork = (const struct fork *)node;
     left = save(saver, &fork->sides[0], depth + 1);
     right = save(saver, &fork->sides[1], depth + 1);
     put_side(&writer, &fork->sides[0], left);
     put_side(&writer, &fork->sides[1], right);
-    key_path = saver->at * 8;
+    position = saver->at * 8;
     put(saver, bytes_of(bytes, sizeof bytes));
-    return key_path;
+    return position;
 }
 
 static void save_all(struct saver *saver)

@@ -33,14 +33,14 @@ struct bucket {
 };
 
 /* A buffer large enough for any node. */
-struct state_tree_room {
+struct state_tree_node_buffer {
     _Alignas(struct fork)
         uint8_t bytes[sizeof(struct bucket) + BUCKET_MAX * sizeof(struct state_tree_leaf)];
 };
 
 struct nodes {
     struct node **items;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 /* A retained version. */
@@ -53,7 +53,7 @@ struct version {
 struct state_tree {
     struct side root;              /* the current root; writer only */
     struct state_tree_leaf *merge; /* scratch space for updating a bucket */
-    size_t merge_room;
+    size_t merge_capacity;
     pthread_mutex_t lock; /* guards the rest, except the newest version's `old` */
     struct version versions[STATE_TREE_KEPT];
     uint32_t versions_count;
@@ -72,7 +72,7 @@ void state_tree_hash_leaves(const struct state_tree_leaf *leaves, size_t count, 
 /* Return the node of `side`, reading it from the file into `room` unless it is in memory.
  * Returns NULL if it does not match its hash. The caller holds the lock. */
 const struct node *state_tree_look(struct state_tree *state_tree, const struct side *side,
-                                   uint32_t depth, struct state_tree_room *room);
+                                   uint32_t depth, struct state_tree_node_buffer *buffer);
 /* Load all nodes on the paths to `leaves`, which must be sorted. Returns false if the file is
  * damaged. */
 bool state_tree_fetch(struct state_tree *state_tree, const struct state_tree_leaf *leaves,

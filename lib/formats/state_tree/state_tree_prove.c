@@ -22,14 +22,14 @@ static bool spot_empty(const struct spot *spot)
     return spot->side == NULL ? spot->count == 0 : hash_is_zero(&spot->side->hash);
 }
 
-static void say(struct prover *prover, uint8_t step)
+static void put_step(struct prover *prover, uint8_t step)
 {
     bytes_put_u8(prover->writer, step);
     prover->run = SIZE_MAX;
 }
 
 /* One more level on which all places go the same way. */
-static void say_run(struct prover *prover, const struct spot *other, uint32_t depth)
+static void put_run(struct prover *prover, const struct spot *other, uint32_t depth)
 {
     struct bytes_writer *writer = prover->writer;
     const uint8_t kind = spot_empty(other) ? STATE_TREE_LONE : STATE_TREE_RUN;
@@ -66,7 +66,9 @@ static bool prove_end(struct prover *prover, const struct spot *spot,
             return false;
         asked |= is_here;
     }
-    say(prover, here == NULL ? STATE_TREE_EMPTY : asked ? STATE_TREE_ASKED : STATE_TREE_OTHER);
+    put_step(prover, here == NULL ? STATE_TREE_EMPTY
+                     : asked      ? STATE_TREE_ASKED
+                                  : STATE_TREE_OTHER);
     if (here != NULL && !asked) bytes_put(prover->writer, here, sizeof *here);
     return true;
 }
@@ -74,9 +76,10 @@ static bool prove_end(struct prover *prover, const struct spot *spot,
 static bool prove(struct prover *prover, struct spot spot, const struct state_tree_leaf *leaves,
                   size_t count, uint32_t depth)
 {
-    struct state_tree_room room = {{0}};
+    struct state_tree_node_buffer buffer = {{0}};
     const struct node *node =
-        spot.side == NULL ? NULL : state_tree_look(prover->state_tree, spot.side, depth, &room);
+        spot.side == NULL ? NULL
+                          : state_tree_look(prover->state_tree, spot.side, depth, &buffer);
     const size_t left = state_tree_part(leaves, count, depth);
     struct spot sides[2] = {{.side = NULL}};
 
@@ -95,11 +98,11 @@ static bool prove(struct prover *prover, struct spot spot, const struct state_tr
         sides[1].count = spot.count - sides[0].count;
     }
     if (left > 0 && left < count) {
-        say(prover, STATE_TREE_PART);
+        put_step(prover, STATE_TREE_PART);
         return prove(prover, sides[0], leaves, left, depth + 1) &&
                prove(prover, sides[1], leaves + left, count - left, depth + 1);
     }
-    say_run(prover, &sides[left > 0], depth + 1);
+    put_run(prover, &sides[left > 0], depth + 1);
     return prove(prover, sides[left == 0], leaves, count, depth + 1);
 }
 

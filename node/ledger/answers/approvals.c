@@ -308,21 +308,21 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
 {
     const struct entries *entries = &asking->gate.govern.entries;
     const struct bytes path = arena_copy(entries->arena, text_bytes(asking->query->version)),
-                       position =
+                       environment =
                            arena_copy(entries->arena, text_bytes(asking->query->environment));
     const char *version = (const char *)path.data;
     struct subject subject;
     bool found;
     enum tally_err err;
 
-    if (path.data == NULL || position.data == NULL) return TALLY_E_NO_MEMORY;
+    if (path.data == NULL || environment.data == NULL) return TALLY_E_NO_MEMORY;
     err = subject_state_find(entries, version, path.size, &found, &subject.subject_state);
     if (err != TALLY_OK) return err;
     if (!subject.subject_state.registered) {
         tally_diag_set(entries->diag, "%s is not registered", version);
         return TALLY_E_NOT_FOUND;
     }
-    if (position.size > LIMIT_NAME_SIZE) { /* nor would it fit a key */
+    if (environment.size > LIMIT_NAME_SIZE) { /* nor would it fit a key */
         tally_diag_set(entries->diag,
                        "the environment name is longer than the limit of %d bytes",
                        LIMIT_NAME_SIZE);
@@ -330,8 +330,8 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
     }
     err = put_results(asking, &subject.subject_state.manifest_root, result);
     if (err == TALLY_OK) err = add_requests(asking, version);
-    if (err == TALLY_OK && position.size > 0)
-        err = add_row(asking, version, (const char *)position.data, NULL, &subject);
+    if (err == TALLY_OK && environment.size > 0)
+        err = add_row(asking, version, (const char *)environment.data, NULL, &subject);
     return err;
 }
 

@@ -92,7 +92,7 @@ static bool look_at(void *context, struct bytes key, struct bytes value)
 
 /* Is something left of the commitments of `target`, or of those that `said` names? */
 static enum tally_err is_left(const struct duties *duties, const struct tally_hash *target,
-                              const struct event_erasure *said, bool *ret_left)
+                              const struct event_erasure *erasure, bool *ret_left)
 {
     struct commitment *items = NULL;
     uint32_t count = 0;
@@ -100,9 +100,9 @@ static enum tally_err is_left(const struct duties *duties, const struct tally_ha
 
     *ret_left = false;
     for (uint32_t i = 0; err == TALLY_OK && i < count && !*ret_left; i++) {
-        *ret_left = !items[i].erased && said == NULL;
-        for (uint32_t k = 0; said != NULL && k < said->commitments_count; k++)
-            if (!items[i].erased && hash_equal(&items[i].hash, &said->commitments[k]))
+        *ret_left = !items[i].erased && erasure == NULL;
+        for (uint32_t k = 0; erasure != NULL && k < erasure->commitments_count; k++)
+            if (!items[i].erased && hash_equal(&items[i].hash, &erasure->commitments[k]))
                 *ret_left = true;
     }
     return err;

@@ -12,12 +12,12 @@ enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
                                   struct proof_extra *extra, struct tally_diag *diag)
 {
     const struct state_tree_leaf *leaves = status_leaves(notes, arena);
-    uint8_t *room = arena_alloc(arena, STATE_TREE_PROOF_MAX);
-    struct bytes_writer writer = bytes_writer(room, STATE_TREE_PROOF_MAX);
+    uint8_t *buffer = arena_alloc(arena, STATE_TREE_PROOF_MAX);
+    struct bytes_writer writer = bytes_writer(buffer, STATE_TREE_PROOF_MAX);
     size_t entries_size = 0;
     enum tally_err err;
 
-    if (leaves == NULL || room == NULL) return TALLY_E_NO_MEMORY;
+    if (leaves == NULL || buffer == NULL) return TALLY_E_NO_MEMORY;
     err = state_tree_prove(state_tree, size, leaves, notes->count, &writer);
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_MISMATCH) return TALLY_E_BUSY;
     for (uint32_t i = 0; i < notes->count; i++)
@@ -31,7 +31,7 @@ enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
     }
     extra->shown = notes->items;
     extra->shown_count = notes->count;
-    extra->map_proof = bytes_of(room, writer.at);
+    extra->map_proof = bytes_of(buffer, writer.at);
     return err;
 }
 

@@ -195,17 +195,17 @@ typedef enum tally_err key_visit(struct listing *listing, const char *text);
 
 /* Visit the keys that start with `letter` and `prefix` and follow `after` (NULL: all), until
  * the page is full. */
-static enum tally_err visit_keys(struct listing *listing, char letter, const char *prefix,
+static enum tally_err visit_keys(struct listing *listing, char tag, const char *prefix,
                                  const char *after, key_visit *visit)
 {
     struct keys keys = {.listing = listing};
     struct entry_key first, from;
     enum tally_err err;
 
-    entry_key_make(letter, prefix, strlen(prefix), &first);
+    entry_key_make(tag, prefix, strlen(prefix), &first);
     from = first;
     /* The smallest key after a text is that text with its final zero. */
-    if (after != NULL) entry_key_make(letter, after, strlen(after) + 1, &from);
+    if (after != NULL) entry_key_make(tag, after, strlen(after) + 1, &from);
     for (size_t i = 0; i < from.size; i++)
         if (from.data[i] == ' ') from.data[i] = 0;
     err = store_scan(listing->store, STORE_STATE, codec_bytes(&first), codec_bytes(&from),

@@ -50,7 +50,7 @@ void batch_cache_close(struct batch_cache *batch_cache)
 }
 
 /* The oldest go, but for those that apply looks at. */
-static bool make_room(struct batch_cache *batch_cache, size_t size)
+static bool evict_for(struct batch_cache *batch_cache, size_t size)
 {
     for (size_t slot = 0; batch_cache->count == BATCH_CACHE_SLOTS ||
                           batch_cache->size + size > BATCH_CACHE_SIZE;) {
@@ -69,7 +69,7 @@ void batch_cache_put(struct batch_cache *batch_cache, const struct body_part *pa
     const struct item item = {.parts = parts, .count = count, .arena = arena, .bytes = bytes};
 
     (void)pthread_mutex_lock(&batch_cache->lock);
-    if (count > 0 && make_room(batch_cache, size_of(&item))) {
+    if (count > 0 && evict_for(batch_cache, size_of(&item))) {
         (void)buffer_hold(bytes);
         batch_cache->items[batch_cache->count++] = item;
         batch_cache->size += size_of(&item);

@@ -78,9 +78,8 @@ static enum tally_err read_node(void *ctx, uint32_t level, uint64_t index,
     struct ledger_nodes *nodes = source->nodes;
 
     /* A path has two nodes of a level at most. */
-    struct ledger_node *node =
-        &nodes->positions[(index % 8 + UINT64_C(8) * level) %
-                          (sizeof nodes->positions / sizeof nodes->positions[0])];
+    struct ledger_node *node = &nodes->slots[(index % 8 + UINT64_C(8) * level) %
+                                             (sizeof nodes->slots / sizeof nodes->slots[0])];
     if (!node->known || node->level != level || node->index != index) {
         node->known = false;
         const enum tally_err err = find_node(source, level, index, &node->hash);

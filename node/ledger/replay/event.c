@@ -229,13 +229,13 @@ static void put_rules(const uint16_t *rules, uint32_t count, char *to, size_t si
 static enum tally_err explain(const struct record *record, const struct decide_verdict *verdict,
                               struct tally_diag *diag)
 {
-    const struct record_decision *said = &record->event.decision;
-    char give[96], say[96];
+    const struct record_decision *recorded = &record->event.decision;
+    char expected[96], actual[96];
 
-    if (said->allowed == verdict->allowed &&
-        said->failed_rules_count == verdict->failed_count &&
-        (said->failed_rules_count == 0 ||
-         memcmp(said->failed_rules, verdict->failed,
+    if (recorded->allowed == verdict->allowed &&
+        recorded->failed_rules_count == verdict->failed_count &&
+        (recorded->failed_rules_count == 0 ||
+         memcmp(recorded->failed_rules, verdict->failed,
                 sizeof *verdict->failed * verdict->failed_count) == 0)) {
         tally_diag_set(diag,
                        "the decision is correct, but the record names the wrong policy, or its "
@@ -243,9 +243,9 @@ static enum tally_err explain(const struct record *record, const struct decide_v
                        (int)LIMIT_DENIED_LEAF_SIZE);
         return TALLY_E_MISMATCH;
     }
-    put_rules(verdict->failed, verdict->failed_count, give, sizeof give);
-    put_rules(said->failed_rules, said->failed_rules_count, say, sizeof say);
-    tally_diag_set(diag, "the recorded decision should be '%s', not '%s'", give, say);
+    put_rules(verdict->failed, verdict->failed_count, expected, sizeof expected);
+    put_rules(recorded->failed_rules, recorded->failed_rules_count, actual, sizeof actual);
+    tally_diag_set(diag, "the recorded decision should be '%s', not '%s'", expected, actual);
     return TALLY_E_MISMATCH;
 }
 
@@ -261,7 +261,7 @@ static bool failed(const struct record_decision *decision, uint16_t rule)
 static enum tally_err check_cut(const struct replay_item *item, const struct facts *facts,
                                 const struct in_force *policy, struct tally_diag *diag)
 {
-    const struct record_decision *said = &item->record.event.decision;
+    const struct record_decision *recorded = &item->record.event.decision;
     const struct event *event = &item->event;
     const bool head = event->has_expected_head &&
                       !(facts->facts.subject.has_head &&
@@ -270,23 +270,24 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
     if (item->leaf.size > LIMIT_DENIED_LEAF_SIZE) {
         tally_diag_set(diag, "the record of a denied event should have at most %d bytes",
                        (int)LIMIT_DENIED_LEAF_SIZE);
-    } else if (failed(said, RULE_KEY_REVOKED) != facts->facts.signer_revoked) {
+    } else if (failed(recorded, RULE_KEY_REVOKED) != facts->facts.signer_revoked) {
         tally_diag_set(
             diag, "a signing key was %srevoked, so the rule key_revoked should%s have failed",
             facts->facts.signer_revoked ? "" : "not ",
             facts->facts.signer_revoked ? "" : " not");
-    } else if (failed(said, RULE_SUSPENDED) != facts->facts.trust.suspended) {
+    } else if (failed(recorded, RULE_SUSPENDED) != facts->facts.trust.suspended) {
         tally_diag_set(diag, "the rule suspended should%s have failed",
                        facts->facts.trust.suspended ? "" : " not");
-    } else if (failed(said, RULE_HEAD_MISMATCH) != head) {
+    } else if (failed(recorded, RULE_HEAD_MISMATCH) != head) {
         tally_diag_set(diag, "the rule head_mismatch should%s have failed", head ? "" : " not");
-    } else if (said->policy_version != policy->version ||
-               (policy->version > 0 && !hash_equal(&said->policy_digest, &policy->digest))) {
+    } else if (recorded->policy_version != policy->version ||
+               (policy->version > 0 &&
+                !hash_equal(&recorded->policy_digest, &policy->digest))) {
         tally_diag_set(
             diag, "the record names the wrong policy: the policy in force was version %" PRIu64,
             policy->version);
     } else if (policy->version == 0 && facts->facts.actor_roles_count == 0 &&
-               !facts->facts.root.authorised && !failed(said, RULE_ROLE_MISSING) &&
+               !facts->facts.root.authorised && !failed(recorded, RULE_ROLE_MISSING) &&
                event_subject_kind(event->subject, NULL) != SUBJECT_PRINCIPAL) {
         /* Of principals, there are events that take no role: key.rotated. */
         tally_diag_set(diag,

@@ -10,19 +10,19 @@
 #include "ledger/replay/replay_internal.h"
 
 /* Of what was cut, the leaf shows the verdict and not what it was made of. */
-static struct decide_verdict verdict_said(const struct record_decision *said)
+static struct decide_verdict recorded_verdict(const struct record_decision *recorded)
 {
-    struct decide_verdict verdict = {.allowed = said->allowed};
+    struct decide_verdict verdict = {.allowed = recorded->allowed};
 
-    for (uint32_t i = 0; i < said->failed_rules_count && i < DECIDE_FAILED_MAX; i++)
-        verdict.failed[verdict.failed_count++] = said->failed_rules[i];
+    for (uint32_t i = 0; i < recorded->failed_rules_count && i < DECIDE_FAILED_MAX; i++)
+        verdict.failed[verdict.failed_count++] = recorded->failed_rules[i];
     return verdict;
 }
 
 /* Gather, decide unless the verdict is `said`, and hand out. */
-static enum tally_err tell(struct ledger_replay *replay, const struct batch *batch,
-                           uint32_t position, const struct record_decision *said,
-                           struct tally_diag *diag)
+static enum tally_err report_decision(struct ledger_replay *replay, const struct batch *batch,
+                                      uint32_t position, const struct record_decision *recorded,
+                                      struct tally_diag *diag)
 {
     const struct event *event = &batch->events[position];
     struct decide_verdict verdict;
@@ -31,8 +31,8 @@ static enum tally_err tell(struct ledger_replay *replay, const struct batch *bat
     arena_reset(replay->ledger->scratch, 0);
     err = govern_gather(ledger_govern(replay->ledger, diag), batch, event, replay->facts);
     if (err != TALLY_OK) return err;
-    if (said != NULL)
-        verdict = verdict_said(said);
+    if (recorded != NULL)
+        verdict = recorded_verdict(recorded);
     else
         decide(&replay->facts->facts, event, &verdict);
     const struct in_force *policy = &replay->ledger->govern.policy;
@@ -52,8 +52,8 @@ enum tally_err replay_why(struct ledger_replay *replay, const struct batch *batc
     const struct record *record = &replay->pending[position]->record;
 
     if (replay->sink.decision == NULL || record->index != replay->sink.asked) return TALLY_OK;
-    return tell(replay, batch, position, record->event.cut ? &record->event.decision : NULL,
-                diag);
+    return report_decision(replay, batch, position,
+                           record->event.cut ? &record->event.decision : NULL, diag);
 }
 
 /* Would it get as far as a decision? */
@@ -90,7 +90,7 @@ enum tally_err replay_dry_run(struct ledger_replay *replay, const struct event *
     err = check_authentic(replay, &batch, diag);
     if (err != TALLY_OK) return err;
     if (time_ms > newest_ms) applied->time_ms = time_ms;
-    err = tell(replay, &batch, 0, NULL, diag);
+    err = report_decision(replay, &batch, 0, NULL, diag);
     applied->time_ms = newest_ms;
     return err;
 }

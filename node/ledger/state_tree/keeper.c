@@ -96,7 +96,7 @@ struct changes {
         struct state_tree_leaf leaf;
         uint64_t note;
     } * items;
-    size_t count, room;
+    size_t count, capacity;
     uint64_t next; /* note */
 };
 
@@ -104,9 +104,9 @@ static void add_note(struct changes *changes, struct bytes note)
 {
     const size_t count = note.size / sizeof(struct state_tree_leaf);
 
-    if (changes->count + count > changes->room) {
-        changes->room = 2 * (changes->count + count);
-        changes->items = realloc(changes->items, changes->room * sizeof *changes->items);
+    if (changes->count + count > changes->capacity) {
+        changes->capacity = 2 * (changes->count + count);
+        changes->items = realloc(changes->items, changes->capacity * sizeof *changes->items);
         ASSERT(changes->items != NULL);
     }
     for (size_t i = 0; i < count; i++) {

@@ -15,7 +15,7 @@
 
 struct leaves {
     struct state_tree_leaf *items;
-    size_t count, room;
+    size_t count, capacity;
     uint32_t above, up_to; /* it takes the entries that begin with these feature levels */
 };
 
@@ -28,9 +28,9 @@ static void add(void *context, struct bytes key, struct bytes value)
     if (since <= leaves->above || since > leaves->up_to) return;
     part = shown_part(key, value);
     if (part.data == NULL) return;
-    if (leaves->count == leaves->room) {
-        leaves->room = leaves->room == 0 ? 256 : 2 * leaves->room;
-        leaves->items = realloc(leaves->items, leaves->room * sizeof *leaves->items);
+    if (leaves->count == leaves->capacity) {
+        leaves->capacity = leaves->capacity == 0 ? 256 : 2 * leaves->capacity;
+        leaves->items = realloc(leaves->items, leaves->capacity * sizeof *leaves->items);
         ASSERT(leaves->items != NULL);
     }
     shown_leaf(key, part, &leaves->items[leaves->count++]);
@@ -38,7 +38,7 @@ static void add(void *context, struct bytes key, struct bytes value)
 
 /* A large ledger is read by one thread per key prefix. These run under a background thread,
  * which is not waited for until the next block is applied. */
-enum { LETTERS = sizeof shown_letters - 1, LARGE = 4096 };
+enum { TAGS = sizeof shown_letters - 1, LARGE = 4096 };
 
 struct ledger_mapping {
     pthread_t thread;
@@ -53,7 +53,7 @@ struct reader {
     bool beside;
     const atomic_bool *stop; /* NULL: it does not */
     struct store *store;
-    char letter;
+    char tag;
     struct leaves leaves;
     enum tally_err err;
     struct tally_diag diag;
@@ -67,11 +67,11 @@ static bool add_stored(void *context, struct bytes key, struct bytes value)
     return reader->stop == NULL || !atomic_load(reader->stop);
 }
 
-static void *read_letter(void *context)
+static void *read_tag(void *context)
 {
     struct reader *reader = context;
 
-    reader->err = store_scan_back(reader->store, STORE_STATE, bytes_of(&reader->letter, 1),
+    reader->err = store_scan_back(reader->store, STORE_STATE, bytes_of(&reader->tag, 1),
                                   add_stored, reader, &reader->diag);
     return NULL;
 }
@@ -79,21 +79,21 @@ static void *read_letter(void *context)
 static enum tally_err read_stored(const struct ledger *ledger, const atomic_bool *stop,
                                   struct leaves *ret_leaves, struct tally_diag *diag)
 {
-    struct reader readers[LETTERS] = {0};
+    struct reader readers[TAGS] = {0};
     enum tally_err err = TALLY_OK;
     size_t count = 0;
 
-    for (size_t i = 0; i < LETTERS; i++) {
+    for (size_t i = 0; i < TAGS; i++) {
         readers[i].store = ledger->store;
-        readers[i].letter = shown_letters[i];
+        readers[i].tag = shown_letters[i];
         readers[i].stop = stop;
         readers[i].leaves = *ret_leaves;
         readers[i].beside =
             ledger->applied.size > LARGE &&
-            pthread_create(&readers[i].thread, NULL, read_letter, &readers[i]) == 0;
-        if (!readers[i].beside) (void)read_letter(&readers[i]);
+            pthread_create(&readers[i].thread, NULL, read_tag, &readers[i]) == 0;
+        if (!readers[i].beside) (void)read_tag(&readers[i]);
     }
-    for (size_t i = 0; i < LETTERS; i++) {
+    for (size_t i = 0; i < TAGS; i++) {
         if (readers[i].beside) (void)pthread_join(readers[i].thread, NULL);
         if (err == TALLY_OK && readers[i].err != TALLY_OK && diag != NULL)
             *diag = readers[i].diag;
@@ -102,7 +102,7 @@ static enum tally_err read_stored(const struct ledger *ledger, const atomic_bool
     }
     ret_leaves->items = malloc((count + 1) * sizeof *ret_leaves->items);
     ASSERT(ret_leaves->items != NULL);
-    for (size_t i = 0; i < LETTERS; i++) {
+    for (size_t i = 0; i < TAGS; i++) {
         const struct leaves *read = &readers[i].leaves;
 
         if (read->count > 0)

@@ -96,12 +96,12 @@ static enum tally_err append(struct locators *page, struct bytes locator)
 {
     const size_t size = page->size + sizeof(uint32_t) + locator.size;
 
-    if (size > page->room) {
+    if (size > page->capacity) {
         uint8_t *grown = realloc(page->data, 2 * size);
 
         if (grown == NULL) return TALLY_E_NO_MEMORY;
         page->data = grown;
-        page->room = 2 * size;
+        page->capacity = 2 * size;
     }
     struct bytes_writer writer = bytes_writer(page->data + page->size, size - page->size);
     bytes_put_u32(&writer, (uint32_t)locator.size);

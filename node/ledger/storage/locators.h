@@ -38,7 +38,7 @@ struct locators {
     bool joined; /* stored as the single value `data` */
     bool changed;
     uint8_t *data;
-    size_t size, room;
+    size_t size, capacity;
 };
 
 /* Load the newest page of a ledger that has `records` records. */

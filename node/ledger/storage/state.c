@@ -9,10 +9,10 @@
 #include "ledger/storage/subject_cache.h"
 
 enum {
-    CACHE_SLOTS = 4096,  /* 2 MiB */
-    CACHE_ROOM = 496,    /* key and value together; larger ones are not cached */
-    ABSENT = UINT16_MAX, /* as a value_size: the store has no such key */
-    PUTS_FIRST = 1024,   /* room to begin with */
+    CACHE_SLOTS = 4096,    /* 2 MiB */
+    CACHE_DATA_SIZE = 496, /* key and value together; larger ones are not cached */
+    ABSENT = UINT16_MAX,   /* as a value_size: the store has no such key */
+    PUTS_FIRST = 1024,     /* room to begin with */
 };
 
 /* Where a pending put is. Small: what a look-up costs is the memory that it touches. */
@@ -25,7 +25,7 @@ struct slot {
 struct cached {
     uint64_t hash;
     uint16_t key_size, value_size; /* key_size 0: empty */
-    uint8_t room[CACHE_ROOM];
+    uint8_t data[CACHE_DATA_SIZE];
 };
 
 struct ledger_state {
@@ -34,11 +34,11 @@ struct ledger_state {
     bool decisions_only;
     struct arena *arena; /* keys and values of pending puts */
     struct store_put *puts;
-    size_t puts_count, puts_room;
+    size_t puts_count, puts_capacity;
     struct slot *slots;
     size_t slots_count; /* a power of two, at least twice the puts */
     uint32_t *written;  /* numbers of puts to STORE_STATE: state_written() */
-    size_t written_count, written_room;
+    size_t written_count, written_capacity;
     struct cached *cache;
     struct subject_cache *subject_cache;
     struct recent_ids ids;
@@ -93,9 +93,9 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
 
     if (state == NULL) return TALLY_E_NO_MEMORY;
     state->store = store;
-    state->puts_room = PUTS_FIRST;
+    state->puts_capacity = PUTS_FIRST;
     state->slots_count = 2 * (size_t)PUTS_FIRST;
-    state->puts = calloc(state->puts_room, sizeof *state->puts);
+    state->puts = calloc(state->puts_capacity, sizeof *state->puts);
     state->slots = calloc(state->slots_count, sizeof *state->slots);
     state->cache = calloc(CACHE_SLOTS, sizeof *state->cache);
     if (state->puts == NULL || state->slots == NULL || state->cache == NULL ||
@@ -157,10 +157,10 @@ static bool cache_get(struct ledger_state *state, uint64_t hash, struct bytes ke
     const struct cached *cached = cache_slot(state, hash);
 
     if (cached->hash != hash || cached->key_size != key.size) return false;
-    if (memcmp(cached->room, key.data, key.size) != 0) return false;
+    if (memcmp(cached->data, key.data, key.size) != 0) return false;
     *ret_value = cached->value_size == ABSENT
                      ? (struct bytes){0}
-                     : bytes_of(cached->room + cached->key_size, cached->value_size);
+                     : bytes_of(cached->data + cached->key_size, cached->value_size);
     return true;
 }
 
@@ -169,15 +169,15 @@ static void cache_set(struct ledger_state *state, uint64_t hash, struct bytes ke
 {
     struct cached *cached = cache_slot(state, hash);
 
-    if (key.size + value.size > CACHE_ROOM) {
+    if (key.size + value.size > CACHE_DATA_SIZE) {
         cached->key_size = 0; /* whatever is there might be this key's old value */
         return;
     }
     cached->hash = hash;
     cached->key_size = (uint16_t)key.size;
     cached->value_size = (uint16_t)value.size;
-    memcpy(cached->room, key.data, key.size);
-    if (value.size > 0) memcpy(cached->room + key.size, value.data, value.size);
+    memcpy(cached->data, key.data, key.size);
+    if (value.size > 0) memcpy(cached->data + key.size, value.data, value.size);
 }
 
 /* Most of what decisions ask for is not there: no mark, no incident, no hold. */
@@ -212,8 +212,8 @@ static struct slot *find(const struct ledger_state *state, uint64_t hash,
 /* Twice the room for puts, and slots in proportion. */
 static enum tally_err grow(struct ledger_state *state)
 {
-    const size_t room = state->puts_room * 2, count = state->slots_count * 2;
-    struct store_put *puts = realloc(state->puts, room * sizeof *puts);
+    const size_t capacity = state->puts_capacity * 2, count = state->slots_count * 2;
+    struct store_put *puts = realloc(state->puts, capacity * sizeof *puts);
     struct slot *slots;
 
     if (puts == NULL) return TALLY_E_NO_MEMORY;
@@ -231,7 +231,7 @@ static enum tally_err grow(struct ledger_state *state)
     free(state->slots);
     state->slots = slots;
     state->slots_count = count;
-    state->puts_room = room;
+    state->puts_capacity = capacity;
     return TALLY_OK;
 }
 
@@ -242,7 +242,7 @@ enum tally_err state_add(struct ledger_state *state, enum store_family family, s
 
     ASSERT(key.size > 0);
     if (dropped(state, family)) return TALLY_OK;
-    if (state->puts_count == state->puts_room && grow(state) != TALLY_OK) {
+    if (state->puts_count == state->puts_capacity && grow(state) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
     copy = arena_alloc(state->arena, key.size + value.size);
@@ -268,13 +268,14 @@ enum tally_err state_erase(struct ledger_state *state, enum store_family family,
 
 static enum tally_err note_written(struct ledger_state *state, size_t put)
 {
-    if (state->written_count == state->written_room) {
-        const size_t room = state->written_room == 0 ? PUTS_FIRST : 2 * state->written_room;
-        uint32_t *written = realloc(state->written, room * sizeof *written);
+    if (state->written_count == state->written_capacity) {
+        const size_t capacity =
+            state->written_capacity == 0 ? PUTS_FIRST : 2 * state->written_capacity;
+        uint32_t *written = realloc(state->written, capacity * sizeof *written);
 
         if (written == NULL) return TALLY_E_NO_MEMORY;
         state->written = written;
-        state->written_room = room;
+        state->written_capacity = capacity;
     }
     state->written[state->written_count++] = (uint32_t)put;
     return TALLY_OK;
@@ -289,7 +290,7 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
 
     if (dropped(state, family)) return TALLY_OK;
     /* Room first: growing moves the slots. */
-    if (state->puts_count == state->puts_room && grow(state) != TALLY_OK) {
+    if (state->puts_count == state->puts_capacity && grow(state) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
     slot = find(state, hash, family, key);

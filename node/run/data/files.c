@@ -10,7 +10,7 @@
 #include "formats/event/level.h"
 #include "run/run_internal.h"
 
-enum { APPLY_BLOCKS = 32, SAY_EVERY_MS = 5000 };
+enum { APPLY_BLOCKS = 32, LOG_EVERY_MS = 5000 };
 
 static void close_database(struct run *run)
 {
@@ -38,7 +38,7 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
 {
     const uint64_t commit = store_hard_state(run->store).commit, last = store_last(run->store);
     const uint64_t to = commit < last ? commit : last;
-    uint64_t said_ms = clock_monotonic_ms();
+    uint64_t logged_ms = clock_monotonic_ms();
     enum tally_err err = TALLY_OK;
 
     while (err == TALLY_OK && ledger_applied(run->ledger) < to) {
@@ -51,24 +51,24 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
         job_applied_free(&applied);
         if (err == TALLY_E_BUSY) run_fatal(run, "apply_failed", err, diag); /* starts again */
         end_if_asked(run);
-        if (clock_monotonic_ms() - said_ms < SAY_EVERY_MS) continue;
-        said_ms = clock_monotonic_ms();
+        if (clock_monotonic_ms() - logged_ms < LOG_EVERY_MS) continue;
+        logged_ms = clock_monotonic_ms();
         run_log(run, RUN_LOG_INFO, "applying", "blocks=%llu of=%llu", (unsigned long long)end,
                 (unsigned long long)to);
     }
     return err;
 }
 
-static enum tally_err restore_blocks(struct run *run, const struct safety_file_log *said,
+static enum tally_err restore_blocks(struct run *run, const struct safety_file_log *recorded,
                                      struct tally_diag *diag)
 {
     size_t count = 0;
     const enum tally_err err =
-        job_restore(run->store, said, safety_file_carried(run->safety_file), &count, diag);
+        job_restore(run->store, recorded, safety_file_carried(run->safety_file), &count, diag);
 
     if (err == TALLY_OK && count > 0)
         run_log(run, RUN_LOG_INFO, "blocks_restored", "blocks=%zu last=%llu", count,
-                (unsigned long long)said->last_index);
+                (unsigned long long)recorded->last_index);
     return err;
 }
 

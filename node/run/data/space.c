@@ -144,7 +144,7 @@ enum tally_err run_space_for_copy(const char *data, const char *folder, struct t
     return too_little(data, available, needed, "rebuilding the database", diag);
 }
 
-static void say_released(const struct run *run, uint64_t available)
+static void log_released(const struct run *run, uint64_t available)
 {
     run_log(run, RUN_LOG_WARNING, "ballast_released", "available=%lluMiB needed=%lluMiB",
             mib(available), mib(SPACE_WHOLE_SIZE));
@@ -194,7 +194,7 @@ enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
     }
     if (act == SPACE_RELEASE && release(data)) {
         space->ballast = false;
-        say_released(run, available);
+        log_released(run, available);
     }
     if (act == SPACE_RESTORE && restore(run)) {
         space->ballast = true;
@@ -207,7 +207,7 @@ enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
 
 /* Tell the loop and the log of another state. Under the lock, so that what is told last is so.
  */
-static void tell(struct run *run, enum space_state before, uint64_t available)
+static void report_state(struct run *run, enum space_state before, uint64_t available)
 {
     const enum space_state now = run->space.now.state;
     struct inbox *inbox;
@@ -260,11 +260,11 @@ static enum space_act look(struct run *run)
     }
     if (act == SPACE_RELEASE && release(run->config->data)) {
         run->space.now.ballast = false;
-        say_released(run, available);
+        log_released(run, available);
     }
     if (act == SPACE_END) end_writing(run, available);
     if (run->space.now.state != before) run_space_spare(run);
-    tell(run, before, available);
+    report_state(run, before, available);
     pthread_mutex_unlock(&run->space.lock);
     return act;
 }
@@ -320,7 +320,7 @@ void *run_space_main(void *context)
 
     if (!run->read_only) {
         pthread_mutex_lock(&run->space.lock);
-        tell(run, SPACE_GOOD, 0); /* a node begins with the thought that all is well */
+        report_state(run, SPACE_GOOD, 0); /* a node begins with the thought that all is well */
         pthread_mutex_unlock(&run->space.lock);
     }
     do {

@@ -72,12 +72,12 @@ bool job_verify(const struct tally_hash *ledger_id, const struct node_action *ve
     return verify_events(ledger_id, verify->verify.block, batch_cache, diag);
 }
 
-static struct bytes copy_bytes(uint8_t *room, size_t *at, struct bytes from)
+static struct bytes copy_bytes(uint8_t *buffer, size_t *at, struct bytes from)
 {
     if (from.size == 0) return from;
-    memcpy(room + *at, from.data, from.size);
+    memcpy(buffer + *at, from.data, from.size);
     *at += from.size;
-    return bytes_of(room + *at - from.size, from.size);
+    return bytes_of(buffer + *at - from.size, from.size);
 }
 
 /* Configs are rare: in nearly every case there is nothing to copy. */

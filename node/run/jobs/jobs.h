@@ -135,13 +135,14 @@ TALLY_NODISCARD enum tally_err job_repair(struct store *store, uint64_t index, j
  * blocks on the hash chain to the one in the safety file are used. If they do not extend the
  * log, it is left unchanged. Errors: as store_append. */
 TALLY_NODISCARD enum tally_err job_restore(struct store *store,
-                                           const struct safety_file_log *said,
+                                           const struct safety_file_log *recorded,
                                            struct safety_file_blocks carried,
                                            size_t *ret_restored, struct tally_diag *diag);
 
 /* Return the newer of the hard states in the database and the safety file. The database may
  * have been rolled back. */
-struct store_hard_state job_hard_state(struct store *store, const struct safety_file_log *said);
+struct store_hard_state job_hard_state(struct store *store,
+                                       const struct safety_file_log *recorded);
 /* Read the input of node_open() from the store and the safety file. The Configs live in
  * `arena`, and the caller frees *ret_blocks and *ret_checkpoint. Errors: TALLY_E_CORRUPT,
  * TALLY_E_IO, TALLY_E_NO_MEMORY. */

@@ -56,7 +56,7 @@ static bool continues(struct store *store, const struct chained *chain, size_t c
            has(store, chain[count - 1].block.index - 1, &chain[count - 1].previous) == TALLY_OK;
 }
 
-enum tally_err job_restore(struct store *store, const struct safety_file_log *said,
+enum tally_err job_restore(struct store *store, const struct safety_file_log *recorded,
                            struct safety_file_blocks carried, size_t *ret_restored,
                            struct tally_diag *diag)
 {
@@ -64,7 +64,7 @@ enum tally_err job_restore(struct store *store, const struct safety_file_log *sa
     enum tally_err err = TALLY_OK;
 
     ASSERT(chain != NULL);
-    size_t count = find_chain(carried, said->last_hash, chain);
+    size_t count = find_chain(carried, recorded->last_hash, chain);
     if (!continues(store, chain, count)) count = 0;
     for (*ret_restored = 0; count > 0 && err == TALLY_OK; count--) {
         const struct store_block *block = &chain[count - 1].block;

@@ -58,36 +58,38 @@ bool job_safety_file_may_carry(const struct safety_file_log *old,
 
 /* Check that the log contains the block that the safety file names. A longer log is fine,
  * because the safety file is written after it. */
-static enum tally_err find_lost(struct store *store, const struct safety_file_log *said,
+static enum tally_err find_lost(struct store *store, const struct safety_file_log *recorded,
                                 struct raft_lost *ret_lost, struct tally_diag *diag)
 {
     struct block_header header;
     struct tally_hash hash;
 
     *ret_lost = (struct raft_lost){0};
-    if (said->last_index == 0) return TALLY_OK;
-    if (said->last_index <= store_last(store)) {
-        const enum tally_err err = job_header(store, said->last_index, &header, diag);
+    if (recorded->last_index == 0) return TALLY_OK;
+    if (recorded->last_index <= store_last(store)) {
+        const enum tally_err err = job_header(store, recorded->last_index, &header, diag);
         if (err != TALLY_OK) return err;
         block_hash(&header, &hash);
-        if (header.term == said->last_term && hash_equal(&hash, &said->last_hash)) {
+        if (header.term == recorded->last_term && hash_equal(&hash, &recorded->last_hash)) {
             return TALLY_OK;
         }
     }
-    *ret_lost = (struct raft_lost){
-        .index = said->last_index, .term = said->last_term, .hash = said->last_hash};
+    *ret_lost = (struct raft_lost){.index = recorded->last_index,
+                                   .term = recorded->last_term,
+                                   .hash = recorded->last_hash};
     return TALLY_OK;
 }
 
-struct store_hard_state job_hard_state(struct store *store, const struct safety_file_log *said)
+struct store_hard_state job_hard_state(struct store *store,
+                                       const struct safety_file_log *recorded)
 {
     struct store_hard_state stored = store_hard_state(store);
 
-    if (said->term > stored.term) {
-        stored.term = said->term;
-        stored.vote = said->vote;
-    } else if (said->term == stored.term && stored.vote == 0) {
-        stored.vote = said->vote;
+    if (recorded->term > stored.term) {
+        stored.term = recorded->term;
+        stored.vote = recorded->vote;
+    } else if (recorded->term == stored.term && stored.vote == 0) {
+        stored.vote = recorded->vote;
     }
     return stored;
 }

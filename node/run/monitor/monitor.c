@@ -64,10 +64,10 @@ bool monitor_ready(const struct watch *watch, uint64_t now_ms, struct text *to)
 
 size_t monitor_sync_bucket(uint64_t us)
 {
-    size_t position = 0;
+    size_t bucket = 0;
 
-    while (position < MONITOR_SYNC_BOUNDS && us > UINT64_C(1000) << position) position++;
-    return position;
+    while (bucket < MONITOR_SYNC_BOUNDS && us > UINT64_C(1000) << bucket) bucket++;
+    return bucket;
 }
 
 /* ---- the text format: prometheus.io/docs/instrumenting/exposition_formats ---- */

@@ -118,14 +118,14 @@ static void send_all(struct run *run, const struct publish_config *config,
 }
 
 /* Build the message with which a requester binds its fresh key to this log key. */
-static void asked_message(const struct run *run, uint32_t candidate,
+static void asked_message(const struct run *run, uint32_t requester,
                           const struct peer_log_key *log_key, uint8_t message[MESSAGE_BYTES])
 {
     struct bytes_writer writer = bytes_writer(message, MESSAGE_BYTES);
 
     bytes_put(&writer, domain, sizeof domain);
     bytes_put(&writer, run->publish.ledger_id.bytes, 32);
-    bytes_put_u32(&writer, candidate);
+    bytes_put_u32(&writer, requester);
     bytes_put(&writer, log_key->public_key, 32);
     bytes_put(&writer, log_key->fresh_key, 32);
 }
@@ -145,20 +145,20 @@ static struct peer_log_key make_question(struct run *run, const uint8_t *public_
 }
 
 /* Only a member of now gets it, whose key signed the question. */
-static void give(struct run *run, const struct publish_member *candidate,
+static void give(struct run *run, const struct publish_member *requester,
                  const struct peer_log_key *question)
 {
     const struct sign_key *key = find(run, question->public_key);
     struct peer_log_key answer = {.kind = PEER_LOG_KEY_GIVE};
     uint8_t message[MESSAGE_BYTES];
 
-    asked_message(run, candidate->id, question, message);
-    if (key == NULL || sign_verify(candidate->peer_key, message, sizeof message,
+    asked_message(run, requester->id, question, message);
+    if (key == NULL || sign_verify(requester->peer_key, message, sizeof message,
                                    question->signature, SIGN_SIGNATURE_BYTES) != TALLY_OK)
         return;
     memcpy(answer.public_key, question->public_key, sizeof answer.public_key);
     if (seal_close(key->secret, question->fresh_key, answer.sealed))
-        send(run, candidate->id, &answer);
+        send(run, requester->id, &answer);
 }
 
 static void take(struct run *run, const struct peer_log_key *answer)

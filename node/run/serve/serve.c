@@ -57,10 +57,10 @@ void serve_busy(struct client_request *client)
 }
 
 /* Where the leader serves clients, or NULL; `room` may hold it. */
-static const char *leader_url(struct run *run, uint32_t leader, char room[LIMIT_URL_SIZE + 1])
+static const char *leader_url(struct run *run, uint32_t leader, char buffer[LIMIT_URL_SIZE + 1])
 {
     if (leader == run->publish.self) return run->config->advertise;
-    return run_client_url(run, leader, room) ? room : NULL;
+    return run_client_url(run, leader, buffer) ? buffer : NULL;
 }
 
 void serve_wait(struct run *run, struct served_request *request, enum node_wait_kind kind,

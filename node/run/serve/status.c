@@ -75,14 +75,14 @@ bool serve_reachable(const struct run *run, uint32_t member)
 /* Sign a statement that this node supports the feature level after `level`. The result is empty
  * if it does not. */
 static struct tally_bytes support_next(const struct run *run, uint32_t level,
-                                       uint8_t room[SIGN_SIGNATURE_BYTES])
+                                       uint8_t buffer[SIGN_SIGNATURE_BYTES])
 {
     uint8_t message[LEVEL_MESSAGE_BYTES];
 
     if (level >= LEVEL_NEWEST) return (struct tally_bytes){0};
     level_message(&run->publish.ledger_id, level + 1, message);
-    sign_detached(&run->keys.peer, message, sizeof message, room);
-    return (struct tally_bytes){room, SIGN_SIGNATURE_BYTES};
+    sign_detached(&run->keys.peer, message, sizeof message, buffer);
+    return (struct tally_bytes){buffer, SIGN_SIGNATURE_BYTES};
 }
 
 void serve_status(struct run *run, struct served_request *request)
