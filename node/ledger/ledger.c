@@ -29,7 +29,7 @@ enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf, uint8_t
         hash = *ledger->expected_hash;
     else
         hash_leaf(leaf.data, leaf.size, &hash);
-    ledger->expected = (struct bytes){0}; /* its memory is the caller's */
+    ledger->expected = (struct bytes){0}; /* the caller owns its memory */
     ledger->leaf = hash;
     count = merkle_append(&ledger->frontier, &hash, nodes);
     memcpy(locator, hash.bytes, sizeof hash.bytes);
@@ -109,8 +109,8 @@ enum tally_err apply_config(struct apply *apply)
     return apply->result->config.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* The records of the block's body. What must be empty and is not, a second genesis, and a
- * Config that no event authorised are Void. */
+/* Add the records of the block's body. A body that should be empty but is not, a second
+ * genesis, and an unauthorised Config each become a Void record. */
 static enum tally_err apply_body(struct apply *apply)
 {
     switch (apply->header.kind) {
@@ -131,7 +131,8 @@ static enum tally_err apply_body(struct apply *apply)
     return ledger_add_void(apply, VOID_BLOCK_MALFORMED, apply->body);
 }
 
-/* The derived leaf that ends every checkpoint. Below feature level 3 it has no map. */
+/* The derived leaf that ends every checkpoint. Below feature level 3 it has no state tree
+ * root. */
 enum tally_err apply_boundary(struct apply *apply)
 {
     struct ledger *ledger = apply->ledger;
@@ -195,7 +196,7 @@ enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag)
     enum tally_err err;
 
     arena_reset(ledger->results, 0);
-    /* A block may leave no record and yet be applied: retries, refused batches. */
+    /* Compare blocks, not records: a block of retries or refused batches adds no record. */
     if (ledger->applied.block == ledger->flushed) return TALLY_OK;
     codec_applied_put(&ledger->applied, value);
     err = state_set(ledger->state, STORE_META, codec_key_applied(),
@@ -291,7 +292,7 @@ static enum tally_err open_empty(struct store *store, struct ledger **ret_ledger
     return TALLY_OK;
 }
 
-/* State as of the last flush; ledger->applied stays zero when nothing was flushed. */
+/* Restore the state of the last flush. ledger->applied stays zero if nothing was flushed. */
 static enum tally_err restore(struct ledger *ledger, struct tally_diag *diag)
 {
     struct ledger_identity identity;
@@ -352,7 +353,7 @@ enum tally_err ledger_apply_first(struct store *store, struct bytes block,
     return err;
 }
 
-/* Block 1 durable, applied and flushed. */
+/* Store block 1 durably, then apply and flush it. */
 static enum tally_err create_block(struct store *store, struct bytes data,
                                    struct tally_diag *diag)
 {
@@ -369,8 +370,8 @@ static enum tally_err create_block(struct store *store, struct bytes data,
     }
     err = store_append(store, &append, diag);
     if (err == TALLY_OK) err = ledger_apply_first(store, data, diag);
-    /* What was applied is durable with the next synced step: without it, a power cut now would
-     * leave a log whose ledger nobody can name. */
+    /* Sync again to make the applied state durable. Otherwise a power failure could leave a log
+     * without the ledger's identity. */
     return err == TALLY_OK ? store_append(store, &sync, diag) : err;
 }
 

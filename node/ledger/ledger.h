@@ -107,7 +107,7 @@ TALLY_NODISCARD enum tally_err ledger_wait(struct ledger *ledger, struct tally_d
 bool ledger_is_reading(const struct ledger *ledger); /* still loading? Thread-safe. */
 /* Return true once after each failure to write the state tree file. */
 bool ledger_start_is_slow(struct ledger *ledger, struct tally_diag *ret_why);
-void ledger_close(struct ledger *ledger); /* NULL is accepted; what is not flushed is dropped */
+void ledger_close(struct ledger *ledger); /* NULL is accepted; unflushed changes are lost */
 
 /* If an older version of the program stored less derived data than this one needs, delete all
  * derived data and apply block 1 again. The other blocks are then applied as after any start.
@@ -130,7 +130,7 @@ TALLY_NODISCARD enum tally_err ledger_apply(struct ledger *ledger, struct bytes 
                                             struct tally_diag *diag);
 /* Return the decoded-batch cache that apply uses for verified blocks. Thread-safe. */
 struct batch_cache *ledger_batch_cache(const struct ledger *ledger);
-/* Write what was applied since the last flush in one store_put. Errors: as store_put. */
+/* Write all changes since the last flush in one store_put(). Errors: as store_put. */
 TALLY_NODISCARD enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag);
 
 uint64_t ledger_applied(const struct ledger *ledger); /* block index */
@@ -321,8 +321,8 @@ TALLY_NODISCARD enum tally_err ledger_prove_subject(
     struct store *store, struct state_tree *state_tree, struct arena *arena,
     const char *subject, uint64_t size, struct proof_extra *ret_extra, struct tally_diag *diag);
 
-/* A page of what is serving, each item with the answer of ledger_check(). The result lives in
- * `arena`. Errors: as ledger_check(), and TALLY_E_INVALID (query->after). */
+/* List one page of the serving artifacts, each with the answer of ledger_check(). The result
+ * lives in `arena`. Errors: as ledger_check(), and TALLY_E_INVALID (query->after). */
 TALLY_NODISCARD enum tally_err ledger_serving(struct store *store, struct arena *arena,
                                               const struct tally_serving_query *query,
                                               uint64_t now_ms,

@@ -25,7 +25,7 @@ struct ledger {
     struct store *store;
     struct ledger_state *state;
     struct batch_cache *batch_cache;
-    struct arena *results;           /* what callers see, until the next flush */
+    struct arena *results;           /* results for callers, until the next flush */
     struct arena *block;             /* the decoded block that is being applied */
     struct arena *scratch;           /* one event or record */
     struct merkle_frontier frontier; /* frontier.size == applied.size */
@@ -52,7 +52,7 @@ struct govern *ledger_govern(struct ledger *ledger, struct tally_diag *diag);
  * bytes, into which the leaf hash is filled here. */
 TALLY_NODISCARD enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf,
                                                uint8_t *locator, size_t size);
-/* Add a record that is no event; index and time are filled in here. */
+/* Add a record that is not an event. This function fills in its index and time. */
 TALLY_NODISCARD enum tally_err ledger_add_record(struct ledger *ledger, struct record *record);
 
 /* ledger_level.c: mark the store as requiring this feature level. Returns TALLY_E_LEVEL if this

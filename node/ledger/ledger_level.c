@@ -3,8 +3,8 @@
 #include "formats/event/level.h"
 #include "ledger/ledger_internal.h"
 
-/* Does this program know the rules of the level? The store may keep its blocks as all programs
- * read them that do. */
+/* Adopt the level and check that this program supports it. The store may then use the block
+ * formats that all programs for that level can read. */
 static enum tally_err take_level(struct ledger *ledger, uint32_t level, struct tally_diag *diag)
 {
     ledger->level = level;
@@ -17,8 +17,8 @@ static enum tally_err take_level(struct ledger *ledger, uint32_t level, struct t
     return TALLY_E_LEVEL;
 }
 
-/* Written at once and not with what the event changes: a program that does not know the level
- * goes no further, and must not take part again when it is started once more. */
+/* The level is stored immediately, before the event's other changes. A program that does not
+ * support it stops here, and must not rejoin the cluster after a restart. */
 enum tally_err level_need(struct ledger *ledger, uint32_t level, struct tally_diag *diag)
 {
     uint8_t value[4];

@@ -4,8 +4,8 @@
 #include "ledger/ledger_internal.h"
 #include "ledger/read/read.h"
 
-/* 1 in the first release, which does not say so; 7 in the second; 8 with the state of
- * feature level 4. */
+/* The version of the derived data: 1 in the first release, which does not store it; 7 in the
+ * second; 8 with the state of feature level 4. */
 enum { KEPT = 8, KEPT_SIZE = 4 + 8 };
 
 enum tally_err renew_record_progress(struct ledger *ledger)
@@ -19,8 +19,8 @@ enum tally_err renew_record_progress(struct ledger *ledger)
                      bytes_of(value, sizeof value));
 }
 
-/* Was all of it applied by programs that keep as much as this one? An older one that ran in
- * between leaves its word behind at another block. */
+/* Check that every block was applied by a program that derives as much data as this one. An
+ * older program that ran in between leaves a marker with a different version or block. */
 static enum tally_err all_kept(struct store *store, bool *ret_all, struct tally_diag *diag)
 {
     struct applied applied;

@@ -46,9 +46,9 @@ static void hand_over(struct queue *queue, struct node_action *action)
 
     ASSERT(copy != NULL);
     *copy = *action;
-    action->type = NODE_LOG; /* holds nothing any more */
+    action->type = NODE_LOG; /* the copy owns its resources */
     if (!queue_push(queue, copy)) {
-        /* Closed: the node stops, and nobody waits for the answer. */
+        /* The queue is closed: the node is stopping and does not need the result. */
         node_action_release(copy);
         free(copy);
     }
@@ -127,7 +127,7 @@ static void perform(struct run *run, struct node_action *action)
         const enum tally_err err =
             run_halt_keep(run->config->data, action->halt.why, action->halt.evidence, &diag);
 
-        if (err != TALLY_OK) { /* it ends all the same */
+        if (err != TALLY_OK) { /* the node exits regardless */
             run_log(run, RUN_LOG_ERROR, "halt_not_kept", "error=%s why=\"%s\" evidence=\"%s\"",
                     tally_err_name(err), diag.text, action->halt.evidence);
         }
@@ -137,7 +137,7 @@ static void perform(struct run *run, struct node_action *action)
     }
 }
 
-/* Would it take a worker longer to wake than to do it? */
+/* Return true if performing the action is faster than waking a worker. */
 static bool is_light(const struct node_action *action)
 {
     if (action->type == NODE_VERIFY) return action->verify.block->size <= LIGHT_BLOCK_SIZE;
@@ -160,7 +160,7 @@ void run_perform(struct run *run)
         node_action_release(action);
     }
     run->actions.count = 0;
-    /* Last: others have begun with the rest. */
+    /* Perform these last, so that other threads have already started on the rest. */
     for (size_t i = 0; i < light_count; i++) run_action(run, &light[i]);
 }
 

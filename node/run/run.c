@@ -14,12 +14,12 @@
 #include "run/run_internal.h"
 #include "wire/listener.h"
 
-enum { DESCRIPTORS_KEPT = 2048 }; /* or half of them, when there are few */
+enum { DESCRIPTORS_KEPT = 2048 }; /* not for connections; at most half the limit */
 
 void run_again(const struct run *run)
 {
     if (run->config->restart == NULL) return;
-    /* Threads of NNG go on until the exec: what they use is closed by it, not before. */
+    /* NNG's threads run until the exec, so their descriptors must stay open until then. */
     fflush(stderr);
     (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
     (void)execv("/proc/self/exe", run->config->restart);
@@ -31,12 +31,12 @@ _Noreturn void run_fatal(const struct run *run, const char *event, enum tally_er
     run_log(run, RUN_LOG_ERROR, event, "error=%s why=\"%s\"", tally_err_name(err), diag->text);
     fflush(stderr);
     if (err == TALLY_E_CORRUPT) {
-        /* What is on the disk is not what was written: start again, on a rebuilt database. */
+        /* The stored data is damaged, so restart and rebuild the database. */
         run_rebuild_want(run->config->data, diag->text);
         run_again(run);
     }
-    if (err == TALLY_E_BUSY) run_again(run); /* as ledger.h says */
-    /* Another program took all space since the last look: be a node that only reads. */
+    if (err == TALLY_E_BUSY) run_again(run); /* see ledger_apply() */
+    /* Another program filled the disk since the last check, so restart as a read-only node. */
     if (err == TALLY_E_IO && run_space_gone(run)) run_again(run);
     _exit((int)err);
 }
@@ -103,8 +103,8 @@ static void work_drop(struct work *work)
 
 void run_work(struct run *run, struct work *work)
 {
-    /* A flood of requests waits for itself only: blocks are checked, and what was recorded is
-     * answered, by other threads. An answer to a waiting request may read megabytes. */
+    /* Separate queues keep a flood of requests from delaying block verification and the answers
+     * to recorded appends. The answer to a waiting request may read megabytes. */
     struct queue *queue = run->asks;
 
     if (work->kind == WORK_REQUEST) {
@@ -118,7 +118,7 @@ void run_work(struct run *run, struct work *work)
     if (!queue_push(queue, work)) work_drop(work);
 }
 
-/* ---- rest ---- */
+/* ---- interruptible sleep ---- */
 
 static void rest_open(struct run *run)
 {
@@ -134,7 +134,7 @@ void run_rest_end(struct run *run)
     pthread_mutex_unlock(&run->rest.lock);
 }
 
-/* `asked`: a pass of the scrub that somebody asked for ends the rest, too. */
+/* If `asked` is set, run_scrub_now() also ends the sleep. */
 static bool rest(struct run *run, uint64_t ms, bool asked)
 {
     const struct timespec until = clock_deadline(ms);
@@ -162,7 +162,7 @@ bool run_rest_or_asked(struct run *run, uint64_t ms)
 
 /* ---- start and stop ---- */
 
-/* Connections take no descriptor that the database may need. */
+/* Limit connections so that they cannot use the descriptors that the database needs. */
 static void limit_connections(void)
 {
     struct rlimit files;
@@ -174,7 +174,7 @@ static void limit_connections(void)
     listener_limit(files.rlim_max - (half < DESCRIPTORS_KEPT ? half : DESCRIPTORS_KEPT));
 }
 
-/* On threads of connections. */
+/* Runs on connection threads. */
 static void on_request(void *context, struct client_request *client)
 {
     struct run *run = context;
@@ -220,9 +220,9 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
     return err;
 }
 
-/* A new or rebuilt node begins with the members of genesis. Who left since then needs no
- * address: those who are there tell of it, so one of them is enough; or one that joined later,
- * and whose key the configuration names or peers/follow.c finds. */
+/* A new or rebuilt node starts with the members of the genesis. It needs no address for those
+ * that have left, because current members introduce each other. One reachable member is enough,
+ * including a later one whose key the configuration file names or peers/follow.c finds. */
 static enum tally_err open_peers(struct run *run, struct tally_diag *diag)
 {
     struct peer_net_peer peers[LIMIT_MEMBERS];
@@ -278,7 +278,7 @@ static enum tally_err open_queues(struct run *run)
     return err;
 }
 
-/* `name` is what `top -H` shows. */
+/* `name` appears in `top -H`. */
 static bool start(struct run *run, pthread_t *thread, void *(*work)(void *), const char *name)
 {
     if (pthread_create(thread, NULL, work, run) != 0) return false;
@@ -347,7 +347,7 @@ enum tally_err run_open(const struct run_config *config, struct run **ret_run,
         err = run_certificate(run, clients.listen_url, "clients", &clients.tls, diag);
     if (err == TALLY_OK) err = client_net_open(&clients, &run->clients, diag);
     if (err != TALLY_OK) goto out;
-    blocks = store_last(run->store); /* the threads' own, once they run */
+    blocks = store_last(run->store); /* read before the threads take ownership */
     records = ledger_size(run->ledger);
     err = start_threads(run);
     if (err != TALLY_OK) goto out;

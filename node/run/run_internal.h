@@ -1,25 +1,29 @@
 /* run_internal - The state of a running node, and the work items that its threads exchange.
- *   run.c            startup, queues and interruptible sleep
- *   run_stop.c       shutdown
- *   run_loop.c       the event loop
- *   run_threads.c    the writer, apply and worker threads
- *   perform.c        dispatching actions to queues and the network
- *   data/init.c       creating a data directory
- *   data/files.c      opening a data directory
- *   peers/members.c    connecting to members as they join and leave
- *   peers/introduce.c  members that are not in the local log yet
- *   peers/follow.c     catching up with missed membership changes
- *   peers/log_key.c    distributing the ledger's log key
- *   data/scrub.c      the periodic check of stored data
- *   peers/mend.c       fetching damaged blocks from other members
- *   data/space.c      free and reserved disk space
- *   data/recover.c    recreating the safety file
- *   data/rebuild.c    rebuilding a damaged database
- *   monitor/endpoint.c      the monitoring endpoint; watch.h formats its pages
- *   serve.c          client requests, on the workers
- *   serve/ask.c      dry runs of events
- *   serve/present.c  eligibility, serving and approval queries
- *   serve/status.c   node status and leadership transfer
+ *   run.c                 startup, queues and interruptible sleep
+ *   run_stop.c            shutdown
+ *   run_loop.c            the event loop
+ *   run_threads.c         the writer, apply and worker threads
+ *   perform.c             dispatching actions to queues and the network
+ *   data/init.c           creating a data directory
+ *   data/files.c          opening a data directory
+ *   data/halt.c           keeping a halted node from starting
+ *   data/scrub.c          the periodic check of stored data
+ *   data/space.c          free and reserved disk space
+ *   data/recover.c        recreating the safety file
+ *   data/rebuild.c        rebuilding a damaged database
+ *   monitor/endpoint.c    the monitoring endpoint; monitor.h formats its pages
+ *   monitor/log.c         writing log lines
+ *   peers/members.c       connecting to members as they join and leave
+ *   peers/introduce.c     members that are not in the local log yet
+ *   peers/follow.c        catching up with missed membership changes
+ *   peers/log_key.c       distributing the ledger's log key
+ *   peers/certificates.c  generating certificates and warning of their expiry
+ *   peers/repair.c        fetching damaged blocks from other members
+ *   serve/serve.c         client requests, on the workers
+ *   serve/ask.c           dry runs of events
+ *   serve/eligibility.c   eligibility, serving and approval queries
+ *   serve/prove.c         receipts and status proofs
+ *   serve/status.c        node status and leadership transfer
  *
  * A queue owns its items; the thread that pops one takes ownership. */
 #ifndef RUN_RUN_INTERNAL_H
@@ -58,7 +62,7 @@ struct served_request {
     struct arena *arena;
     struct rpc_request rpc; /* decoded; borrows from the client's bytes and the arena */
     uint64_t arrived_ms;
-    bool reading;                    /* it waits until everything acknowledged is applied */
+    bool reading;                    /* waiting until all acknowledged writes are applied */
     uint32_t events_count;           /* append */
     struct tally_diag refused;       /* append: why ingress would refuse it */
     struct node_answer_event *known; /* append that was recorded before; in the arena */
@@ -70,7 +74,7 @@ enum work_kind { WORK_REQUEST, WORK_STATUS, WORK_ACTION, WORK_BLOCK };
 /* For the workers. */
 struct work {
     enum work_kind kind;
-    struct client_request *client;  /* REQUEST, just arrived ... */
+    struct client_request *client;  /* REQUEST: a request that has just arrived */
     uint64_t arrived_ms;            /* its arrival time */
     struct served_request *request; /* STATUS */
     struct node_action action;      /* VERIFY, READ, ANSWER_* */
@@ -78,7 +82,7 @@ struct work {
     uint64_t block;                 /* BLOCK: the requested index */
 };
 
-/* For the loop: an event and what it borrows. */
+/* An event for the loop, with the data that it borrows. */
 struct inbox {
     struct node_event event;
     bool status;                    /* no event: fill in the request's status */
@@ -97,7 +101,8 @@ struct run_peer_slot {
 enum { RUN_LOG_KEYS_MAX = 8 }; /* generated keys not yet in a Config */
 
 /* A node that a member introduced; see peers/introduce.c. */
-enum { RUN_GUESTS_MAX = 16 }; /* since startup, so a liar cannot exhaust the peer slots */
+/* Since startup; bounds the peer slots that a faulty member can use. */
+enum { RUN_GUESTS_MAX = 16 };
 struct run_guest {
     struct peer_introduction who;
     uint64_t until_ms; /* 0 if it is in our log or the introduction expired */
@@ -113,14 +118,14 @@ struct run {
     } directory;
     struct {
         pthread_t thread;
-        atomic_bool started; /* asked by the apply thread */
+        atomic_bool started; /* read by the apply thread */
         uint64_t record;     /* of a Config that is not proven yet; 0: none. Apply thread */
         pthread_mutex_t lock;
         uint32_t met_count; /* members to connect to that our log lacks; under the lock */
         struct publish_member met[LIMIT_MEMBERS];
     } follow; /* peers/follow.c */
     struct {
-        struct sign_key keys[RUN_LOG_KEYS_MAX]; /* that we hold, on disk, too */
+        struct sign_key keys[RUN_LOG_KEYS_MAX]; /* the keys that we hold, also on disk */
         uint32_t count;
         struct seal_key fresh; /* while `asking` */
         bool asking;
@@ -310,7 +315,7 @@ TALLY_NODISCARD enum tally_err run_space_for_copy(const char *data, const char *
 /* data/scrub.c: report that a read found damage, which starts a scrub. Thread-safe. */
 void run_met_damage(struct run *run, const struct tally_diag *diag);
 
-/* peers/mend.c: the scrub thread's job_ask. It can take several seconds. */
+/* peers/repair.c: the scrub thread's job_ask. It can take several seconds. */
 struct buffer *run_ask_block(void *context, uint64_t index, const struct tally_hash *hash);
 /* On the event loop, handle a block request or reply from member `from`. */
 void run_on_block(struct run *run, uint32_t from, const struct peer_block *message);
@@ -362,14 +367,14 @@ void run_monitor_close(struct run *run);
 void run_count_sync(struct run *run, uint64_t us);
 void run_count_events(struct run *run, const struct ledger_block_result *result);
 
-/* run_threads.c: pthread functions; the context is the run. */
+/* run_loop.c, run_threads.c: pthread functions; the context is the run. */
 void *run_loop_main(void *context);
 void *run_writer_main(void *context);
 void *run_apply_main(void *context);
 void *run_worker_main(void *context);
 void *run_request_worker_main(void *context);
 void *run_reader_main(void *context);
-/* run_threads.c: called by node/net. */
+/* run_loop.c: callbacks for node/net. */
 void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,
                          struct bytes message);
 void run_on_peer_session(void *context, uint32_t peer);
@@ -381,17 +386,17 @@ void run_on_wake(void *context);
 void run_perform(struct run *run);
 /* Perform a worker's action and release it. Thread-safe. */
 void run_action(struct run *run, struct node_action *action);
-/* perform.c: a message of a member, as it came from the network. The loop. */
+/* perform.c: handle an encoded message from a member. Event loop only. */
 void run_peer_message(struct run *run, uint32_t from, struct bytes bytes);
 
-/* serve.c, on the workers. */
+/* serve/serve.c: these run on the workers. */
 void serve_request(struct run *run, struct client_request *client);
 void serve_status(struct run *run, struct served_request *request);
 /* peers/follow.c */
 void serve_configs(struct run *run, struct served_request *request);
 /* serve/ask.c */
 void serve_ask(struct run *run, struct served_request *request);
-/* serve/present.c */
+/* serve/eligibility.c */
 void serve_eligibility(struct run *run, struct served_request *request);
 /* serve/status.c */
 void serve_transfer(struct run *run, struct served_request *request);

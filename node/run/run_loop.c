@@ -12,12 +12,12 @@
 
 enum {
     TICK_MS = 10,
-    EVENTS_A_VISIT = 4,       /* for a thread that has other work */
-    TLS_PAUSE_MS = 10 * 1000, /* between two lines about connections that came to nothing */
+    EVENTS_A_VISIT = 4,       /* limit for a thread that borrows the role */
+    TLS_PAUSE_MS = 10 * 1000, /* between log lines about TLS failures */
 };
 
-/* Marsaglia's xorshift: elections need numbers that differ from those of other nodes, and the
- * operating system's take a call each. */
+/* Marsaglia's xorshift. Elections only need numbers that differ between nodes, and the
+ * operating system's generator costs a system call each time. */
 static uint64_t next_random(struct run *run)
 {
     run->random ^= run->random << 13;
@@ -56,7 +56,7 @@ void run_on_peer_silent(void *context, uint32_t peer)
             PEER_NET_SILENT_MS / 1000);
 }
 
-/* On threads of connections. Anybody can cause it, so it is said once in a while. */
+/* Runs on connection threads. Any remote host can trigger it, so the log is rate-limited. */
 void run_on_tls_reason(void *context, const char *reason)
 {
     struct run *run = context;
@@ -81,7 +81,7 @@ static void handle(struct run *run, struct inbox *inbox)
     run_inbox_free(inbox);
 }
 
-/* False: the inbox is empty. */
+/* Returns false if the inbox is empty. */
 static bool handle_next(struct run *run)
 {
     void *item = queue_pop(run->inbox, 0);
@@ -109,16 +109,16 @@ static void tick(struct run *run, uint64_t now_ms)
     run_monitor_look(run, now_ms);
 }
 
-/* ---- whose turn it is ---- */
+/* ---- sharing the loop's role ---- */
 
 static void ring(struct run *run)
 {
-    (void)queue_push(run->bell, run); /* or it has rung already */
+    (void)queue_push(run->bell, run); /* fails if a wake-up is already pending */
 }
 
 static void visit(struct run *run)
 {
-    /* Visitors, one after the other, could keep the loop's thread from its ticks. */
+    /* Borrow the role only while the loop thread is idle, or its ticks could starve. */
     if (!atomic_load(&run->resting) || pthread_mutex_trylock(&run->turn) != 0) return;
     for (int i = 0; i < EVENTS_A_VISIT && atomic_load(&run->resting); i++)
         if (!handle_next(run)) break;
@@ -129,7 +129,8 @@ static void visit(struct run *run)
 static void put(struct run *run, struct inbox *inbox)
 {
     if (queue_push(run->inbox, inbox)) return;
-    /* Closed: the node stops. (It cannot be full: what may wait is bounded elsewhere.) */
+    /* The queue is closed because the node is stopping. It cannot be full, because pending work
+     * is bounded elsewhere. */
     ASSERT(queue_closed(run->inbox));
     run_request_drop(inbox->request);
     run_inbox_free(inbox);
@@ -147,7 +148,7 @@ void run_bring(struct run *run, struct inbox *inbox)
     visit(run);
 }
 
-/* On threads of connections: one mark in the inbox is enough. */
+/* Runs on connection threads. One marker in the inbox is enough. */
 void run_on_wake(void *context)
 {
     struct run *run = context;
@@ -166,7 +167,7 @@ void *run_loop_main(void *context)
     while (!atomic_load(&run->stopping)) {
         uint64_t now_ms = clock_monotonic_ms();
 
-        /* What has come goes before a tick, which may find that nothing did. */
+        /* Handle pending events first, or the tick could report a false timeout. */
         for (const uint64_t until_ms = now_ms + TICK_MS; now_ms < until_ms && handle_next(run);)
             now_ms = clock_monotonic_ms();
         if (now_ms >= tick_ms) {

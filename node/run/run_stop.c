@@ -11,9 +11,9 @@
 #include "run/run_internal.h"
 #include "wire/wire.h"
 
-enum { STOP_S = 3 }; /* for all to end what they are at */
+enum { STOP_S = 3 }; /* time for all threads to finish their work */
 
-/* Stop taking requests, then end the threads in the order of who posts to whom. */
+/* Stop accepting requests, then stop each thread before those that it posts to. */
 static void stop_threads(struct run *run)
 {
     struct queue *const queues[] = {run->reads,  run->asks,  run->works, run->applies,
@@ -59,8 +59,8 @@ static void drain_queues(struct run *run)
     queue_free(run->reads);
 }
 
-/* Requests that the node holds: their outcome is unknown to the client, who asks another node.
- */
+/* Drop the requests that the node core holds. Their clients do not learn the outcome, and retry
+ * on another node. */
 static void drop_waiting(struct run *run)
 {
     if (run->node == NULL) return;
@@ -102,8 +102,8 @@ static void *end_anyway(void *context)
     _exit(0);
 }
 
-/* Long reads and slow disks may keep a thread. A node may end anywhere without losing anything,
- * so it waits for them no longer than its members miss a leader. */
+/* Long reads and slow disks can delay a thread. A node can exit at any point without losing
+ * data, so it waits only about as long as the members take to notice a missing leader. */
 static void stop_in_time(struct run *run)
 {
     struct patience patience = {.run = run};

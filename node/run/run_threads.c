@@ -7,9 +7,7 @@
 #include "base/os/clock.h"
 #include "run/run_internal.h"
 
-enum {
-    REQUEST_WORKER_NICE = 5
-}; /* of threads that serve clients or scrub, against the others */
+enum { REQUEST_WORKER_NICE = 5 }; /* nice value of client and scrub threads */
 
 /* ---- writer thread ---- */
 
@@ -196,7 +194,7 @@ static void do_work(struct run *run, struct work *work)
     switch (work->kind) {
     case WORK_REQUEST:
         if (clock_monotonic_ms() > work->arrived_ms + RUN_REQUEST_WAIT_MS) {
-            serve_busy(work->client); /* before its client gives up: work for nobody */
+            serve_busy(work->client); /* its client may give up before an answer */
         } else {
             serve_request(run, work->client);
         }

@@ -44,7 +44,7 @@ void state_tree_close(struct state_tree *state_tree)
     free(state_tree);
 }
 
-/* The tree has it no more. Who can still read it are those that were kept. */
+/* Retire a node that left the current tree. Only retained versions can still read it. */
 static void replaced(struct state_tree *state_tree, struct node *node)
 {
     struct nodes *old;
@@ -118,7 +118,7 @@ static struct side make_tree(const struct state_tree_leaf *leaves, size_t count,
     return side;
 }
 
-/* The same on several processors, for a ledger that starts. */
+/* Builds a large tree on several threads, which speeds up startup. */
 struct half {
     const struct state_tree_leaf *leaves;
     size_t count;
@@ -157,7 +157,7 @@ static struct side make_wide(const struct state_tree_leaf *leaves, size_t count,
     return make_fork(&left.side, &right.side);
 }
 
-/* The leaves of a bucket with changes to them; both are ascending. */
+/* Merge a bucket's leaves with `changes` into state_tree->merge. Both must be sorted. */
 static size_t merge(struct state_tree *state_tree, const struct bucket *bucket,
                     const struct state_tree_leaf *changes, size_t changes_count)
 {
@@ -169,7 +169,7 @@ static size_t merge(struct state_tree *state_tree, const struct bucket *bucket,
                               ? -1
                               : state_tree_compare(&bucket->leaves[leaf], &changes[change]);
 
-        if (order == 0) leaf++; /* it has another value now */
+        if (order == 0) leaf++; /* the change replaces this leaf */
         state_tree->merge[count++] = order < 0 ? bucket->leaves[leaf++] : changes[change++];
     }
     return count;

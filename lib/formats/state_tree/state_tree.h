@@ -1,6 +1,6 @@
 /* state_tree - The state tree: a versioned sparse Merkle tree over key-value entries.
  *
- * Each leaf (struct state_tree_leaf) holds a key path, `place`, and the hash of a value.
+ * Each leaf (struct state_tree_leaf) holds a key path and the hash of a value.
  * state_tree_proof.h defines the root hash and the proof format. Values can change, but leaves
  * are never removed.
  *
@@ -57,8 +57,8 @@ TALLY_NODISCARD enum tally_err state_tree_prove(struct state_tree *state_tree, u
 TALLY_NODISCARD enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
                                                bool (*goes_on)(void *context), void *context,
                                                uint64_t *ret_size, struct tally_diag *diag);
-/* Load into an empty `map` the tree that was saved when the file had `*size` bytes. The caller
- * must check the root. Returns false if there is no such tree. */
+/* Load into an empty `state_tree` the tree that was saved when the file had `*size` bytes. The
+ * caller must check the root. Returns false if there is no such tree. */
 enum { STATE_TREE_FILE_END = 0 }; /* replaced by the file's current size */
 TALLY_NODISCARD bool state_tree_load(struct state_tree *state_tree, const char *path,
                                      uint64_t *size);

@@ -36,7 +36,8 @@ static struct side get_side(struct bytes_reader *reader)
     return side;
 }
 
-/* Can they be in one bucket at this depth? Only then is there a tree of them. */
+/* Check that the leaves are sorted, distinct and share their path above `depth`. Otherwise they
+ * do not form a subtree. */
 static bool are_bucket(const struct state_tree_leaf *leaves, uint32_t count, uint32_t depth)
 {
     const struct tally_hash *first = &leaves[0].key_path, *last = &leaves[count - 1].key_path;
@@ -159,11 +160,11 @@ other:
 struct saver {
     struct state_tree *state_tree;
     int fd;
-    bool whole; /* not only what the file lacks */
+    bool whole; /* write all nodes, not only new ones */
     bool (*goes_on)(void *context);
     void *context;
     enum tally_err err;
-    uint64_t at; /* in the file, of what is written next */
+    uint64_t at; /* file offset of the next write */
     size_t used; /* of the buffer */
     uint8_t buffer[BUFFER];
 };
@@ -175,7 +176,7 @@ static void flush(struct saver *saver)
     if (saver->err == TALLY_OK &&
         !file_write_on(saver->fd, bytes_of(saver->buffer, saver->used)))
         saver->err = TALLY_E_IO;
-    /* Piece by piece: all at once would keep those waiting who sync other files. */
+    /* Sync each chunk, because one large sync would delay syncs of other files. */
     if (saver->err == TALLY_OK && fdatasync(saver->fd) != 0) saver->err = TALLY_E_IO;
     saver->used = 0;
 }
@@ -194,7 +195,7 @@ static void put_side(struct bytes_writer *writer, const struct side *side, uint6
     bytes_put_u64(writer, filed);
 }
 
-/* Gives the place of the node. */
+/* Save a subtree and return the position of its root in the file. */
 static uint64_t save(struct saver *saver, const struct side *side, uint32_t depth)
 {
     const struct fork *fork;

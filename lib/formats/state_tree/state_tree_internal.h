@@ -69,7 +69,7 @@ struct state_tree {
 void state_tree_hash_leaves(const struct state_tree_leaf *leaves, size_t count, uint32_t depth,
                             struct tally_hash *ret_hash);
 
-/* Return the node of `side`, reading it from the file into `room` unless it is in memory.
+/* Return the node of `side`, reading it from the file into `buffer` unless it is in memory.
  * Returns NULL if it does not match its hash. The caller holds the lock. */
 const struct node *state_tree_look(struct state_tree *state_tree, const struct side *side,
                                    uint32_t depth, struct state_tree_node_buffer *buffer);

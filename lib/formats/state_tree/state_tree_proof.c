@@ -47,7 +47,7 @@ void state_tree_hash_sides(const struct tally_hash *left, const struct tally_has
     hash_two(0x03, left, right, ret_hash);
 }
 
-/* Do both places lead to the same node on this level? */
+/* Return true if both key paths lead to the same node at this depth. */
 static bool same_way(const struct tally_hash *a, const struct tally_hash *b, uint32_t depth)
 {
     const uint32_t whole = depth / 8, rest = depth % 8;
@@ -100,7 +100,7 @@ static bool check_sides(struct bytes_reader *proof, const struct state_tree_leaf
     return true;
 }
 
-/* One leaf is here that nobody asked about. */
+/* Check a subtree whose only leaf was not queried. */
 static bool check_other(struct bytes_reader *proof, const struct state_tree_leaf *leaves,
                         size_t count, uint32_t depth, struct tally_hash *ret_hash)
 {
@@ -116,7 +116,8 @@ static bool check_other(struct bytes_reader *proof, const struct state_tree_leaf
     return true;
 }
 
-/* The hash of the node to which all these places lead; `before` is the step that led here. */
+/* Compute the hash of the subtree that all these key paths lead to. `before` is the previous
+ * step. */
 static bool check(struct bytes_reader *proof, const struct state_tree_leaf *leaves,
                   size_t count, uint32_t depth, uint8_t before, struct tally_hash *ret_hash)
 {

@@ -2,15 +2,15 @@
  *
  * The hash of a subtree depends on the number of leaves in it:
  *   none     32 zero bytes
- *   one      SHA-256(0x02 || place || value)
+ *   one      SHA-256(0x02 || key path || value)
  *   several  SHA-256(0x03 || left || right), where the left side has the leaves whose next bit
- *            of `place` (the key path) is 0, most significant bit first
+ *            of the key path is 0, most significant bit first
  *
  * A proof covers a sorted list of distinct key paths. It describes the tree from the root down,
  * left side first, with these steps (in hexadecimal):
  *   00        the subtree is empty, so the queried paths that lead here are absent
  *   01        the subtree has one leaf, which is queried; other queried paths here are absent
- *   02 leaf   the subtree has one leaf (place, value), which is not queried; all queried paths
+ *   02 leaf   the subtree has one leaf (path, value), which is not queried; all queried paths
  *             here are absent
  *   03        the queried paths diverge; the left side follows, then the right side
  *   40+n ...  the queried paths stay together for n levels (1 to 63); n non-zero sibling hashes

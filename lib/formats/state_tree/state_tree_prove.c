@@ -6,11 +6,10 @@
 struct prover {
     struct state_tree *state_tree;
     struct bytes_writer *writer;
-    size_t run; /* where the last step is, if that is a run that may go on; else SIZE_MAX */
+    size_t run; /* offset of the last step if it is an extensible run, else SIZE_MAX */
 };
 
-/* What is in one place of the tree: a node that nobody looked at yet, or some leaves of a
- * bucket. */
+/* A subtree: either a node that has not been read yet, or some leaves of a bucket. */
 struct spot {
     const struct side *side; /* NULL: some leaves */
     const struct state_tree_leaf *leaves;
@@ -28,7 +27,7 @@ static void put_step(struct prover *prover, uint8_t step)
     prover->run = SIZE_MAX;
 }
 
-/* One more level on which all places go the same way. */
+/* Add one level on which all key paths take the same side. */
 static void put_run(struct prover *prover, const struct spot *other, uint32_t depth)
 {
     struct bytes_writer *writer = prover->writer;
@@ -51,7 +50,7 @@ static void put_run(struct prover *prover, const struct spot *other, uint32_t de
     bytes_put(writer, hash.bytes, sizeof hash.bytes);
 }
 
-/* A single leaf, or none, is where all these places lead. False: it has another value. */
+/* Prove a subtree with at most one leaf. Returns false if a queried value differs. */
 static bool prove_end(struct prover *prover, const struct spot *spot,
                       const struct state_tree_leaf *leaves, size_t count)
 {

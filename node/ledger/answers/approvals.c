@@ -13,7 +13,7 @@
 
 enum {
     PAGE = 64,           /* requests in one answer */
-    SCAN_MAX = 50000,    /* versions that are looked at for one answer */
+    SCAN_MAX = 50000,    /* versions scanned for one answer */
     OF_VERSION_MAX = 32, /* the newest requests for one version */
 };
 
@@ -33,7 +33,7 @@ struct asking {
 
 /* ---- one version in one environment ---- */
 
-/* What is known of it, and of the request. */
+/* The state of the version, of its stage and of the request. */
 struct subject {
     struct subject_state subject_state;
     struct stage stage;
@@ -56,8 +56,8 @@ static enum tally_err is_superseded(const struct entries *entries,
     return err;
 }
 
-/* Why can nothing complete the request any more? A new request helps if the version itself is
- * fine. */
+/* Set row->stuck if the request can never complete. row->again tells whether a new request
+ * would help, which it does if the version itself has no obstacle. */
 static enum tally_err find_end(struct asking *asking, const struct tally_hash *name,
                                const struct subject *subject, struct tally_approval *row)
 {
@@ -87,7 +87,7 @@ static enum tally_err find_end(struct asking *asking, const struct tally_hash *n
     return TALLY_OK;
 }
 
-/* The votes for it that were not taken back. */
+/* Add the request's votes that were not retracted. */
 static enum tally_err put_votes(struct asking *asking, const struct tally_hash *name,
                                 uint32_t count, struct tally_approval *row,
                                 struct tally_vote *votes)
@@ -157,7 +157,7 @@ static enum tally_err add_row(struct asking *asking, const char *version,
     return err;
 }
 
-/* Add an open request, if the query is about it. */
+/* Add a request if it is open and matches the query. */
 static enum tally_err add_request(struct asking *asking, const char *version,
                                   const struct tally_hash *name)
 {
@@ -191,9 +191,9 @@ struct scan {
     char versions[PAGE][LIMIT_SUBJECT_SIZE + 1];
     struct tally_hash requests[PAGE];
     uint32_t count, seen;
-    bool renewable; /* a version that is approved can be approved again */
+    bool renewable; /* an approved version can be approved again */
     bool damaged;
-    char next[LIMIT_SUBJECT_SIZE + 1]; /* version/environment to go on with; "": it is done */
+    char next[LIMIT_SUBJECT_SIZE + 1]; /* version/environment to resume at; "" at the end */
 };
 
 static bool look_at(void *context, struct bytes key, struct bytes value)
@@ -216,7 +216,7 @@ static bool look_at(void *context, struct bytes key, struct bytes value)
     return true;
 }
 
-/* A page of them, by versions and environments. */
+/* Add one page of open requests, ordered by version and environment. */
 static enum tally_err add_all(struct asking *asking, struct tally_approvals_result *result)
 {
     static const char every[] = "model/";
@@ -248,7 +248,7 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
 
 /* ---- one version ---- */
 
-/* Of each kind and suite the newest result that holds. */
+/* Add the newest valid result of each kind and suite. */
 static enum tally_err put_results(struct asking *asking, const struct tally_hash *root,
                                   struct tally_approvals_result *result)
 {
@@ -265,7 +265,7 @@ static enum tally_err put_results(struct asking *asking, const struct tally_hash
         bool retracted = false;
 
         err = compromise_check_result(entries, &compromises, root, i - 1, one, &retracted);
-        for (uint32_t k = 0; k < kept && !retracted; k++) /* a newer one stands for it */
+        for (uint32_t k = 0; k < kept && !retracted; k++) /* a newer one supersedes it */
             retracted =
                 results[k].kind == one->kind && bytes_equal(results[k].suite, one->suite);
         if (err == TALLY_OK && !retracted) {
@@ -278,7 +278,7 @@ static enum tally_err put_results(struct asking *asking, const struct tally_hash
     return err;
 }
 
-/* Its newest requests. */
+/* Add the version's newest requests. */
 static enum tally_err add_requests(struct asking *asking, const char *version)
 {
     struct tally_diag *diag = asking->gate.govern.entries.diag;
@@ -303,7 +303,8 @@ static enum tally_err add_requests(struct asking *asking, const char *version)
     return err;
 }
 
-/* All about it, and where the query names an environment, the way there without a request. */
+/* Add the version's results and requests. If the query names an environment, also add a row for
+ * approving it there without a request. */
 static enum tally_err add_version(struct asking *asking, struct tally_approvals_result *result)
 {
     const struct entries *entries = &asking->gate.govern.entries;
@@ -322,7 +323,7 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
         tally_diag_set(entries->diag, "%s is not registered", version);
         return TALLY_E_NOT_FOUND;
     }
-    if (environment.size > LIMIT_NAME_SIZE) { /* nor would it fit a key */
+    if (environment.size > LIMIT_NAME_SIZE) { /* too long for a key */
         tally_diag_set(entries->diag,
                        "the environment name is longer than the limit of %d bytes",
                        LIMIT_NAME_SIZE);

@@ -28,7 +28,7 @@ static enum tally_err decide_now(struct govern *govern, const struct batch *batc
     return precondition_failure_alone(&facts->facts, verdict, arena, ret_precondition_failure);
 }
 
-/* As of `applied`. */
+/* Evaluate the event as of `applied`. */
 static enum tally_err ask(struct store *store, const struct batch *batch,
                           const struct applied *applied, uint64_t time_ms, struct arena *arena,
                           struct ledger_event_result *result, bool *ret_precondition_failure,
@@ -79,7 +79,7 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
     if (err != TALLY_OK) return err;
     batch_if_signed(&decoded, signers, &batch);
     err = ledger_read_applied(store, &after, diag);
-    /* What is put meanwhile would be seen in part. */
+    /* Retry after a concurrent flush, because the evaluation may have seen only part of it. */
     for (int i = 0; i < TRIES && err == TALLY_OK; i++) {
         before = after;
         const enum tally_err asked = ask(store, &batch, &before, time_ms, arena, ret_result,

@@ -25,7 +25,7 @@ enum tally_err check_environment_of(const struct entries *entries, const char *e
     return *ret_environment == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* The root that the query gives, or else that of its version. */
+/* Use the query's manifest root, or else that of its version. */
 static enum tally_err find_root(const struct entries *entries,
                                 const struct tally_check_query *query,
                                 struct tally_hash *ret_root)
@@ -46,7 +46,7 @@ static enum tally_err find_root(const struct entries *entries,
     return TALLY_E_NOT_FOUND;
 }
 
-/* Complete what the client left to the node: the root of a version, and the environment and the
+/* Fill in the fields that the client omitted: the root of a version, and the environment and
  * deployed model of an endpoint. The time stays 0. */
 static enum tally_err resolve(const struct entries *entries, const struct tally_question *asked,
                               struct eligibility_question *to)

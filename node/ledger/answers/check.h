@@ -6,7 +6,7 @@
 #include "governance/eligibility/eligibility.h"
 #include "store/store.h"
 
-/* NULL for a text that a request left out, which decoding gives as "". */
+/* Return NULL for a string that the request omitted, which decodes as "". */
 static inline const char *check_named(const char *text)
 {
     return text == NULL || text[0] == '\0' ? NULL : text;

@@ -10,7 +10,7 @@
 
 enum {
     DUTIES_MAX = 256, /* in one answer */
-    PART = 256,       /* entries of a list or a scan that are looked at together */
+    PART = 256,       /* list or scan entries read at a time */
 };
 
 struct duties {
@@ -35,7 +35,7 @@ static enum tally_err add(struct duties *duties, const struct event *event, uint
     return TALLY_OK;
 }
 
-/* ---- emergencies: whoever opened one does not review it ---- */
+/* ---- emergencies, which their openers may not review ---- */
 
 static bool has_part(const struct parties *parties, const char *person)
 {
@@ -72,9 +72,9 @@ static enum tally_err add_emergencies(struct duties *duties, const char *person)
     return err;
 }
 
-/* ---- erasures: for anybody who can do it ---- */
+/* ---- erasures, which are listed for everyone ---- */
 
-/* Requests for erasure; of duty.h: 'u' request, 1. */
+/* Erasure requests. Their keys (duty.h) are 'u', the request hash and the byte 1. */
 struct scan {
     struct tally_hash requests[PART];
     uint32_t count;
@@ -90,7 +90,8 @@ static bool look_at(void *context, struct bytes key, struct bytes value)
     return scan->count < PART;
 }
 
-/* Is something left of the commitments of `target`, or of those that `said` names? */
+/* Check whether any commitment of `target` is not erased yet. Unless `erasure` is NULL, only
+ * the commitments that it names count. */
 static enum tally_err is_left(const struct duties *duties, const struct tally_hash *target,
                               const struct event_erasure *erasure, bool *ret_left)
 {

@@ -39,7 +39,7 @@ void gate_close(struct gate *gate)
     govern_close(&gate->govern);
 }
 
-/* ---- the step, tried ---- */
+/* ---- the dry run of the approval step ---- */
 
 static const char *keep(struct gate *gate, struct bytes text, enum tally_err *err)
 {
@@ -50,8 +50,8 @@ static const char *keep(struct gate *gate, struct bytes text, enum tally_err *er
     return "";
 }
 
-/* Look up all that the policy is asked with. The person signs, too, when there is a key for
- * that: the first approval of the view is then this vote. */
+/* Gather the facts for the policy. If the person has a key, it is added as a signer, and the
+ * first approval in the view is then that person's vote. */
 static enum tally_err gather(struct gate *gate, const struct tally_approval *approval)
 {
     const struct principal *person = &gate->principal;
@@ -84,7 +84,7 @@ static enum tally_err gather(struct gate *gate, const struct tally_approval *app
     return govern_gather(&gate->govern, &batch, &event, gate->facts);
 }
 
-/* Who takes the step is not known yet: a person who may. */
+/* The actor of the step is not known yet, so assume a person who has every role. */
 static void add_anybody(struct facts_view *facts)
 {
     struct policy_view *view = &facts->view;
@@ -100,9 +100,10 @@ static void add_anybody(struct facts_view *facts)
     view->deployers = UINT64_C(1) << view->actor;
 }
 
-/* ---- what is missing ---- */
+/* ---- unmet requirements ---- */
 
-/* What the clause lacks; "": nothing, or what only the event itself will say. */
+/* Describe why the clause is not met. Returns "" if it is met, or if it depends only on fields
+ * of the future event. */
 static const char *lacks(struct gate *gate, uint32_t rule, uint32_t clause, enum tally_err *err)
 {
     const struct policy_misses *misses = gate->misses;
@@ -122,8 +123,8 @@ static const char *lacks(struct gate *gate, uint32_t rule, uint32_t clause, enum
     return "";
 }
 
-/* Does the approval count for a clause that asks for some? *ret_clause: one for which it does
- * not; NULL: the policy asks for none. */
+/* Return true if the approval counts for some approvals clause. Otherwise *ret_clause is a
+ * clause for which it does not count, or NULL if the policy requires no approvals. */
 static bool counts(const struct gate *gate, const struct policy_approval *approval,
                    const struct policy_approvals **ret_clause)
 {
@@ -146,7 +147,7 @@ static bool counts(const struct gate *gate, const struct policy_approval *approv
     return false;
 }
 
-/* The ledger's own demand, listed only while it is not met. */
+/* Add the ledger's built-in requirement, which is listed only while it is not met. */
 static enum tally_err put_obstacle(struct gate *gate, struct tally_approval *approval,
                                    struct tally_demand *demand)
 {
@@ -211,10 +212,10 @@ static enum tally_err is_sound(const struct gate *gate, uint32_t i, bool *ret_so
     return err;
 }
 
-/* Which votes do not count any more, and did the person vote? `given` is what the policy was
- * asked with for each of them. A sound one is stale for one of two reasons: a result that the
- * request lists has fallen, so that no other vote would count either; or the voter lost the
- * authority for a while, and may vote again. */
+/* Find the votes that no longer count, and whether the person has voted. `given` is the
+ * policy's input for each vote. A sound vote is stale for one of two reasons. Either a result
+ * that the request lists is no longer valid, so no other vote would count either, or the voter
+ * temporarily lost the authority and may vote again. */
 static enum tally_err judge_votes(struct gate *gate, const struct policy_approval *given,
                                   struct tally_approval *approval, struct tally_vote *votes,
                                   bool *ret_voted)
@@ -242,7 +243,7 @@ static enum tally_err judge_votes(struct gate *gate, const struct policy_approva
     return err;
 }
 
-/* While no policy is in force, the table of roles says who approves. */
+/* While no policy is in force, the role table determines who may approve. */
 static bool may_approve(const struct gate *gate, const struct tally_approval *approval)
 {
     const struct event event = {.type = EVENT_APPROVAL_GRANTED, .subject = approval->version};

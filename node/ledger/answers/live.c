@@ -1,7 +1,7 @@
 /* Answers the query of tally_client_live(), which has one row for each live version.
  *
- * Its clients take a list without a no as "everything may run". So the list also has a row for
- * each rollout, observation and alias whose answer is no. */
+ * Its clients read a list without a denial as "everything may run". So the list also has a row
+ * for each rollout, observation and alias that is denied. */
 #include "governance/state/serving.h"
 #include "ledger/answers/check.h"
 #include "ledger/ledger.h"
@@ -16,7 +16,7 @@ static void put_answer(const struct tally_answer *answer, struct tally_live_endp
     row->warning = answer->check.warning;
 }
 
-/* `arena` gets the name of the deployment. */
+/* The deployment name is copied into `arena`. */
 static enum tally_err put_rollout(const struct endpoint *endpoint, struct arena *arena,
                                   struct tally_live_endpoint *row)
 {
@@ -29,7 +29,7 @@ static enum tally_err put_rollout(const struct endpoint *endpoint, struct arena 
     return row->next_deployment == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* A named endpoint has one row, also if nothing is live: that of its newest live version. */
+/* A named endpoint has one row, for its newest live version, even if nothing is live. */
 static enum tally_err list_one(struct store *store, const struct entries *entries,
                                const struct tally_live_query *query, uint64_t now_ms,
                                struct tally_live_result *result)

@@ -50,7 +50,7 @@ enum tally_err ledger_prove_subject(struct store *store, struct state_tree *stat
     if (notes == NULL) return TALLY_E_NO_MEMORY;
     notes->from = &stored;
     entries = status_entries(notes, arena, diag);
-    err = governance_get(&entries, &governance); /* which has the version of the Config */
+    err = governance_get(&entries, &governance); /* it holds the Config version */
     if (err == TALLY_OK)
         err = subject_state_find(&entries, subject, strlen(subject), &found, &subject_state);
     return err == TALLY_OK ? ledger_prove_notes(state_tree, size, notes, arena, ret_extra, diag)

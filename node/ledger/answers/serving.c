@@ -21,7 +21,7 @@
 /* Limits of a page. An answer is computed in scratch memory, and only its result is kept. */
 enum {
     KEYS_MAX = 256,                            /* endpoints, and as many aliases */
-    ITEMS_MAX = 2 * ENDPOINT_SERVED_MAX + 1,   /* that are examined: all of one endpoint */
+    ITEMS_MAX = 2 * ENDPOINT_SERVED_MAX + 1,   /* examined; enough for one endpoint */
     ANSWERED_MAX = 256,                        /* items with answers */
     ANSWERS_SIZE_MAX = LIMIT_RESPONSE_SIZE / 4 /* bytes, before the last item */
 };
@@ -37,12 +37,12 @@ struct listing {
     uint64_t now_ms;
     struct arena *arena;   /* of the result */
     struct entries target; /* its arena holds one endpoint or alias */
-    struct entries item;   /* its arena holds what one item needs */
+    struct entries item;   /* its arena holds the data of one item */
     struct tally_serving *items;
     uint32_t count, examined;
     size_t answers_size;
     bool full;      /* the page ends at `position` */
-    bool no_memory; /* something could not be kept */
+    bool no_memory; /* a copy failed */
     char position[LIMIT_SUBJECT_SIZE + 32];
 };
 
@@ -119,8 +119,8 @@ static enum tally_err add_answers(struct listing *listing, const struct served *
     return err;
 }
 
-/* Add `item`, which has its subject, name and environment, if the query wants its weights.
- * `model` limits the question; NULL: any model. */
+/* Add `item` if its weights match the query. The caller has set its subject, name and
+ * environment. `model` limits the question; NULL means any model. */
 static enum tally_err add_item(struct listing *listing, const struct served *served,
                                const char *model, struct tally_serving item)
 {
@@ -152,7 +152,7 @@ static enum tally_err add_item(struct listing *listing, const struct served *ser
     return TALLY_OK;
 }
 
-/* Is there space for another item? If not, the page ends at the current position. */
+/* Return true if another item fits. Otherwise the page ends at the current position. */
 static bool has_space(struct listing *listing)
 {
     listing->full |= listing->examined >= ITEMS_MAX ||
@@ -193,7 +193,7 @@ static bool add_key(void *context, struct bytes key, struct bytes value)
 
 typedef enum tally_err key_visit(struct listing *listing, const char *text);
 
-/* Visit the keys that start with `letter` and `prefix` and follow `after` (NULL: all), until
+/* Visit the keys that start with `tag` and `prefix` and follow `after` (NULL: all), until
  * the page is full. */
 static enum tally_err visit_keys(struct listing *listing, char tag, const char *prefix,
                                  const char *after, key_visit *visit)
@@ -229,7 +229,7 @@ static int compare_served(const void *a, const void *b)
     return (int)x->how - (int)y->how;
 }
 
-/* The model as which an item is asked about; NULL: any. */
+/* Find the model for an item's eligibility question; NULL means any model. */
 static enum tally_err model_of(const struct entries *entries, const struct endpoint *endpoint,
                                const struct served *served, const char **ret_model)
 {

@@ -15,7 +15,7 @@ struct apply {
     struct bytes body;
     bool verified; /* its signatures were verified on this node */
     struct ledger_block_result *result;
-    struct ledger_event_result *events; /* room for the events of the block */
+    struct ledger_event_result *events; /* storage for the results of the block's events */
     /* The predicted leaves and their hashes, indexed like `events`; or NULL. */
     struct bytes *leaves;
     struct tally_hash *hashes;
@@ -31,7 +31,7 @@ TALLY_NODISCARD enum tally_err apply_events(struct apply *apply);
 /* The following steps of apply are shared with the offline replay (replay.h). This one copies a
  * batch's signers into a record. */
 void apply_signers(const struct batch *batch, struct record *record);
-/* Decide event number `place` of a new, authenticated batch, append its leaf at the ledger's
+/* Decide event number `position` of a new, authenticated batch, append its leaf at the ledger's
  * current size and time, and write its effects. `record` holds the signers, and `part` is the
  * batch's position in the block. */
 TALLY_NODISCARD enum tally_err apply_event(struct apply *apply, const struct batch *batch,
@@ -51,7 +51,7 @@ TALLY_NODISCARD enum tally_err apply_genesis(struct apply *apply);
 TALLY_NODISCARD enum tally_err effects_put(struct ledger *ledger, const struct event *event,
                                            struct facts *facts, bool allowed,
                                            struct tally_diag *diag);
-/* Enter record `index` in the list of a topic; the topic gets its list number if it is new. */
+/* Append record `index` to a subject's list. A new subject is assigned a list number. */
 TALLY_NODISCARD enum tally_err effects_list(struct ledger *ledger,
                                             struct subject_state *subject_state, bool found,
                                             uint64_t index, uint32_t type);

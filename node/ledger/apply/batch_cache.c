@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of one put. */
+/* The parts from one batch_cache_put(). */
 struct item {
     const struct body_part *parts;
     uint32_t count, found;
@@ -49,7 +49,7 @@ void batch_cache_close(struct batch_cache *batch_cache)
     free(batch_cache);
 }
 
-/* The oldest go, but for those that apply looks at. */
+/* Evict the oldest items until `size` fits, except those that apply is using. */
 static bool evict_for(struct batch_cache *batch_cache, size_t size)
 {
     for (size_t slot = 0; batch_cache->count == BATCH_CACHE_SLOTS ||
@@ -79,8 +79,8 @@ void batch_cache_put(struct batch_cache *batch_cache, const struct body_part *pa
     (void)pthread_mutex_unlock(&batch_cache->lock);
 }
 
-/* A follower applies the very buffer that it checked. Else the end, a signature, tells soonest
- * that two batches differ. */
+/* A follower applies the same buffer that it verified. Otherwise compare the trailing signature
+ * first, because it shows a difference soonest. */
 static bool same(struct bytes a, struct bytes b)
 {
     const size_t end = a.size < SIGN_SIGNATURE_BYTES ? 0 : a.size - SIGN_SIGNATURE_BYTES;

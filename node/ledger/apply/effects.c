@@ -30,7 +30,8 @@ enum tally_err effects_list(struct ledger *ledger, struct subject_state *subject
                      bytes_of(subject_state->tail, sizeof subject_state->tail));
 }
 
-/* `list`: the number of its list; 0: the next one, if it is new. */
+/* Append a record to the list of `key`. `list` is the list's number; with 0, a new list gets
+ * the next free number. */
 static enum tally_err list_in(struct ledger *ledger, const struct entry_key *key, uint64_t list,
                               uint64_t index, uint32_t type, struct tally_diag *diag)
 {
@@ -44,9 +45,9 @@ static enum tally_err list_in(struct ledger *ledger, const struct entry_key *key
     return err;
 }
 
-/* Enter the event in the lists of its type and of every path above its subject. A record does
- * not always tell the type of its event, but numbers of lists that rules ask about
- * (owning_subject_of()) must follow from the records: those of types are apart from them. */
+/* Append the event to the lists of its type and of every path above its subject. A record does
+ * not always reveal its event's type, but the list numbers that rules use (owning_subject_of())
+ * must follow from the records. Type lists therefore have a separate range of numbers. */
 static enum tally_err list_above(struct ledger *ledger, const struct event *event,
                                  uint64_t index, struct tally_diag *diag)
 {

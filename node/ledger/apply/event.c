@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 
-/* VoidReason of proto/ledger.proto beyond enum batch_fault. */
+/* The values of VoidReason (proto/ledger.proto) that enum batch_fault lacks. */
 enum { VOID_BLOCK_MALFORMED = 1, VOID_UNKNOWN_KEY = 5 };
 
 static struct ledger_event_result *next_result(struct apply *apply)
@@ -15,9 +15,9 @@ static struct ledger_event_result *next_result(struct apply *apply)
     return &apply->events[apply->result->events_count++];
 }
 
-/* All of it, before anything is applied: whether the *block* is malformed must be known first.
- * Nothing but a lack of memory may depend on the machine. Errors: TALLY_E_MALFORMED and
- * TALLY_E_TOO_LARGE when the body as a whole is; others stop apply. */
+/* Decode the whole body first, because a malformed block must be detected before anything is
+ * applied. Only running out of memory may depend on the machine. Errors: TALLY_E_MALFORMED or
+ * TALLY_E_TOO_LARGE for the body as a whole; other errors stop apply. */
 static enum tally_err decode_body(struct apply *apply, struct body *ret_body)
 {
     struct ledger *ledger = apply->ledger;
@@ -33,8 +33,8 @@ static enum tally_err decode_body(struct apply *apply, struct body *ret_body)
     return apply->events == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* Every event of a batch that fails verification becomes a Void record in its place: a batch is
- * atomic, so one bad event or signature condemns all of it. */
+/* Replace every event of a batch that fails verification with a Void record. A batch is atomic,
+ * so one bad event or signature voids all of it. */
 static enum tally_err void_events(struct apply *apply, const struct bytes *events,
                                   uint32_t count, uint8_t reason)
 {
@@ -63,7 +63,7 @@ static enum tally_err void_batch(struct apply *apply, const struct batch *batch,
     return void_events(apply, events, batch->events_count, reason);
 }
 
-/* The record that event number `place` of its batch becomes. `record` has the signers. */
+/* Encode the record for event number `position` of its batch. `record` holds the signers. */
 static struct bytes event_leaf(const struct ledger *ledger, uint64_t index,
                                const struct event *event, uint32_t position,
                                const struct decide_verdict *verdict, struct record *record,
@@ -86,7 +86,7 @@ static struct bytes event_leaf(const struct ledger *ledger, uint64_t index,
     return record_encode(record, arena);
 }
 
-/* The leaf of one event and where it is: event number `place` of batch number `part`. */
+/* Add the leaf and locator for event number `position` of batch number `part`. */
 static enum tally_err add_event(struct apply *apply, const struct event *event, uint32_t part,
                                 uint32_t position, const struct decide_verdict *verdict,
                                 struct record *record)
@@ -154,9 +154,9 @@ enum tally_err apply_event(struct apply *apply, const struct batch *batch, uint3
     return effects_put(ledger, event, facts, ret_verdict->allowed, apply->diag);
 }
 
-/* What an event's leaf will be if it is new and allowed, as nearly all are. The leaves of a
- * block are hashed side by side, before anything is decided; one that turns out differently is
- * hashed again. */
+/* Predict each event's leaf, assuming that it is new and allowed, as nearly all are. The leaves
+ * of a block are then hashed in parallel before any decision. A mispredicted leaf is hashed
+ * again. */
 static enum tally_err foresee(struct apply *apply, const struct body *body)
 {
     static const struct decide_verdict allowed = {.allowed = true};

@@ -6,7 +6,7 @@
 #include "governance/authority/policy_admins.h"
 #include "governance/state/member.h"
 
-/* event_check: there are at most LIMIT_PRINCIPAL_KEYS of them. */
+/* event_check() limits a principal to LIMIT_PRINCIPAL_KEYS keys. */
 static enum tally_err enroll(struct ledger *ledger, const char *subject,
                              const struct event_principal *from, struct principal *principal,
                              struct governance *governance)
@@ -61,7 +61,8 @@ static enum tally_err add_principal(struct ledger *ledger, const struct event *e
     return err;
 }
 
-/* Genesis lists every principal that it registers; above them it stands once. */
+/* The genesis event is listed under each principal that it registers, and once under their
+ * parent path. */
 static enum tally_err add_principals(struct ledger *ledger, const struct event *event,
                                      struct governance *governance)
 {
@@ -79,7 +80,7 @@ static enum tally_err add_principals(struct ledger *ledger, const struct event *
     return err != TALLY_OK ? err : effects_subject_state_put(ledger, &key, &subject_state);
 }
 
-/* Who the ledger is. */
+/* Store the ledger's root keys, governance state and identity. */
 static enum tally_err put_ledger(struct ledger *ledger, const struct event *event,
                                  const struct governance *governance)
 {
@@ -99,7 +100,7 @@ static enum tally_err put_ledger(struct ledger *ledger, const struct event *even
     return err == TALLY_OK ? identity_put(entries, &identity) : err;
 }
 
-/* The first policy, as if it had been published before all else. */
+/* Store the first policy, as if it had been published before any other event. */
 static enum tally_err put_policy(struct apply *apply, struct bytes encoded,
                                  struct governance *governance)
 {

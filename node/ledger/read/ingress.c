@@ -20,7 +20,7 @@ enum tally_err ledger_first_results(const struct entries *entries, const struct 
                                                .outcome = LEDGER_REPEATED};
         err = event_position_get(entries, &result->event_hash, &found, &position);
         if (err != TALLY_OK) return err;
-        ASSERT(found); /* ingress_known said so */
+        ASSERT(found); /* ingress_known() found it */
         result->index = position.index;
         result->allowed = position.allowed;
         err = locators_get(entries, result->index, &locator);

@@ -39,19 +39,19 @@ static enum tally_err read_body(struct store *store, uint64_t block, struct aren
     return err;
 }
 
-/* What the codecs call malformed in a block that was applied is damage. */
+/* A decoding error in a block that was already applied means that the store is damaged. */
 static enum tally_err as_damage(enum tally_err err)
 {
     return err == TALLY_E_NO_MEMORY || err == TALLY_OK ? err : TALLY_E_CORRUPT;
 }
 
-/* A batch of the block at hand. */
+/* A batch of the current block. */
 struct ledger_batch {
     uint32_t number; /* in the block */
     uint32_t events_count, signers_count;
     const struct bytes *events;
     const struct batch_signer *signers;
-    struct tally_hash *hashes; /* of its events; NULL until somebody wants a path */
+    struct tally_hash *hashes; /* of its events; NULL until a path is needed */
 };
 
 static enum tally_err split(uint32_t number, struct arena *arena, struct ledger_leaf *leaf,
@@ -96,7 +96,7 @@ enum tally_err ledger_leaf_signers(struct arena *arena, struct ledger_leaf *leaf
     return TALLY_OK;
 }
 
-/* The record as apply built it (ledger/apply/event.c): the same function encodes it. */
+/* Rebuild the record with the same encoder that apply used (ledger/apply/event.c). */
 static enum tally_err encode_event(const struct locator *locator, struct arena *arena,
                                    struct ledger_leaf *leaf)
 {
@@ -209,8 +209,8 @@ static enum tally_err rebuild(struct store *store, const struct locator *locator
     return rebuild_event(store, locator, arena, leaf, diag);
 }
 
-/* Where the records of one page are. What is not here is looked up, and so is its damage
- * found. */
+/* The prefetched locators of one page. A missing one is looked up separately, which also
+ * reports any damage. */
 struct ledger_ahead {
     uint64_t page;
     struct bytes locators[LOCATORS_PAGE];
@@ -239,7 +239,7 @@ static void look_ahead(struct store *store, uint64_t index, struct arena *arena,
     if (locators_read(store, index, take_locator, ahead, NULL) == TALLY_OK) leaf->ahead = ahead;
 }
 
-/* `follows`: on the one that was read before. */
+/* `follows` is true if `index` directly follows the previously read record. */
 static enum tally_err locate(struct store *store, uint64_t index, bool follows,
                              struct arena *arena, struct ledger_leaf *leaf,
                              struct locator *ret_locator, struct tally_diag *diag)

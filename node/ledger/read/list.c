@@ -7,11 +7,11 @@
 #include "ledger/storage/codec.h"
 #include "ledger/storage/entries.h"
 
-/* A list as of one moment: its topic, and the chunk that was read last. */
+/* A snapshot of a list: its subject state, and the chunk that was read last. */
 struct list {
     struct store *store;
     const struct subject_state *subject_state;
-    uint64_t chunk; /* number of the one below; UINT64_MAX: none yet */
+    uint64_t chunk; /* number of the chunk in `entries`; UINT64_MAX: none yet */
     uint8_t entries[LIST_CHUNK_SIZE];
 };
 
@@ -39,7 +39,7 @@ static enum tally_err read_chunk(struct list *list, uint64_t chunk, struct tally
     return err;
 }
 
-/* The entry at a position below the topic's count. */
+/* Read the entry at `position`, which must be below the list's count. */
 static enum tally_err entry_at(struct list *list, uint64_t position,
                                struct list_entry *ret_entry, struct tally_diag *diag)
 {

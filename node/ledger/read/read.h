@@ -19,8 +19,8 @@ TALLY_NODISCARD enum tally_err ledger_read_frontier(struct store *store, uint64_
                                                     struct merkle_frontier *ret_frontier,
                                                     struct tally_diag *diag);
 
-/* How far apply was at the last flush. Errors: TALLY_E_NOT_FOUND (nothing was flushed yet),
- * TALLY_E_CORRUPT, TALLY_E_IO. */
+/* Read the progress of apply at the last flush. Errors: TALLY_E_NOT_FOUND (nothing was flushed
+ * yet), TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_read_applied(struct store *store,
                                                    struct applied *ret_applied,
                                                    struct tally_diag *diag);

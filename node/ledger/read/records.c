@@ -47,7 +47,7 @@ static void take_leaf(void *context, uint32_t position, struct bytes locator)
     nodes->known |= UINT32_C(1) << position;
 }
 
-/* One that is stored, or within a page. */
+/* Read a stored node, or compute one that lies within a page. */
 static enum tally_err find_node(const struct node_source *source, uint32_t level,
                                 uint64_t index, struct tally_hash *ret_hash)
 {

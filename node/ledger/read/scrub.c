@@ -33,7 +33,7 @@ enum tally_err ledger_scrub_next(struct store *store, struct ledger_scrub *scrub
     if (err == TALLY_E_NOT_FOUND) return damaged(diag, "the stored location", index);
     if (err != TALLY_OK) return err;
     count = merkle_append(&scrub->frontier, &scrub->leaf.hash, nodes);
-    for (uint32_t i = LOCATORS_LEVEL; i < count; i++) { /* lower ones are made of the leaves */
+    for (uint32_t i = LOCATORS_LEVEL; i < count; i++) { /* lower nodes derive from leaves */
         struct tally_hash stored;
 
         err = ledger_read_node(store, nodes[i].level, nodes[i].index, &stored, diag);

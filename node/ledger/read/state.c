@@ -7,7 +7,7 @@
 
 _Static_assert(sizeof((struct ledger_identity *)0)->origin >= GENESIS_ORIGIN_SIZE, "origin");
 
-/* ---- who the ledger is ---- */
+/* ---- identity and Configs ---- */
 
 enum tally_err ledger_read_identity(struct store *store, struct arena *arena,
                                     struct ledger_identity *ret_identity,
@@ -48,7 +48,7 @@ enum tally_err ledger_read_former(struct store *store, struct arena *arena,
     return err == TALLY_OK && ret_config->data == NULL ? TALLY_E_NOT_FOUND : err;
 }
 
-/* ---- questions with a short answer, each with an arena of its own ---- */
+/* ---- small queries, each with its own arena ---- */
 
 /* `ask` puts its answer into *ret. */
 static enum tally_err with_entries(struct store *store,

@@ -10,7 +10,7 @@
 
 /* ---- a batch, from its records ---- */
 
-/* Do the records of one batch say the same of it? */
+/* Check that `record` agrees with `first` about their batch, and is at `position` in it. */
 static bool same_batch(const struct record *first, const struct record *record,
                        uint32_t position)
 {
@@ -148,9 +148,9 @@ static enum tally_err give_signatures(struct ledger_replay *replay, const struct
     return err;
 }
 
-/* ---- is it authentic and new? ---- */
+/* ---- authenticity and duplicates ---- */
 
-/* A cut event has no type, so that the meaning with which its actor must sign is not known. */
+/* A truncated event has no type, so the meaning with which its actor must sign is unknown. */
 static bool cut_authentic(const struct event *event, const struct batch *batch,
                           const struct ledger_key *keys)
 {
@@ -225,7 +225,7 @@ static void put_rules(const uint16_t *rules, uint32_t count, char *to, size_t si
     }
 }
 
-/* What is wrong with a record whose leaf is not the one that was made again. */
+/* Describe how a record differs from the leaf that the replay produced. */
 static enum tally_err explain(const struct record *record, const struct decide_verdict *verdict,
                               struct tally_diag *diag)
 {
@@ -257,7 +257,7 @@ static bool failed(const struct record_decision *decision, uint16_t rule)
     return false;
 }
 
-/* The rules that do not need the payload. */
+/* Check a truncated event against the rules that do not need the payload. */
 static enum tally_err check_cut(const struct replay_item *item, const struct facts *facts,
                                 const struct in_force *policy, struct tally_diag *diag)
 {
@@ -289,7 +289,7 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
     } else if (policy->version == 0 && facts->facts.actor_roles_count == 0 &&
                !facts->facts.root.authorised && !failed(recorded, RULE_ROLE_MISSING) &&
                event_subject_kind(event->subject, NULL) != SUBJECT_PRINCIPAL) {
-        /* Of principals, there are events that take no role: key.rotated. */
+        /* Some events about principals, such as key.rotated, require no role. */
         tally_diag_set(diag,
                        "the actor had no role, so the rule role_missing should have failed");
     } else {

@@ -34,7 +34,7 @@ enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *co
     if (err != TALLY_OK) return err;
     notes->from = &stored;
     const struct entries entries = status_entries(notes, arena, diag);
-    err = governance_get(&entries, &governance); /* which has the version of the Config */
+    err = governance_get(&entries, &governance); /* it holds the Config version */
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         struct subject_state subject_state;
         bool found;

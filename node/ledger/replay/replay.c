@@ -13,7 +13,7 @@
 #include "ledger/replay/replay_internal.h"
 #include "ledger/state_tree/update.h"
 
-enum { FLUSH_RECORDS = 1024 }; /* about so many between two flushes */
+enum { FLUSH_RECORDS = 1024 }; /* approximate flush interval */
 
 enum tally_err replay_decode(struct bytes leaf, uint64_t index, struct arena *arena,
                              struct replay_item *ret_item, struct tally_diag *diag)
@@ -151,7 +151,7 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
     return TALLY_OK;
 }
 
-/* ---- records that are no events ---- */
+/* ---- records other than events ---- */
 
 static enum tally_err differs(struct tally_diag *diag, const char *expected)
 {
@@ -159,8 +159,8 @@ static enum tally_err differs(struct tally_diag *diag, const char *expected)
     return TALLY_E_MISMATCH;
 }
 
-/* The leader of a term or of a block that became void was a member: ids are given out from 1 on
- * and never again. */
+/* Check that the leader of a term or of a void block has been a member. Ids are assigned from 1
+ * upwards and never reused. */
 static enum tally_err check_member(struct ledger_replay *replay, uint32_t id,
                                    struct tally_diag *diag)
 {

@@ -141,8 +141,8 @@ TALLY_NODISCARD enum tally_err replay_eligibility(struct ledger_replay *replay,
                                                   struct eligibility *ret_eligibility,
                                                   struct tally_diag *diag);
 
-/* Did an evaluation of a registered version's weights, or of a source, fail without being
- * cleared? Between batches. */
+/* Check whether an evaluation of a registered version's weights, or of a source, failed and was
+ * not cleared. Call it only between batches. */
 TALLY_NODISCARD enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
                                              bool *ret_failed, struct tally_diag *diag);
 
@@ -162,7 +162,8 @@ TALLY_NODISCARD enum tally_err replay_prove_stories(struct ledger_replay *replay
 /* These are valid once the genesis has been replayed. */
 const struct tally_hash *replay_ledger_id(const struct ledger_replay *replay);
 const char *replay_ledger_name(const struct ledger_replay *replay);
-/* Leaves that were replayed, and the root over the leaves that this replay *made*. */
+/* Return the number of replayed leaves, and the root over the leaves that the replay itself
+ * produced. */
 uint64_t replay_size(const struct ledger_replay *replay);
 void replay_root(const struct ledger_replay *replay, struct tally_hash *ret_root);
 

@@ -38,7 +38,7 @@ TALLY_NODISCARD enum tally_err replay_flush(struct ledger_replay *replay,
 TALLY_NODISCARD enum tally_err replay_event(struct ledger_replay *replay,
                                             const struct replay_item *item,
                                             struct tally_diag *diag);
-/* why.c: pass the decision on event number `place` of the pending batch to the sink, if
+/* why.c: pass the decision on event number `position` of the pending batch to the sink, if
  * the sink requested it. */
 TALLY_NODISCARD enum tally_err replay_why(struct ledger_replay *replay,
                                           const struct batch *batch, uint32_t position,

@@ -11,8 +11,8 @@ enum { REASON_SIGNERS = 3, REASON_SIGNATURE = 4, REASON_UNKNOWN_KEY = 5, REASON_
 
 enum { HEAD_SIZE = 64 };
 
-/* Is this the beginning of a well-formed event of a ledger, and of which? Every event is longer
- * than what a Void keeps of it. */
+/* Check that `head` starts a well-formed event, and get its ledger id. Every event is longer
+ * than the prefix that a Void record keeps. */
 static bool head_ledger(struct bytes head, const uint8_t **ret_ledger_id)
 {
     static const uint8_t begin[] = {0x08, 0x01, 0x12, 0x20};
@@ -39,8 +39,8 @@ enum tally_err replay_void(struct ledger_replay *replay, const struct replay_ite
     }
     if (reason == REASON_SIGNERS && ours) replay->voids.shown = true;
     if (reason == REASON_LEDGER && event && !ours) replay->voids.shown = true;
-    /* Signatures and keys are looked at when every event of the batch was found to be
-     * well-formed and for this ledger. */
+    /* Signatures and keys are checked only if every event of the batch is well-formed and for
+     * this ledger. */
     if ((reason == REASON_SIGNATURE || reason == REASON_UNKNOWN_KEY) && !ours) {
         tally_diag_set(diag, "a record that is void because of a bad signature or an unknown "
                              "key should contain the start of an event of this ledger");

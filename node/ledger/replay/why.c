@@ -9,7 +9,7 @@
 #include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
 
-/* Of what was cut, the leaf shows the verdict and not what it was made of. */
+/* The leaf of a truncated event contains the verdict, but not all of its inputs. */
 static struct decide_verdict recorded_verdict(const struct record_decision *recorded)
 {
     struct decide_verdict verdict = {.allowed = recorded->allowed};
@@ -19,7 +19,8 @@ static struct decide_verdict recorded_verdict(const struct record_decision *reco
     return verdict;
 }
 
-/* Gather, decide unless the verdict is `said`, and hand out. */
+/* Gather the facts and pass the decision to the sink. The verdict is `recorded`, or is computed
+ * if that is NULL. */
 static enum tally_err report_decision(struct ledger_replay *replay, const struct batch *batch,
                                       uint32_t position, const struct record_decision *recorded,
                                       struct tally_diag *diag)
@@ -56,7 +57,7 @@ enum tally_err replay_why(struct ledger_replay *replay, const struct batch *batc
                            record->event.cut ? &record->event.decision : NULL, diag);
 }
 
-/* Would it get as far as a decision? */
+/* Check that the batch would reach a decision instead of being rejected. */
 static enum tally_err check_authentic(struct ledger_replay *replay, const struct batch *batch,
                                       struct tally_diag *diag)
 {

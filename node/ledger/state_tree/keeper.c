@@ -11,16 +11,17 @@
 #include "base/os/disk.h"
 #include "crypto/hash.h"
 
-/* Each save that fails doubles the wait for the next. Then the notes are too many to keep. */
+/* Each failed save doubles the wait for the next. Beyond this limit, the notes are too many to
+ * keep and are discarded. */
 enum { DUE_MAX = 8 * KEEPER_DUE };
 
-/* A tree in the file, and where the changes to it begin. */
+/* A snapshot in the file, and the first note that it lacks. */
 struct file_mark {
     uint64_t size;  /* of the file, when it was saved */
     uint64_t first; /* number of a note */
 };
 
-/* From one mark to the next; the thread's own until it is `done`. */
+/* A background save from one mark to the next. Its thread owns it until `done` is set. */
 struct job {
     pthread_t thread;
     bool begun;
@@ -33,14 +34,14 @@ struct job {
 
 struct state_tree_keeper {
     struct store *store;
-    char path[PATH_MAX]; /* "": it does nothing */
+    char path[PATH_MAX]; /* "" disables the keeper */
     bool filed;          /* `mark` is valid; otherwise no notes are logged */
     struct file_mark mark, stored;
     uint64_t next;        /* number of the next note */
-    uint64_t weight, due; /* of what changed since the last save began */
+    uint64_t weight, due; /* changes since the last save began, and their threshold */
     struct job job;
     atomic_bool closing;
-    struct tally_diag failure; /* "": none that was not told */
+    struct tally_diag failure; /* "" if there is no unreported failure */
 };
 
 struct state_tree_keeper *keeper_open(struct store *store)
@@ -89,7 +90,7 @@ bool keeper_failed(struct state_tree_keeper *keeper, struct tally_diag *ret_why)
     return true;
 }
 
-/* ---- from the file and the notes to a map ---- */
+/* ---- restoring a tree from the file and the notes ---- */
 
 struct changes {
     struct change {
@@ -118,7 +119,7 @@ static void add_note(struct changes *changes, struct bytes note)
     changes->next++;
 }
 
-/* By place, the newest first. */
+/* Order by key path, then newest first. */
 static int compare_changes(const void *a, const void *b)
 {
     const struct change *x = a, *y = b;
@@ -127,7 +128,7 @@ static int compare_changes(const void *a, const void *b)
     return order != 0 ? order : (x->note < y->note) - (x->note > y->note);
 }
 
-/* The notes from changes->next on, as far as there are any below `end`. */
+/* Read the consecutive notes from changes->next up to, but excluding, `end`. */
 static enum tally_err read_changes(struct store *store, uint64_t end, struct changes *changes,
                                    struct tally_diag *diag)
 {
@@ -237,7 +238,7 @@ void keeper_renew(struct state_tree_keeper *keeper, struct state_tree *state_tre
     keeper->filed = state_tree_save(state_tree, keeper->path, may_save, keeper,
                                     &keeper->mark.size, &keeper->failure) == TALLY_OK;
     keeper->weight = 0;
-    keeper->due = keeper->filed ? KEEPER_DUE : 2 * keeper->due; /* each try may take long */
+    keeper->due = keeper->filed ? KEEPER_DUE : 2 * keeper->due; /* each attempt can be slow */
 }
 
 void keeper_outdate(struct state_tree_keeper *keeper)
@@ -317,7 +318,7 @@ enum tally_err keeper_flush(struct state_tree_keeper *keeper, struct ledger_stat
     enum tally_err err = TALLY_OK;
     struct entry_key key;
 
-    if (!keeper->filed) keeper->mark.first = keeper->next; /* a hole would follow them */
+    if (!keeper->filed) keeper->mark.first = keeper->next; /* later notes would have a gap */
     if (keeper->mark.first == keeper->stored.first && keeper->mark.size == keeper->stored.size)
         return TALLY_OK;
     for (uint64_t note = keeper->stored.first; note < keeper->mark.first && err == TALLY_OK;

@@ -37,7 +37,7 @@ TALLY_NODISCARD enum tally_err keeper_restore(struct state_tree_keeper *keeper,
                                               const struct tally_hash *root,
                                               struct state_tree **ret_state_tree,
                                               struct tally_diag *diag);
-/* Write a complete new snapshot now. `map` must be the tree of the last flush. */
+/* Write a complete new snapshot now. `state_tree` must be the tree of the last flush. */
 void keeper_renew(struct state_tree_keeper *keeper, struct state_tree *state_tree);
 /* Report that the tree changed without a note. The file is rewritten after the next flush. */
 void keeper_outdate(struct state_tree_keeper *keeper);

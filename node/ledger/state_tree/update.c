@@ -16,7 +16,7 @@
 struct leaves {
     struct state_tree_leaf *items;
     size_t count, capacity;
-    uint32_t above, up_to; /* it takes the entries that begin with these feature levels */
+    uint32_t above, up_to; /* collect entries introduced at levels in (above, up_to] */
 };
 
 static void add(void *context, struct bytes key, struct bytes value)
@@ -51,7 +51,7 @@ struct ledger_mapping {
 struct reader {
     pthread_t thread;
     bool beside;
-    const atomic_bool *stop; /* NULL: it does not */
+    const atomic_bool *stop; /* NULL if it cannot be cancelled */
     struct store *store;
     char tag;
     struct leaves leaves;
@@ -114,7 +114,8 @@ static enum tally_err read_stored(const struct ledger *ledger, const atomic_bool
     return err;
 }
 
-/* The feature level of the state, if it has a map at that level; otherwise a lower one. */
+/* Get the feature level of the state if that level has a state tree, and otherwise a lower
+ * level. */
 static enum tally_err find_level(struct ledger *ledger, uint32_t *ret_level,
                                  struct tally_diag *diag)
 {
@@ -122,7 +123,7 @@ static enum tally_err find_level(struct ledger *ledger, uint32_t *ret_level,
     uint32_t level = 0;
     enum tally_err err = ledger_read_level(ledger->store, &level, diag);
 
-    /* That is written before the state which it is about: a crash may have come between. */
+    /* The store's level is written before the state, and a crash may have separated the two. */
     if (err == TALLY_OK && level >= LEVEL_STATUS_PROOFS)
         err = governance_get(&ledger_govern(ledger, diag)->entries, &governance);
     *ret_level = governance.level;
@@ -143,7 +144,7 @@ static enum tally_err read_state_tree(struct ledger *ledger, const atomic_bool *
     return err;
 }
 
-/* The root that it had at the last flush. */
+/* Read the state tree root that the last flush stored. */
 static enum tally_err read_noted(struct ledger *ledger, struct tally_hash *ret_root,
                                  struct tally_diag *diag)
 {
@@ -183,7 +184,7 @@ static enum tally_err check_state_tree(struct ledger *ledger, struct tally_diag 
     return TALLY_OK;
 }
 
-/* ---- at a start ---- */
+/* ---- at startup ---- */
 
 /* Sets `mapped` if the state tree could be restored from its file. */
 static enum tally_err load_state_tree(struct ledger *ledger, struct tally_diag *diag)
@@ -264,7 +265,7 @@ void ledger_state_tree_stop(struct ledger *ledger)
     free(mapping);
 }
 
-/* ---- from then on ---- */
+/* ---- after startup ---- */
 
 /* Entries of a higher level are always stored, and enter the state tree with the upgrade. There
  * may be millions, so the tree's file is rewritten instead of logging each of them. */

@@ -83,7 +83,7 @@ struct list_entry {
     uint64_t index;
     uint16_t type;
 };
-/* Entry number `place` of encoded ones. */
+/* Encode or decode the entry at `position` in a chunk. */
 void codec_entry_put(const struct list_entry *entry, uint32_t position,
                      uint8_t entries[LIST_CHUNK_SIZE]);
 void codec_entry_get(const uint8_t entries[LIST_CHUNK_SIZE], uint32_t position,

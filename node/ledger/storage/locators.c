@@ -11,7 +11,7 @@ static uint64_t first_of(uint64_t index)
     return index - index % LOCATORS_PAGE;
 }
 
-/* The next one of a page; its data is NULL at the end. */
+/* Return the next locator of a page. Its data is NULL at the end. */
 static struct bytes next(struct bytes_reader *page)
 {
     const uint32_t size = bytes_get_u32(page);

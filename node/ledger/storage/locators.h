@@ -23,7 +23,7 @@ enum { LOCATORS_LEVEL = 5, LOCATORS_PAGE = 1 << LOCATORS_LEVEL };
 TALLY_NODISCARD enum tally_err locators_get(const struct entries *entries, uint64_t index,
                                             struct locator *ret_locator);
 
-/* `place`: in the page. The bytes are valid for the call. */
+/* `position` is relative to the page. The bytes are valid only during the call. */
 typedef void locators_visit(void *context, uint32_t position, struct bytes locator);
 /* Visit the stored locators of the page that contains this record. Missing ones are skipped. */
 TALLY_NODISCARD enum tally_err locators_read(struct store *store, uint64_t index,

@@ -12,16 +12,17 @@ enum {
     CACHE_SLOTS = 4096,    /* 2 MiB */
     CACHE_DATA_SIZE = 496, /* key and value together; larger ones are not cached */
     ABSENT = UINT16_MAX,   /* as a value_size: the store has no such key */
-    PUTS_FIRST = 1024,     /* room to begin with */
+    PUTS_FIRST = 1024,     /* initial capacity */
 };
 
-/* Where a pending put is. Small: what a look-up costs is the memory that it touches. */
+/* The index entry of a pending put. It is small because memory access dominates the cost of a
+ * lookup. */
 struct slot {
     uint32_t hash; /* the lower half */
     uint32_t put;  /* its number, from 1; 0: the slot is free */
 };
 
-/* A value as of now, pending or not: state_set writes through. */
+/* A current value, pending or stored; state_set() writes through. */
 struct cached {
     uint64_t hash;
     uint16_t key_size, value_size; /* key_size 0: empty */
@@ -110,7 +111,7 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
     }
     if (store_scan_back(store, STORE_STATE, bytes_of("i", 1), take_largest_id, &state->ids,
                         NULL) != TALLY_OK)
-        state->ids.older = UINT64_MAX; /* whoever asks meets the damage */
+        state->ids.older = UINT64_MAX; /* later lookups report the damage */
     *ret_state = state;
     return TALLY_OK;
 }
@@ -170,7 +171,7 @@ static void cache_set(struct ledger_state *state, uint64_t hash, struct bytes ke
     struct cached *cached = cache_slot(state, hash);
 
     if (key.size + value.size > CACHE_DATA_SIZE) {
-        cached->key_size = 0; /* whatever is there might be this key's old value */
+        cached->key_size = 0; /* the slot may hold this key's old value */
         return;
     }
     cached->hash = hash;
@@ -180,7 +181,8 @@ static void cache_set(struct ledger_state *state, uint64_t hash, struct bytes ke
     if (value.size > 0) memcpy(cached->data + key.size, value.data, value.size);
 }
 
-/* Most of what decisions ask for is not there: no mark, no incident, no hold. */
+/* Cache a missing key. Most entries that decisions look up, such as status assertions,
+ * incidents and holds, do not exist. */
 static void cache_absent(struct ledger_state *state, uint64_t hash, struct bytes key)
 {
     cache_set(state, hash, key, (struct bytes){0});
@@ -209,7 +211,7 @@ static struct slot *find(const struct ledger_state *state, uint64_t hash,
     }
 }
 
-/* Twice the room for puts, and slots in proportion. */
+/* Double the capacity for puts and the number of slots. */
 static enum tally_err grow(struct ledger_state *state)
 {
     const size_t capacity = state->puts_capacity * 2, count = state->slots_count * 2;
@@ -289,14 +291,14 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
     enum tally_err err;
 
     if (dropped(state, family)) return TALLY_OK;
-    /* Room first: growing moves the slots. */
+    /* Grow first, because growing moves the slots. */
     if (state->puts_count == state->puts_capacity && grow(state) != TALLY_OK) {
         return TALLY_E_NO_MEMORY;
     }
     slot = find(state, hash, family, key);
     if (is_event_id(family, key)) recent_ids_add(&state->ids, id_beginning(key), hash);
-    /* Of the event hashes, only those that something refers to are worth a place; they are
-     * written once, so that what a look-up caches stays true. */
+    /* An event hash is worth caching only once it is looked up. It is written only once, so the
+     * value that a lookup caches stays valid. */
     if (cacheable(family, key) && key.data[0] != 'e') cache_set(state, hash, key, value);
     if (slot->put != 0) {
         struct store_put *put = put_in(state, slot);
@@ -381,8 +383,8 @@ void state_pending(struct ledger_state *state, state_visit *visit, void *context
             visit(context, state->puts[i].key, state->puts[i].value);
 }
 
-/* By family and key: a store finds a place faster from the place of a neighbour. A key is put
- * once, so that nothing else depends on the order. */
+/* Order by family and key, because the store inserts faster next to the previous key. Each key
+ * is put once, so the order has no other effect. */
 static int compare_puts(const void *a, const void *b)
 {
     const struct store_put *x = a, *y = b;

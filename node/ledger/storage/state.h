@@ -1,7 +1,7 @@
 /* state - A write buffer and cache between apply and the store.
  *
  * It holds the writes since the last flush and makes them visible to reads. It also caches the
- * values that most events need (keys and principals), and decoded topics (per-subject state). A
+ * values that most events need (keys and principals), and decoded subject states. A
  * flush writes everything in one store_put(), with only the last value of each key.
  *
  * Results never depend on what is cached or how writes are grouped. The hash seed is random so
@@ -27,7 +27,7 @@ TALLY_NODISCARD enum tally_err state_open(struct store *store, struct ledger_sta
 /* From now on, discard writes to families other than STORE_STATE and STORE_META. A replay uses
  * this because it serves no receipts or lists. */
 void state_decisions_only(struct ledger_state *state);
-void state_close(struct ledger_state *state); /* drops what is pending; NULL is accepted */
+void state_close(struct ledger_state *state); /* drops pending writes; NULL is accepted */
 
 /* The value of a key now; the copy lives in `arena`.
  * Errors: TALLY_E_NOT_FOUND, TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_NO_MEMORY. */
@@ -43,17 +43,18 @@ TALLY_NODISCARD enum tally_err state_add(struct ledger_state *state, enum store_
 /* Remove a key that is neither read nor written before the next flush; not of STORE_STATE. */
 TALLY_NODISCARD enum tally_err state_erase(struct ledger_state *state, enum store_family family,
                                            struct bytes key);
-/* The current state of a topic. Its key must not be accessed through the other functions. */
+/* The current state of a subject. Its key must not be accessed through the other functions. */
 struct state_subject {
     struct subject_state subject_state; /* zeros when it was never written */
     bool found;
 };
-/* The topic is valid until the next flush. Errors: as state_get, except TALLY_E_NOT_FOUND. */
+/* The subject state is valid until the next flush. Errors: as state_get, except
+ * TALLY_E_NOT_FOUND. */
 TALLY_NODISCARD enum tally_err state_subject(struct ledger_state *state, struct bytes key,
                                              struct state_subject **ret_subject_state,
                                              struct tally_diag *diag);
-/* Call this after modifying a topic in place; it also sets `found`. `told` is true if more than
- * its record list changed. */
+/* Call this after modifying a subject state in place; it also sets `found`. `told` is true if
+ * more than its record list changed. */
 void state_subject_changed(struct ledger_state *state, struct state_subject *subject_state,
                            bool told);
 /* Called for keys of STORE_STATE with their values as of now. */
@@ -61,9 +62,9 @@ typedef void state_visit(void *context, struct bytes key, struct bytes value);
 /* Visit the entries written since the last call or flush. A key may be visited several
  * times. */
 void state_written(struct ledger_state *state, state_visit *visit, void *context);
-/* Every put since the last flush, each key once; topics are left out. */
+/* Visit each key of STORE_STATE written since the last flush once, except subject states. */
 void state_pending(struct ledger_state *state, state_visit *visit, void *context);
-/* Write them all. Errors: as store_put; the state must then be closed. */
+/* Store all pending writes. Errors: as store_put; the state must then be closed. */
 TALLY_NODISCARD enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag);
 
 #endif

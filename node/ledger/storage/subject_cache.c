@@ -9,7 +9,7 @@
 
 enum { BUCKETS = 8192, KEPT_MAX = 8192 }; /* about 4 MiB */
 
-/* What a search looks at stands before the topic, which is large. */
+/* The fields that a lookup reads come before the subject state, which is large. */
 struct entry {
     uint64_t hash;
     struct entry *next; /* in its bucket */
@@ -46,7 +46,7 @@ void subject_cache_close(struct subject_cache *subject_cache)
     free(subject_cache);
 }
 
-/* As the store has it; zeros when it does not. */
+/* Read a subject state from the store; a missing one is all zeros. */
 static enum tally_err load(struct store *store, struct bytes key,
                            struct state_subject *ret_subject_state, struct tally_diag *diag)
 {

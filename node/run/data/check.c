@@ -31,7 +31,7 @@ enum {
     GENESIS_FILE_MAX = LIMIT_BLOCK_SIZE + 4096,
 };
 
-/* A member of any Config so far: who was removed signed blocks before. */
+/* A member of any Config so far. A removed member may have signed earlier blocks. */
 struct signer {
     uint32_t id;
     uint8_t key[SIGN_PUBLIC_BYTES];
@@ -62,8 +62,8 @@ static void progress(const struct check *check, const char *what, uint64_t done,
 
 /* ---- files ---- */
 
-/* Left by a node that found damage and did not come to rebuild its database: nothing else may
- * be visible of it any more, but the next start acts on it. */
+/* Check for the marker of a node that found damage but has not rebuilt its database yet. The
+ * damage may no longer be visible, but the next start will rebuild. */
 static enum tally_err check_marker(const struct check *check)
 {
     char path[4096], why[240] = "";
@@ -112,7 +112,7 @@ static enum tally_err check_open(struct check *check)
     if (err == TALLY_OK) {
         err = ledger_read_identity(check->store, check->kept, &check->identity, check->diag);
     }
-    if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT; /* node.key says that it was there */
+    if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT; /* node.key implies a database */
     if (err != TALLY_OK) return err;
     if (hash_equal(&check->identity.ledger_id, &check->safety_file.ledger_id)) return TALLY_OK;
     tally_diag_set(check->diag,
@@ -120,7 +120,7 @@ static enum tally_err check_open(struct check *check)
     return TALLY_E_WRONG_LEDGER;
 }
 
-/* The file `genesis` is block 1, kept apart for the day on which the database is lost. */
+/* The file `genesis` is a copy of block 1, for use if the database is lost. */
 static enum tally_err check_genesis(struct check *check, struct bytes block)
 {
     char path[4096];
@@ -250,9 +250,9 @@ static enum tally_err check_blocks(struct check *check)
     return TALLY_OK;
 }
 
-/* ---- records and what was signed ---- */
+/* ---- records and signed roots ---- */
 
-/* Records are looked at by a thread of their own for as long as the blocks take. */
+/* A separate thread checks records while the blocks are being checked. */
 struct records {
     struct store *store;
     struct arena *arena;
@@ -346,7 +346,7 @@ static enum tally_err check_checkpoint(struct check *check, struct bytes note)
     }
     if (err == TALLY_OK) {
         err = trust_check_checkpoint(trust, note.data, note.size, found, check->diag);
-        /* One that is older than the members of now was published under those before. */
+        /* A checkpoint older than the current Config was cosigned by earlier members. */
         if (err == TALLY_E_QUORUM) err = TALLY_OK;
     }
     if (err != TALLY_OK) return err == TALLY_E_NO_MEMORY ? err : TALLY_E_CORRUPT;

@@ -20,7 +20,8 @@ static void close_database(struct run *run)
     run->store = NULL;
 }
 
-/* Nothing is lost wherever a process ends; but nobody waits for its signals yet. */
+/* Exit if a stop signal is pending, because no thread waits for signals yet. The process can
+ * exit at any point without losing data. */
 static void end_if_asked(const struct run *run)
 {
     sigset_t signals;
@@ -32,8 +33,8 @@ static void end_if_asked(const struct run *run)
     _exit(0);
 }
 
-/* A node that is asked what it has not applied yet would say that it was never recorded. After
- * a clean stop nothing is left to do. */
+/* Apply all committed blocks before serving. Otherwise the node would report committed events
+ * as not recorded. After a clean stop there are none left. */
 static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
 {
     const uint64_t commit = store_hard_state(run->store).commit, last = store_last(run->store);
@@ -49,7 +50,7 @@ static enum tally_err apply_committed(struct run *run, struct tally_diag *diag)
         run_space_before_write(run);
         err = job_apply(run->store, run->ledger, from, end, false, &applied, diag);
         job_applied_free(&applied);
-        if (err == TALLY_E_BUSY) run_fatal(run, "apply_failed", err, diag); /* starts again */
+        if (err == TALLY_E_BUSY) run_fatal(run, "apply_failed", err, diag); /* restarts */
         end_if_asked(run);
         if (clock_monotonic_ms() - logged_ms < LOG_EVERY_MS) continue;
         logged_ms = clock_monotonic_ms();
@@ -72,7 +73,7 @@ static enum tally_err restore_blocks(struct run *run, const struct safety_file_l
     return err;
 }
 
-/* Open what the disk holds and look at what a start needs of it. */
+/* Open the database and check everything that startup reads from it. */
 static enum tally_err try_database(struct run *run, struct arena *arena,
                                    struct ledger_identity *ret_identity,
                                    struct tally_diag *diag)
@@ -89,7 +90,7 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
         err = run->read_only ? store_rocksdb_open_read_only(path, &run->store, diag)
                              : store_rocksdb_open(path, &run->store, diag);
     }
-    if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* there was one: a key is here */
+    if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* the key implies a database */
     if (err == TALLY_OK && !run->read_only) run_space_spare(run);
     if (err == TALLY_OK && !run->read_only) err = restore_blocks(run, &safety_file.log, diag);
     if (err == TALLY_OK && !run->read_only) err = ledger_renew(run->store, &renewed, diag);

@@ -22,7 +22,7 @@ enum tally_err run_path(const char *data, const char *name, char ret_path[4096],
     return TALLY_E_INVALID;
 }
 
-/* RocksDB's own lock tells a running node. */
+/* A running node holds RocksDB's lock. */
 enum tally_err run_stopped(const char *data, struct tally_diag *diag)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
@@ -52,7 +52,7 @@ const struct run_peer *run_peer_named(const struct run *run, const char *name)
     return NULL;
 }
 
-/* Is this key a member's of the ledger that the genesis begins? Before anything is made. */
+/* Before creating anything, check that the key belongs to a member of the genesis's ledger. */
 static enum tally_err check_member(struct bytes file, const struct node_keys *keys,
                                    uint32_t join_as, struct publish_config *ret_publish,
                                    struct tally_diag *diag)
@@ -105,8 +105,8 @@ static enum tally_err make_safety_file(const char *data, const struct publish_co
     return err == TALLY_OK ? safety_file_create(path, &safety_file, diag) : err;
 }
 
-/* The key goes last: a directory with a key is a finished one. Moved, also across file systems.
- */
+/* The key is moved last, so a directory with a key is complete. Copying it also works across
+ * file systems. */
 static enum tally_err move_key(const char *data, const char *key_path, struct tally_diag *diag)
 {
     char path[4096];

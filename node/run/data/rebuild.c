@@ -18,7 +18,7 @@
 #include "run/run_internal.h"
 
 enum {
-    RENAMED_MAX = 3, /* damaged databases that are kept: then a person has to look */
+    RENAMED_MAX = 3, /* damaged databases to keep before an operator must intervene */
     GENESIS_SIZE_MAX = LIMIT_BLOCK_SIZE + 4096,
 };
 
@@ -63,8 +63,8 @@ static enum tally_err remove_unfinished(const char *path, struct tally_diag *dia
     return TALLY_E_IO;
 }
 
-/* db -> db.damaged-N, unless that was done before a crash; *ret_override is the newest of them,
- * "" when there is none. */
+/* Rename db to db.damaged-N, unless that happened before a crash. `ret_renamed` is the newest
+ * such path, or "" if there is none. */
 static enum tally_err rename_database(const char *data, char ret_renamed[4096],
                                       struct tally_diag *diag)
 {
@@ -114,7 +114,7 @@ enum tally_err run_genesis_keep(const char *data, struct store *store, struct ta
     return err;
 }
 
-/* Block 1: from the file beside the database, else from the damaged one. */
+/* Create block 1 from the file beside the database, or else from the damaged database. */
 static enum tally_err begin(const char *data, const struct tally_hash *ledger_id,
                             struct store *damaged, struct store *store, struct tally_diag *diag)
 {

@@ -91,6 +91,6 @@ enum tally_err run_recover(const char *data, struct run_recovered *ret_recovered
     if (err == TALLY_OK) err = from_database(data, &keys, &safety_file, ret_recovered, diag);
     keyfile_node_wipe(&keys);
     if (err != TALLY_OK) return err;
-    (void)rename(path, renamed); /* it may not be there */
+    (void)rename(path, renamed); /* it may not exist */
     return safety_file_create(path, &safety_file, diag);
 }

@@ -10,9 +10,9 @@
 
 enum {
     RATE_PER_MS = 16 * 1024,   /* bytes: 16 MiB a second */
-    RESTS = 9,                 /* times as long as it works: small records cost much more */
+    RESTS = 9,                 /* pause/work time ratio, as small records are slow */
     PAUSE_MS = 10 * 60 * 1000, /* between two passes */
-    AGAIN_MS = 30 * 1000,      /* after one that was broken off */
+    AGAIN_MS = 30 * 1000,      /* after an incomplete pass */
     READ_BLOCKS = 64,
     RECORDS_A_TURN = 64,
 };
@@ -24,7 +24,8 @@ static void check(struct run *run, enum tally_err err, const struct tally_diag *
     }
 }
 
-/* After reading so much since the last rest. False: the node stops. */
+/* Throttle after reading `size` bytes since the last pause. Returns false if the node is
+ * stopping. */
 static bool rest_after(struct run *run, uint64_t size)
 {
     const uint64_t worked_us = clock_monotonic_us() - run->scrubbed.rested_us;
@@ -36,7 +37,7 @@ static bool rest_after(struct run *run, uint64_t size)
     return goes_on;
 }
 
-/* A scan holds on to all files that it may come to: it ends soon, and does not rest. */
+/* A scan pins every file that it may read, so it runs without pauses. */
 static bool goes_on(void *context)
 {
     return run_rest(context, 0);
@@ -46,7 +47,7 @@ static bool goes_on(void *context)
  * damage. */
 enum outcome { STOPPED, BROKEN_OFF, WHOLE };
 
-/* Have a damaged block put right, and those like it behind it: *ret_last is the last. */
+/* Repair a damaged block and the damaged blocks directly after it, up to *ret_last. */
 static bool repair(struct run *run, uint64_t from, const char *why, uint64_t *ret_last)
 {
     struct tally_diag diag = {{0}};
@@ -65,7 +66,7 @@ static bool repair(struct run *run, uint64_t from, const char *why, uint64_t *re
     return false;
 }
 
-/* Do these blocks follow each other, and *previous? */
+/* Check that these blocks form a hash chain that continues from *previous. */
 static enum tally_err check_chain(const struct store_block *blocks, size_t count,
                                   struct tally_hash *previous, struct tally_diag *diag)
 {
@@ -85,7 +86,7 @@ static enum tally_err check_chain(const struct store_block *blocks, size_t count
     return TALLY_OK;
 }
 
-/* The blocks that are applied: frame, place, predecessor. */
+/* Check the framing, index and predecessor of every applied block. */
 static enum outcome scrub_blocks(struct run *run, uint64_t *ret_size, uint64_t *ret_repaired)
 {
     const uint64_t last = atomic_load(&run->applied);
@@ -101,7 +102,7 @@ static enum outcome scrub_blocks(struct run *run, uint64_t *ret_size, uint64_t *
             store_read(run->store, from, at_once, LIMIT_BLOCK_SIZE, &blocks, &count, &diag);
 
         if (err == TALLY_E_CORRUPT) {
-            if (at_once > 1) { /* which one is it? */
+            if (at_once > 1) { /* find the damaged block */
                 at_once = 1;
                 continue;
             }
@@ -126,8 +127,8 @@ static enum outcome scrub_blocks(struct run *run, uint64_t *ret_size, uint64_t *
     return outcome;
 }
 
-/* Something else cannot be read. When the blocks are whole, it is what was derived from them,
- * and a new database is made of them. */
+/* Handle a read error outside the log. If the blocks are intact, the derived data is damaged
+ * and the database is rebuilt from them. */
 static enum outcome blocks_first(struct run *run, enum tally_err err,
                                  const struct tally_diag *diag)
 {
@@ -160,9 +161,9 @@ static enum outcome scrub_records(struct run *run, struct arena *arena, uint64_t
     return err == TALLY_E_NOT_FOUND ? WHOLE : blocks_first(run, err, &diag);
 }
 
-/* A table file that is damaged at its end is found when it is opened: perhaps at the next
- * start, when nothing in the database could be read any more. Now a new one can be made of it.
- */
+/* Damage at the end of a table file shows only when the file is opened. At the next start that
+ * could make the whole database unreadable, so detect it while a rebuild can still copy the
+ * log. */
 static void check_tables(struct run *run)
 {
     struct tally_diag diag = {{0}};
@@ -182,7 +183,7 @@ static enum outcome pass(struct run *run, struct arena *arena)
     enum tally_err err;
 
     run->scrubbed.rested_us = clock_monotonic_us();
-    store_forget(run->store); /* what is in memory says nothing about the disk */
+    store_forget(run->store); /* read from the disk, not from caches */
     outcome = scrub_blocks(run, &size, &repaired);
     if (outcome == WHOLE && repaired > 0) check_tables(run);
     if (outcome == WHOLE) outcome = scrub_records(run, arena, &records);
@@ -192,7 +193,7 @@ static enum outcome pass(struct run *run, struct arena *arena)
     if (!run_rest(run, 0)) return STOPPED;
     if (err == TALLY_OK) err = run_genesis_keep(run->config->data, run->store, &diag);
     if (err != TALLY_OK) return blocks_first(run, err, &diag);
-    store_forget(run->store); /* nor should what was read last hide damage to come */
+    store_forget(run->store); /* cached data must not hide later damage */
     atomic_store(&run->scrubbed.records, records);
     atomic_store(&run->scrubbed.ended_ms, clock_wall_ms());
     run_log(run, RUN_LOG_INFO, "scrubbed", "bytes=%llu records=%llu keys=%llu ms=%llu",
@@ -228,7 +229,7 @@ void run_scrub_now(struct run *run)
 
 void run_met_damage(struct run *run, const struct tally_diag *diag)
 {
-    if (!atomic_exchange(&run->scrubbed.hurry, true)) /* else that was said */
+    if (!atomic_exchange(&run->scrubbed.hurry, true)) /* otherwise already logged */
         run_log(run, RUN_LOG_WARNING, "read_met_damage", "why=\"%s\"", diag->text);
     run_scrub_now(run);
 }

@@ -45,7 +45,7 @@ static const char config_text[] =
     "# log: info              debug, info (default), warning or error\n"
     "# watch: 127.0.0.1:7600  endpoint for Prometheus and health checks (default: off)\n";
 
-/* "etc/n1.yaml" without its ending. */
+/* Return the length of a path such as "etc/n1.yaml" without its extension. */
 static int stem_size(const char *path)
 {
     const char *end = strrchr(path, '.');
@@ -54,7 +54,7 @@ static int stem_size(const char *path)
                                                                   : (int)strlen(path);
 }
 
-/* A host or an IP address, as it stands in a URL. */
+/* Check that `address` is a host name or IP address in URL form. */
 static enum tally_err check_address(const char *address, struct tally_diag *diag)
 {
     static const char letters[] =
@@ -108,7 +108,7 @@ enum tally_err setup_write(const char *path, const char *name, const char *addre
     return file_create(path, bytes_of(config, text.at), 0644, diag);
 }
 
-/* The same URL at another host. */
+/* Copy `url`, replacing its host with `address` unless that is NULL. */
 static void at_address(const char *url, const char *address, char ret_url[LIMIT_URL_SIZE + 1])
 {
     const int scheme = (int)(strstr(url, "://") - url) + 3;
@@ -120,7 +120,7 @@ static void at_address(const char *url, const char *address, char ret_url[LIMIT_
                        strrchr(url, ':'));
 }
 
-/* Of a node that has started, the key is in its data directory. */
+/* After a node's first start, its key is in its data directory. */
 static enum tally_err load_keys(const struct node_config *config, struct node_keys *ret_keys,
                                 struct tally_diag *diag)
 {

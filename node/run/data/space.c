@@ -18,7 +18,7 @@ enum {
     LOOK_MS = 200,
     AGAIN_MS = 10 * 1000, /* after a failure to reserve space */
     CHUNK_SIZE = 1 << 20,
-    PLENTY_MS = 20, /* so long nobody looks again when there is PLENTY_SIZE: no disk fills it */
+    PLENTY_MS = 20, /* skip checks this long if PLENTY_SIZE is free; no disk fills that fast */
 };
 #define PLENTY_SIZE (4096 * SPACE_MIB)
 
@@ -53,7 +53,8 @@ bool run_ballast_whole(const char *data)
            (uint64_t)status.st_blocks * 512 >= SPACE_BALLAST_SIZE;
 }
 
-/* For a file system that cannot take space without bytes, and may squeeze those that repeat. */
+/* The fallback for file systems without fallocate(). The data is random because they may
+ * compress it. */
 static bool fill(int fd)
 {
     uint64_t *chunk = malloc(CHUNK_SIZE);
@@ -91,7 +92,7 @@ static enum tally_err make(const char *data, struct tally_diag *diag)
     return TALLY_E_IO;
 }
 
-/* Give it back. */
+/* Release the reserved disk space. */
 static bool release(const char *data)
 {
     char path[4096];
@@ -150,7 +151,7 @@ static void log_released(const struct run *run, uint64_t available)
             mib(available), mib(SPACE_WHOLE_SIZE));
 }
 
-/* The space thread, or before it starts. */
+/* Recreate the reserve. Call it on the space thread, or before that thread starts. */
 static bool restore(struct run *run)
 {
     struct tally_diag diag = {{0}};
@@ -181,10 +182,10 @@ enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
     enum tally_err err;
 
     space->ballast = run_ballast_whole(data);
-    if (!space->ballast) (void)release(data); /* half of one: it was being made */
+    if (!space->ballast) (void)release(data); /* remove a partly created file */
     err = disk_available(data, &available, diag);
     if (err != TALLY_OK) return err;
-    /* What only makes a start faster goes first. */
+    /* Delete the state tree files first, because they only speed up startup. */
     if (available < SPACE_GOOD_FROM && (removed(data, "db.map.new") || removed(data, "db.map")))
         return run_space_begin(run, diag);
     run->read_only = !space_begin(space, available, &act);
@@ -205,8 +206,8 @@ enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
 
 /* ---- while the node runs ---- */
 
-/* Tell the loop and the log of another state. Under the lock, so that what is told last is so.
- */
+/* Report a state change to the loop and the log. The caller holds the lock, so the last report
+ * is the current state. */
 static void report_state(struct run *run, enum space_state before, uint64_t available)
 {
     const enum space_state now = run->space.now.state;
@@ -224,8 +225,8 @@ static void report_state(struct run *run, enum space_state before, uint64_t avai
     }
 }
 
-/* The next write might end the process in the middle: be a node that only reads. What is not
- * written was not acknowledged. */
+/* Restart as a read-only node, because the next write could fail halfway. Unwritten data has
+ * not been acknowledged. */
 static _Noreturn void end_writing(const struct run *run, uint64_t available)
 {
     struct tally_diag diag;
@@ -298,7 +299,7 @@ static void restore_when_due(struct run *run)
     (void)look(run);
 }
 
-/* Nothing is written: all there is to wait for is space for a whole node. */
+/* A read-only node restarts once there is enough space for normal operation. */
 static void look_read_only(struct run *run)
 {
     const uint64_t needed = run->space.now.ballast ? SPACE_GOOD_FROM : SPACE_WHOLE_SIZE;
@@ -320,7 +321,7 @@ void *run_space_main(void *context)
 
     if (!run->read_only) {
         pthread_mutex_lock(&run->space.lock);
-        report_state(run, SPACE_GOOD, 0); /* a node begins with the thought that all is well */
+        report_state(run, SPACE_GOOD, 0); /* the node core initially assumes SPACE_GOOD */
         pthread_mutex_unlock(&run->space.lock);
     }
     do {

@@ -60,7 +60,7 @@ bool job_verify(const struct tally_hash *ledger_id, const struct node_action *ve
     case BLOCK_TERM_START:
     case BLOCK_TICK:
         return header.body_size == 0;
-    case BLOCK_CONFIG: /* only the one that an event authorised gets as far as this */
+    case BLOCK_CONFIG: /* only an authorised Config reaches verification */
         return true;
     case BLOCK_GENESIS:
         tally_diag_set(diag, "block %llu is a genesis block, which cannot be appended",
@@ -206,7 +206,7 @@ enum tally_err job_block_hash(struct store *store, uint64_t index, struct tally_
     return err;
 }
 
-/* Name the block before `from`: a backfill's message does not yet. */
+/* Set the message's previous block to the one before `from`; a backfill lacks it. */
 static enum tally_err name_previous(struct store *store, uint64_t from,
                                     struct raft_message *raft, struct tally_diag *diag)
 {
@@ -311,7 +311,7 @@ enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_
     return err;
 }
 
-/* The size that a signed note of ours states. */
+/* Parse the tree size from one of our signed checkpoints. */
 static enum tally_err checkpoint_size(struct bytes note_bytes, uint64_t *ret_size,
                                       struct tally_diag *diag)
 {
@@ -324,7 +324,7 @@ static enum tally_err checkpoint_size(struct bytes note_bytes, uint64_t *ret_siz
     return err;
 }
 
-/* `shown` has what stands in the proof beside the record. */
+/* `shown` holds the proof's extra data other than the record. */
 static enum tally_err make_receipt(struct store *store, uint64_t index, struct bytes checkpoint,
                                    const struct proof_extra *shown, struct arena *arena,
                                    struct ledger_leaf *leaf, struct bytes *ret_proof,

@@ -4,7 +4,7 @@
 #include "formats/record/block.h"
 #include "run/jobs/jobs.h"
 
-/* The hash that block `index` names for the one before it. */
+/* Read the predecessor hash in the header of block `index`. */
 static enum tally_err previous_of(struct store *store, uint64_t index,
                                   struct tally_hash *ret_hash, struct tally_diag *diag)
 {

@@ -12,8 +12,9 @@ struct chained {
     struct tally_hash hash, previous;
 };
 
-/* The block of hash `wanted` and those before it, newest first, as far as they are carried. A
- * hash is that of the header: of two with the same one, the older was refused and truncated. */
+/* Collect the block with hash `wanted` and its predecessors in the journal, newest first. The
+ * hash covers only the header. If two blocks have the same hash, the older was rejected and
+ * truncated. */
 static size_t find_chain(struct safety_file_blocks carried, struct tally_hash wanted,
                          struct chained *ret_chain)
 {
@@ -33,8 +34,8 @@ static size_t find_chain(struct safety_file_blocks carried, struct tally_hash wa
     return count;
 }
 
-/* Does the log have the block of this hash? TALLY_E_MISMATCH: another one; else as
- * job_header. */
+/* Check that the log has the block with this hash. Errors: TALLY_E_MISMATCH (it has a different
+ * block), and those of job_header. */
 static enum tally_err has(struct store *store, uint64_t index, const struct tally_hash *hash)
 {
     struct tally_hash stored;
@@ -44,7 +45,8 @@ static enum tally_err has(struct store *store, uint64_t index, const struct tall
     return hash_equal(&stored, hash) ? TALLY_OK : TALLY_E_MISMATCH;
 }
 
-/* Is the newest block of the log that can be compared the chain's, or the one before that? */
+/* Return true if the newest comparable block of the log is on the chain or directly precedes
+ * it. */
 static bool continues(struct store *store, const struct chained *chain, size_t count)
 {
     for (size_t i = 0; i < count; i++) {

@@ -7,7 +7,7 @@
 #include "formats/record/block.h"
 #include "run/jobs/jobs.h"
 
-/* What one look at the log reads. */
+/* Limits of one read of the log. */
 enum { SCAN_BLOCKS = 256, SCAN_SIZE = 8 * LIMIT_BLOCK_SIZE };
 
 struct safety_file_log job_safety_file_before(const struct safety_file_log *old,
@@ -120,8 +120,8 @@ static enum tally_err add_config(const struct store_block *block, struct arena *
     return TALLY_OK;
 }
 
-/* The Config blocks above what is applied: they are in force though nothing knows of them yet.
- * After a rebuild these are all that the ledger ever had. */
+/* Find the Config blocks above the applied index, which are in force although the state does
+ * not reflect them yet. After a rebuild, these are all the Config blocks of the ledger. */
 static enum tally_err find_configs(struct store *store, uint64_t applied, struct arena *arena,
                                    struct node_start *start, struct tally_diag *diag)
 {
@@ -224,7 +224,7 @@ enum tally_err job_salvage(struct store *from, struct store *to, struct tally_di
         size_t count = 0, good = 0;
 
         if (store_read(from, next, SCAN_BLOCKS, SCAN_SIZE, &blocks, &count, NULL) != TALLY_OK) {
-            /* One bad block hides those before it in the same read. */
+            /* One damaged block fails the whole read, so retry with a single block. */
             if (store_read(from, next, 1, 1, &blocks, &count, NULL) != TALLY_OK) break;
         }
         for (; good < count; good++) {

@@ -39,7 +39,7 @@ void run_count_events(struct run *run, const struct ledger_block_result *result)
     }
 }
 
-/* 0 when the system does not say. */
+/* Return the resident memory in bytes, or 0 if it is unavailable. */
 static uint64_t memory_size(void)
 {
     FILE *file = fopen("/proc/self/statm", "re");

@@ -34,8 +34,8 @@ static bool is_journal(void)
     return strcmp(stream, own) == 0;
 }
 
-/* What a line begins with: the time; or, since the journal has that, a priority as in
- * sd-daemon(3). */
+/* Write the line's prefix: the time, or for the journal, which adds the time itself, a priority
+ * as in sd-daemon(3). */
 static size_t put_begin(char *line, size_t size, enum run_log_level level)
 {
     const uint64_t now_ms = clock_wall_ms();
@@ -63,5 +63,5 @@ void run_log(const struct run *run, enum run_log_level level, const char *event,
     va_start(arguments, format);
     vsnprintf(line + at, sizeof line - at, format, arguments);
     va_end(arguments);
-    fprintf(stderr, "%s\n", line); /* one write: lines of threads do not mix */
+    fprintf(stderr, "%s\n", line); /* one write, so that lines do not interleave */
 }

@@ -15,7 +15,7 @@ void monitor_look(struct watch *watch, const struct node_status *status, uint64_
     if (watch->caught_ms == 0 && status->role != RAFT_LEADER &&
         now_ms < watch->led_since_ms + MONITOR_SETTLE_MS)
         return;
-    /* A leader that is busy is always a little ahead: what counts is that we get there. */
+    /* A busy leader is always slightly ahead, so compare with a size that it had earlier. */
     if (watch->goal == 0) watch->goal = status->leader_size;
     if (status->size < watch->goal) return;
     watch->caught_ms = now_ms;

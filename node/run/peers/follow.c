@@ -21,22 +21,22 @@
 
 enum {
     LOOK_MS = 1000,
-    PATIENCE_MS = 4000, /* something is missing for so long: then others are asked, ... */
-    AGAIN_MS = 10000,   /* ... and again */
+    PATIENCE_MS = 4000, /* wait before requesting a missing proof */
+    AGAIN_MS = 10000,   /* interval between retries */
     ASK_MS = 1500,
-    ANSWER_SIZE_MAX = 1024 * 1024, /* of proofs in one answer; one more may be above it */
+    ANSWER_SIZE_MAX = 1024 * 1024, /* proof bytes per answer; the last may exceed it */
     URLS_MAX = 2 * NODE_PEERS_MAX,
 };
 
 struct follower {
     struct run *run;
     struct publish_config *known,
-        *next;               /* the newest Config that is proven; room for one more */
+        *next;               /* the newest proven Config, and a buffer for the next */
     uint64_t lacks_since_ms; /* 0: nothing is missing */
     uint64_t ask_at_ms;
 };
 
-/* ---- the proofs that are kept ---- */
+/* ---- stored proofs ---- */
 
 static bool proof_path(const struct run *run, uint64_t version, char ret_path[4096])
 {
@@ -55,7 +55,7 @@ static void keep(const struct run *run, uint64_t version, struct bytes proof)
     char path[4096];
 
     if (!proof_path(run, 0, path) || (mkdir(path, 0700) != 0 && errno != EEXIST)) return;
-    /* One that is not there can be had from others. */
+    /* A failure is harmless, because other members also have the proof. */
     if (!proof_path(run, version, path) || file_write(path, proof, 0644, NULL) != TALLY_OK)
         return;
 }
@@ -76,7 +76,7 @@ static struct bytes kept(const struct run *run, uint64_t version, struct arena *
     return proof;
 }
 
-/* Of the Config in force by our log; 0: it cannot be read. */
+/* Return the version of the Config in force in our log, or 0 if it cannot be read. */
 static uint64_t own_version(struct run *run)
 {
     struct ledger_identity identity;
@@ -133,7 +133,7 @@ void serve_configs(struct run *run, struct served_request *request)
 
 /* ---- following them ---- */
 
-/* Is it the proof of the next Config? Then that one is known from now on. */
+/* Advance to the next Config if `proof` proves it. */
 static bool follow(struct follower *follower, struct bytes proof)
 {
     struct publish_config *known = follower->known;
@@ -144,7 +144,7 @@ static bool follow(struct follower *follower, struct bytes proof)
     return true;
 }
 
-/* As far as the proofs that are here lead. */
+/* Advance through all locally stored proofs. */
 static void follow_kept(struct follower *follower)
 {
     struct arena *arena = NULL;
@@ -159,7 +159,7 @@ static void follow_kept(struct follower *follower)
     arena_close(arena);
 }
 
-/* Ask one node. True: it led further. */
+/* Request proofs from one node. Returns true if they led to a newer Config. */
 static bool ask(struct follower *follower, const char *url)
 {
     const struct rpc_request request = {.kind = RPC_CONFIGS,
@@ -188,7 +188,8 @@ static bool ask(struct follower *follower, const char *url)
     return further;
 }
 
-/* Whoever answers will do: members by our log, and by the configuration. */
+/* List the client URLs from the configuration file and from our log. Any node may supply
+ * proofs. */
 static uint32_t list_urls(struct run *run, char (*ret_urls)[LIMIT_URL_SIZE + 1])
 {
     uint32_t count = 0;
@@ -206,7 +207,7 @@ static uint32_t list_urls(struct run *run, char (*ret_urls)[LIMIT_URL_SIZE + 1])
 
 static void ask_around(struct follower *follower)
 {
-    static char urls[URLS_MAX][LIMIT_URL_SIZE + 1]; /* of the one thread */
+    static char urls[URLS_MAX][LIMIT_URL_SIZE + 1]; /* only this thread uses it */
     struct run *run = follower->run;
     const uint32_t count = list_urls(run, urls);
     const uint64_t before = follower->known->version;
@@ -219,9 +220,9 @@ static void ask_around(struct follower *follower)
             (unsigned long long)follower->known->version, (unsigned long long)before);
 }
 
-/* ---- whether anything is missing ---- */
+/* ---- detecting missed Configs ---- */
 
-/* The Config that our log has in force, or (`former`) the one before, becomes the known one. */
+/* Start from the Config in force in our log or, if `former` is set, from the previous one. */
 static void begin_with_own(struct follower *follower, bool former)
 {
     struct run *run = follower->run;
@@ -243,7 +244,7 @@ static void begin_with_own(struct follower *follower, bool former)
     arena_close(arena);
 }
 
-/* Nobody else is a member, or one of them is heard. */
+/* Return true if there are no other members, or at least one is connected. */
 static bool is_heard(struct run *run)
 {
     bool heard;
@@ -283,7 +284,7 @@ static void look(struct follower *follower)
     if (now_ms < follower->lacks_since_ms + PATIENCE_MS || now_ms < follower->ask_at_ms) return;
     ask_around(follower);
     follower->ask_at_ms = clock_monotonic_ms() + AGAIN_MS;
-    /* Nobody has a proof, which is rare; what our own log says is as good. */
+    /* In the rare case that no member has a proof, our own log is equally trustworthy. */
     if (own > follower->known->version) begin_with_own(follower, false);
     if (own < follower->known->version) meet(follower);
 }

@@ -13,10 +13,10 @@
 
 enum {
     INTRODUCE_MS = 2000,
-    TRUSTED_MS = 5 * INTRODUCE_MS, /* that long after the last word of it */
+    TRUSTED_MS = 5 * INTRODUCE_MS, /* after the last introduction */
 };
 
-/* Tell all others of it. */
+/* Introduce a member to all the others. */
 static void tell(struct run *run, const struct peer_introduction *who)
 {
     const struct peer_message message = {.kind = PEER_MESSAGE_INTRODUCTION,
@@ -33,7 +33,7 @@ static void tell(struct run *run, const struct peer_introduction *who)
     buffer_release(bytes);
 }
 
-/* Does the configuration introduce it? Not when our log names it anyway. */
+/* Return true if the configuration file introduces a peer that our log does not list. */
 static bool is_newcomer(const struct run *run, const struct run_peer *peer)
 {
     if (peer->key_file == NULL || peer->id == run->publish.self) return false;
@@ -107,7 +107,7 @@ static bool is_new(const struct run *run, uint32_t id)
     return id != run->publish.self && node_member(run->node, id) == NULL;
 }
 
-/* The guest of this id and key, perhaps a new one; NULL: there were too many. */
+/* Find or add the guest with this id and key. Returns NULL if there are too many. */
 static struct run_guest *guest_of(struct run *run, const struct peer_introduction *who)
 {
     for (uint32_t i = 0; i < run->guests_count; i++) {
@@ -135,7 +135,8 @@ static void welcome(struct run *run, uint32_t from, const struct peer_introducti
     guest = guest_of(run, who);
     if (guest == NULL || guest->until_ms == UINT64_MAX) return;
     if (guest->until_ms == 0) {
-        /* As it was introduced first: each other address would take a new place. */
+        /* Keep the address from the first introduction, because each new address would use
+         * another peer slot. */
         peer.incarnation = guest->who.incarnation;
         peer.url = guest->who.url;
         memcpy(peer.public_key, who->public_key, sizeof peer.public_key);
@@ -153,7 +154,7 @@ void run_introduced(struct run *run, uint32_t from, const struct peer_introducti
     if (is_trusted(run, from)) welcome(run, from, who, clock_monotonic_ms() + TRUSTED_MS);
 }
 
-/* Those whom follow.c found. */
+/* Accept the members that follow.c found. */
 static void meet(struct run *run)
 {
     pthread_mutex_lock(&run->follow.lock);

@@ -18,7 +18,7 @@
 
 enum {
     LOOK_MS = 250,
-    MISSING_MS = 30 * 1000,                /* between two lines about it */
+    MISSING_MS = 30 * 1000,                /* between warnings about a missing key */
     MESSAGE_BYTES = 18 + 32 + 4 + 32 + 32, /* the signed part of a request */
 };
 static const char domain[18] = "tally/log-key/v1\n"; /* with its NUL */
@@ -33,7 +33,7 @@ static const struct sign_key *find(const struct run *run, const uint8_t *public_
     return NULL;
 }
 
-/* The seeds, one after the other. */
+/* Write the concatenated seeds to `log.key`. */
 static bool save(const struct run *run)
 {
     uint8_t seeds[RUN_LOG_KEYS_MAX * SIGN_SEED_BYTES];
@@ -58,14 +58,15 @@ void run_log_key_load(struct run *run)
     if (run_path(run->config->data, "log.key", path, NULL) != TALLY_OK ||
         file_read_private(path, RUN_LOG_KEYS_MAX * SIGN_SEED_BYTES, &seeds, &size, NULL) !=
             TALLY_OK)
-        return; /* others have it */
+        return; /* other members can supply the key */
     for (size_t at = 0; at + SIGN_SEED_BYTES <= size; at += SIGN_SEED_BYTES)
         sign_keypair_from_seed(seeds + at, &run->log_key.keys[run->log_key.count++]);
     secret_wipe(seeds, size);
     free(seeds);
 }
 
-/* Hold one more; the oldest goes when there are too many. False: it is not on the disk. */
+/* Store a key, evicting the oldest if there are too many. Returns false if it could not be
+ * saved. */
 static bool hold(struct run *run, const struct sign_key *key)
 {
     struct sign_key *keys = run->log_key.keys;
@@ -79,7 +80,7 @@ static bool hold(struct run *run, const struct sign_key *key)
     return false;
 }
 
-/* Once a key is named the others are of no use. */
+/* Discard the other keys, which are useless once the Config names one. */
 static void hold_alone(struct run *run, const struct sign_key *key)
 {
     const struct sign_key kept = *key;
@@ -144,7 +145,7 @@ static struct peer_log_key make_question(struct run *run, const uint8_t *public_
     return log_key;
 }
 
-/* Only a member of now gets it, whose key signed the question. */
+/* Send the key to a current member, if its peer key signed the request. */
 static void give(struct run *run, const struct publish_member *requester,
                  const struct peer_log_key *question)
 {
@@ -209,10 +210,10 @@ void run_on_log_key(struct run *run, uint32_t from, const struct peer_log_key *m
     }
 }
 
-/* ---- what is to be done ---- */
+/* ---- periodic work ---- */
 
-/* We lead, and the Config names none. One that was drawn under another Config may have been
- * named, and taken out of use, meanwhile. */
+/* Generate and offer a key while we lead and the Config names none. A key from an earlier
+ * Config is not reused, because it may have been named and retired since. */
 static void draw(struct run *run, const struct publish_config *config)
 {
     struct peer_log_key offer = {.kind = PEER_LOG_KEY_OFFER};

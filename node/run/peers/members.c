@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "run/run_internal.h"
 
-/* Where a member listens: our own configuration goes before what the Config says. */
+/* Return a member's peer URL. The configuration file takes precedence over the Config. */
 static const char *peer_url(const struct run *run, const struct publish_member *member)
 {
     const struct run_peer *configured = run_peer_named(run, member->name);

@@ -7,10 +7,10 @@
 
 enum {
     ANSWER_MS = 1000,
-    ROUNDS_MAX = 3, /* after a start the others are not connected at once */
+    ROUNDS_MAX = 3, /* peers may not be connected yet after startup */
 };
 
-/* The question in `bytes` to one member; NULL: no answer came in time, or the node stops. */
+/* Send the request in `bytes` to one member. Returns NULL on a timeout or shutdown. */
 static struct buffer *ask_one(struct run *run, uint32_t member, struct bytes bytes)
 {
     const uint64_t until_ms = clock_monotonic_ms() + ANSWER_MS;
@@ -75,7 +75,7 @@ void run_on_block(struct run *run, uint32_t from, const struct peer_block *messa
                       job_block_is(message->block, &run->rest.hash);
     if (good) run->rest.block = buffer_copy(message->block);
     pthread_mutex_unlock(&run->rest.lock);
-    if (good) run_scrub_now(run); /* which waits for it */
+    if (good) run_scrub_now(run); /* wake the waiting scrub thread */
 }
 
 void run_give_block(struct run *run, uint32_t to, uint64_t index)

@@ -3,7 +3,8 @@
 #include "formats/event/level.h"
 #include "run/run_internal.h"
 
-/* Bytes in one answer, and those of one more proof, which are below LIMIT_PROOF_FILE_SIZE. */
+/* The limit on proof bytes in one answer. The last proof may exceed it by up to
+ * LIMIT_PROOF_FILE_SIZE. */
 enum { PROOFS_SIZE_MAX = 2 * 1024 * 1024 };
 
 void serve_prove(struct run *run, struct served_request *request)
@@ -22,14 +23,14 @@ void serve_prove(struct run *run, struct served_request *request)
         serve_error(run, request, err, &diag);
         return;
     }
-    const uint64_t there = size - 1 - prove->index; /* behind the first record */
+    const uint64_t there = size - 1 - prove->index; /* records after the first */
     const uint64_t last = prove->index + (prove->count - 1 < there ? prove->count - 1 : there);
 
     serve_wait(run, request, NODE_WAIT_PROOF, prove->since > last ? prove->since - 1 : last,
                prove->cosignatures_min, prove->wait_ms);
 }
 
-/* The receipts, and how the tree grew. */
+/* Read the receipts and the consistency proof. */
 static enum tally_err read_proofs(struct run *run, struct served_request *request,
                                   struct bytes checkpoint, struct tally_prove_result *ret_prove,
                                   struct tally_diag *diag)
@@ -48,7 +49,7 @@ static enum tally_err read_proofs(struct run *run, struct served_request *reques
         const enum tally_err err = job_receipt(run->store, prove->index + i, checkpoint,
                                                request->arena, &leaf, &proof, diag);
 
-        if (err == TALLY_E_NOT_FOUND && i > 0) break; /* so many there are */
+        if (err == TALLY_E_NOT_FOUND && i > 0) break; /* no more are covered */
         if (err != TALLY_OK) return err;
         if (i == 0)
             ret_prove->proof = serve_lend(proof);
@@ -79,11 +80,11 @@ void serve_prove_answer(struct run *run, struct served_request *request,
     serve_answer(request, &response);
 }
 
-/* ---- answers about the present ---- */
+/* ---- status proofs ---- */
 
 enum {
     PROVE_STATUS_PROOF_MS = 5000,
-    YOUNG_MS = 60 * 1000, /* an idle ledger cosigns again for a proof once it is so old */
+    YOUNG_MS = 60 * 1000, /* an idle ledger renews an older checkpoint for a proof */
 };
 
 static void wait_for_newer(struct run *run, struct served_request *request, uint64_t index,
@@ -131,7 +132,7 @@ static enum tally_err prove_status_proof(struct run *run, struct served_request 
                             request->arena, &proof, diag);
     if (err == TALLY_OK) err = serve_find_subject(run, request, response, diag);
     response->subject.proof = serve_lend(proof);
-    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err; /* that is proven, too */
+    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err; /* absence is proven too */
 }
 
 void serve_prove_status_proof_answer(struct run *run, struct served_request *request,
@@ -145,7 +146,7 @@ void serve_prove_status_proof_answer(struct run *run, struct served_request *req
     if (err == TALLY_E_BUSY) err = ledger_read_size(run->store, &size, &diag);
     if (err != TALLY_OK)
         serve_error(run, request, err, &diag);
-    else if (size > 0) /* the answer changed since: there is a newer checkpoint soon */
+    else if (size > 0) /* the answer has changed, so wait for a newer checkpoint */
         wait_for_newer(run, request, size - 1, 0);
     else
         serve_answer(request, &response);

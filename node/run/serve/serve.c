@@ -7,12 +7,12 @@
 #include "base/os/clock.h"
 #include "run/run_internal.h"
 
-/* Bytes of records in one answer to `log`: a client asks again for more. An answer is in memory
- * until it is read, so a response is not filled as far as it could be. */
+/* The limit on record bytes in one answer to `log`; the client requests further pages. It is
+ * below the response limit because an answer stays in memory until the client reads it. */
 enum { LOG_SIZE_MAX = 1024 * 1024 };
 
 enum {
-    READ_MS = 5000, /* so long a leader may need to show that it leads */
+    READ_MS = 5000, /* time for a leader to confirm its leadership */
 };
 
 static void dispatch(struct run *run, struct served_request *request);
@@ -22,7 +22,6 @@ struct tally_bytes serve_lend(struct bytes bytes)
     return (struct tally_bytes){bytes.data, bytes.size};
 }
 
-/* Answer and let go of the request. */
 void serve_answer(struct served_request *request, const struct rpc_response *response)
 {
     struct buffer *bytes = NULL;
@@ -42,7 +41,7 @@ void serve_error(struct run *run, struct served_request *request, enum tally_err
     struct rpc_response response = {.code = err, .message = diag->text};
 
     ASSERT(err != TALLY_OK);
-    /* No client decides that a database is rebuilt: the scrub looks for itself. */
+    /* A client request never triggers a rebuild directly; the scrub confirms the damage. */
     if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
     serve_answer(request, &response);
 }
@@ -56,7 +55,7 @@ void serve_busy(struct client_request *client)
     buffer_release(bytes);
 }
 
-/* Where the leader serves clients, or NULL; `room` may hold it. */
+/* Return the leader's client URL, which may be stored in `buffer`, or NULL if it is unknown. */
 static const char *leader_url(struct run *run, uint32_t leader, char buffer[LIMIT_URL_SIZE + 1])
 {
     if (leader == run->publish.self) return run->config->advertise;
@@ -296,7 +295,7 @@ static void serve_log(struct run *run, struct served_request *request, bool wait
     }
 }
 
-/* A read that wanted everything acknowledged, and this node cannot tell. */
+/* Fail a read that must see all acknowledged writes, when this node cannot guarantee that. */
 static void answer_not_now(struct run *run, struct served_request *request,
                            const struct node_action *action)
 {

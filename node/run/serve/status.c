@@ -9,9 +9,9 @@
 #include "formats/event/level.h"
 #include "run/run_internal.h"
 
-enum { TRANSFER_MS = 60 * 1000 }; /* a signed order to hand over is good for so long */
+enum { TRANSFER_MS = 60 * 1000 }; /* validity of a signed transfer request */
 
-/* Bytes that this process has written, from /proc/self/io; 0 when the system does not say. */
+/* Bytes that this process has written, from /proc/self/io; 0 if unavailable. */
 static uint64_t disk_written(void)
 {
     FILE *file = fopen("/proc/self/io", "re");
@@ -154,7 +154,6 @@ void serve_status(struct run *run, struct served_request *request)
     store_value_free(&checkpoint);
 }
 
-/* An order to hand leadership on. */
 void serve_transfer(struct run *run, struct served_request *request)
 {
     const struct rpc_transfer *transfer = &request->rpc.transfer;
@@ -188,7 +187,7 @@ void serve_transfer(struct run *run, struct served_request *request)
         serve_error(run, request, err, &diag);
         return;
     }
-    /* Only a leader hands over; who does not lead passes the order by. */
+    /* A node that is not the leader ignores the transfer. */
     inbox = run_inbox_new(NODE_TRANSFER);
     inbox->event.transfer_to = transfer->member;
     run_post(run, inbox);
