@@ -15,7 +15,7 @@
 #include "crypto/hash.h"
 
 #define CONFIG_NAME "adapter_config.json"
-enum { PATH_ROOM = 8192 };
+enum { PATH_CAPACITY = 8192 };
 
 struct reading {
     const char *directory;
@@ -31,9 +31,11 @@ static bool ends_with(const char *text, const char *end)
     return size > end_size && strcasecmp(text + size - end_size, end) == 0;
 }
 
-static enum tally_err join(const struct reading *reading, const char *name, char to[PATH_ROOM])
+static enum tally_err join(const struct reading *reading, const char *name,
+                           char to[PATH_CAPACITY])
 {
-    if (snprintf(to, PATH_ROOM, "%s/%s", reading->directory, name) < PATH_ROOM) return TALLY_OK;
+    if (snprintf(to, PATH_CAPACITY, "%s/%s", reading->directory, name) < PATH_CAPACITY)
+        return TALLY_OK;
     tally_diag_set(reading->diag, "%s: the path is too long", reading->directory);
     return TALLY_E_IO;
 }
@@ -61,7 +63,7 @@ static enum tally_err read_config(const struct reading *reading,
                                   const struct tally_manifest_file *file,
                                   struct adapter_view *ret_view)
 {
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
     struct tally_diag why = {{0}};
     struct adapter_view view;
     struct tally_hash digest;
@@ -160,7 +162,7 @@ static enum tally_err find_config(const struct reading *reading, bool top,
 static enum tally_err open_file(const struct reading *reading,
                                 const struct tally_manifest_file *file, int *ret_fd)
 {
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
     struct stat status;
     enum tally_err err = join(reading, file->path, path);
     int fd;

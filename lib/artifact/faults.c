@@ -15,23 +15,23 @@
 enum {
     INDEX_SIZE_MAX = 256 * 1024 * 1024,
     CONFIG_SIZE_MAX = 4 * 1024 * 1024,
-    PATH_ROOM = 8192
+    PATH_CAPACITY = 8192
 };
 
 /* Where a fault goes: NULL when it says nothing new. One that is only told gives way to one
  * that is refused. */
-static struct fault *position_for(struct faults *faults, enum tally_err err, const char *path)
+static struct fault *slot_for(struct faults *faults, enum tally_err err, const char *path)
 {
-    struct fault *told = NULL;
+    struct fault *warning = NULL;
 
     for (uint32_t i = 0; i < faults->count; i++) {
         struct fault *fault = &faults->list[i];
         const bool gives_way = fault->err == TALLY_OK && err != TALLY_OK;
 
         if (strcmp(fault->path, path) == 0) return gives_way ? fault : NULL;
-        if (gives_way) told = fault;
+        if (gives_way) warning = fault;
     }
-    return faults->count == FAULTS_MAX ? told : &faults->list[faults->count++];
+    return faults->count == FAULTS_MAX ? warning : &faults->list[faults->count++];
 }
 
 void faults_add(struct search *search, enum tally_err err, const char *path, const char *format,
@@ -46,12 +46,11 @@ void faults_add(struct search *search, enum tally_err err, const char *path, con
     const struct bytes where = arena_copy(search->arena, bytes_of(path, strlen(path)));
     const struct bytes text = arena_copy(search->arena, bytes_of(why, strlen(why)));
 
-    struct fault *position = where.data == NULL || text.data == NULL
-                                 ? NULL
-                                 : position_for(search->faults, err, path);
+    struct fault *slot =
+        where.data == NULL || text.data == NULL ? NULL : slot_for(search->faults, err, path);
 
-    if (position != NULL)
-        *position = (struct fault){(const char *)where.data, (const char *)text.data, err};
+    if (slot != NULL)
+        *slot = (struct fault){(const char *)where.data, (const char *)text.data, err};
 }
 
 bool faults_ends(const char *path, const char *end)
@@ -113,7 +112,7 @@ static bool is_partial(const char *path)
     static const char *const ends[] = {".part",       ".partial", ".filepart", ".download",
                                        ".opdownload", ".tmp",     ".!qB",      NULL};
     const char *dot = strrchr(path, '.');
-    char whole[PATH_ROOM];
+    char whole[PATH_CAPACITY];
 
     if (dot == NULL || strlen(path) >= sizeof whole) return false;
     (void)snprintf(whole, sizeof whole, "%.*s", (int)(dot - path), path);
@@ -126,7 +125,7 @@ static bool is_partial(const char *path)
 static void look_at_name(struct search *search, const char *path)
 {
     static const char *const parts[] = {".incomplete", ".crdownload", ".aria2", NULL};
-    char data[PATH_ROOM];
+    char data[PATH_CAPACITY];
 
     if (ends_with_one(path, parts) || is_partial(path))
         faults_add(search, TALLY_E_INVALID, path,
@@ -147,7 +146,7 @@ static void look_at_name(struct search *search, const char *path)
 static void look_for_cache(struct search *search)
 {
     static const char inner[] = "snapshots/";
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
 
     if (find(search, "refs/main") == NULL) return;
     for (size_t i = 0; i < search->manifest->files_count; i++) {
@@ -184,7 +183,7 @@ static bool has_weights(const struct search *search, const char *beside, bool be
 /* The parts of a pipeline of diffusers: {"unet": ["diffusers", "UNet"], ...}. */
 static void look_for_parts(struct search *search, const char *index, const struct object *root)
 {
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
 
     for (uint32_t i = 0; i < root->count; i++) {
         const struct member *member = &root->members[i];
@@ -211,7 +210,7 @@ static enum tally_err look_at_config(struct search *search,
     struct tally_diag why = {""};
     struct object root = {0};
     struct arena *arena = NULL;
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
     uint8_t *data = NULL;
     size_t size = 0;
 
@@ -256,10 +255,10 @@ struct shards {
 /* Files of the index {"weight_map": {TENSOR: FILE, ...}}, each once if its tensors stand
  * together. `tell`: add the missing ones as faults of this weight. */
 static struct shards read_shards(struct search *search, const char *index,
-                                 const struct object *map, bool tell, enum tally_err err)
+                                 const struct object *map, bool report, enum tally_err err)
 {
     struct shards shards = {.first = "", .last = ""};
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
 
     for (uint32_t i = 0; i < map->count; i++) {
         const struct member *member = &map->members[i];
@@ -276,7 +275,7 @@ static struct shards read_shards(struct search *search, const char *index,
         file = find(search, path);
         shards.missing += file == NULL ? 1 : 0;
         shards.size += file == NULL ? 0 : file->size;
-        if (file == NULL && tell)
+        if (file == NULL && report)
             faults_add(
                 search, err, path,
                 "the file is missing although %s lists it; run 'hf download' to fetch it",
@@ -334,7 +333,7 @@ static enum tally_err look_at_index(struct search *search,
     struct object root = {0};
     struct tally_diag why = {""};
     struct arena *arena = NULL;
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
     uint8_t *data = NULL;
     size_t size = 0;
 
@@ -391,9 +390,10 @@ static bool is_numbered(const char *path, struct numbered *ret_numbered)
 }
 
 /* The path of another one of the same shards. Returns `to`. */
-static const char *sibling(const struct numbered *numbered, uint64_t number, char to[PATH_ROOM])
+static const char *sibling(const struct numbered *numbered, uint64_t number,
+                           char to[PATH_CAPACITY])
 {
-    (void)snprintf(to, PATH_ROOM, "%.*s%0*llu%s", (int)numbered->at, numbered->path,
+    (void)snprintf(to, PATH_CAPACITY, "%.*s%0*llu%s", (int)numbered->at, numbered->path,
                    (int)numbered->width, (unsigned long long)number,
                    numbered->path + numbered->at + numbered->width);
     return to;
@@ -404,7 +404,7 @@ static const char *sibling(const struct numbered *numbered, uint64_t number, cha
 static void look_at_neighbours(struct search *search, const char *path)
 {
     struct numbered numbered;
-    char other[PATH_ROOM];
+    char other[PATH_CAPACITY];
 
     if (!is_numbered(path, &numbered)) return;
     const bool weights = faults_are_weights(path);

@@ -12,7 +12,7 @@
 #include "base/bytes.h"
 #include "base/os/file.h"
 
-enum { START_SIZE = 64, POINTER_SIZE_MAX = 1024, PATH_ROOM = 8192 };
+enum { START_SIZE = 64, POINTER_SIZE_MAX = 1024, PATH_CAPACITY = 8192 };
 
 /* Small texts that stand for large files in a clone. */
 static const struct {
@@ -122,7 +122,7 @@ static void look_at_end(struct search *search, int fd, uint64_t size, const char
 }
 
 /* What curl and the like save when a server has no file for them; NULL: it is none of that. */
-static const char *what_server_said(const char *start)
+static const char *server_error_kind(const char *start)
 {
     static const struct {
         const char *begin, *what;
@@ -162,7 +162,7 @@ static enum tally_err look_inside(struct search *search, int fd,
         return TALLY_OK;
     }
     const char *answer =
-        faults_are_weights(file->path) ? what_server_said((char *)start) : NULL;
+        faults_are_weights(file->path) ? server_error_kind((char *)start) : NULL;
 
     if (answer != NULL) {
         faults_add(search, TALLY_E_INVALID, file->path,
@@ -184,7 +184,7 @@ static enum tally_err look_inside(struct search *search, int fd,
 
 enum tally_err faults_file(struct search *search, const struct tally_manifest_file *file)
 {
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
     enum tally_err err = TALLY_E_IO;
     int fd;
 

@@ -11,7 +11,7 @@
 #include "artifact/object.h"
 #include "base/os/file.h"
 
-enum { PATH_ROOM = 8192 };
+enum { PATH_CAPACITY = 8192 };
 
 struct finding {
     const char *directory;
@@ -126,7 +126,7 @@ static enum tally_err look_at_config(struct finding *finding, const char *path)
 {
     struct kind_view *view = finding->view;
     struct object root = {0};
-    char full[PATH_ROOM];
+    char full[PATH_CAPACITY];
     uint8_t *data = NULL;
     size_t size = 0;
 
@@ -158,7 +158,7 @@ static enum tally_err look_at_config(struct finding *finding, const char *path)
 static void look_at_gguf(struct finding *finding, const struct tally_manifest_file *file)
 {
     struct gguf_view view;
-    char full[PATH_ROOM];
+    char full[PATH_CAPACITY];
 
     (void)snprintf(full, sizeof full, "%s/%s", finding->directory, file->path);
     const int fd = open(full, O_RDONLY | O_NONBLOCK | O_CLOEXEC);

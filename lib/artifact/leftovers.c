@@ -6,7 +6,7 @@
 enum { LOCK_SIZE_MAX = 64 }; /* a lock names a process at most; a list of packages is longer */
 
 /* Where a row applies. */
-enum position {
+enum scope {
     FOLDER, /* at any depth */
     FILES,
     LOCK, /* files of at most LOCK_SIZE_MAX */
@@ -15,7 +15,7 @@ enum position {
 
 static const struct row {
     const char *pattern; /* of the last name, or of the last two; case does not count */
-    enum position position;
+    enum scope scope;
 } rows[] = {
     /* downloads */
     {".cache/huggingface", FOLDER},
@@ -94,7 +94,7 @@ static bool matches(const char *pattern, const char *name)
 
 static bool row_applies(const struct row *row, const char *path, bool is_folder, uint64_t size)
 {
-    switch (row->position) {
+    switch (row->scope) {
     case FOLDER:
         return is_folder;
     case FILES:

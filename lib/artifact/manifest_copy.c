@@ -100,12 +100,10 @@ static enum tally_err copy_file(struct copying *copying, const struct tally_mani
     return err;
 }
 
-static int remove_one(const char *path, const struct stat *status, int type,
-                      struct FTW *position)
+static int remove_one(const char *path, const struct stat *status, int type, struct FTW *entry)
 {
-    const bool kept =
-        position->level == 0 ||
-        (position->level == 1 && strcmp(path + position->base, "lost+found") == 0);
+    const bool kept = entry->level == 0 ||
+                      (entry->level == 1 && strcmp(path + entry->base, "lost+found") == 0);
 
     (void)status;
     return kept || remove(path) == 0 || type == FTW_DNR ? 0 : -1;

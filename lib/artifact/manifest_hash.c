@@ -21,7 +21,7 @@ enum {
     THREADS_PAY_SIZE = 2 * 1024 * 1024 /* with less to read, threads cost more than they give */
 };
 
-struct position {
+struct job {
     uint64_t size;
     size_t index;
 };
@@ -30,7 +30,7 @@ struct hashing {
     const struct manifest_hash *how;
     struct tally_manifest_file *files;
     size_t count;
-    const struct position *order; /* biggest first */
+    const struct job *order; /* biggest first */
     bool threaded;
     pthread_mutex_t lock; /* of all below */
     pthread_cond_t changed;
@@ -42,9 +42,9 @@ struct hashing {
     struct tally_diag diag; /* of that file */
 };
 
-static int compare_positions(const void *a, const void *b)
+static int compare_jobs(const void *a, const void *b)
 {
-    const struct position *x = a, *y = b;
+    const struct job *x = a, *y = b;
 
     if (x->size != y->size) return x->size > y->size ? -1 : 1;
     return x->index < y->index ? -1 : x->index > y->index;
@@ -91,7 +91,7 @@ static void *read_second(void *context)
 }
 
 /* Hash a file to its end. Returns 0 or an errno value. */
-static int hash_content(struct hashing *hashing, int fd, uint64_t expected, uint8_t *room,
+static int hash_content(struct hashing *hashing, int fd, uint64_t expected, uint8_t *buffer,
                         struct tally_manifest_file *file, struct claim_check *check)
 {
     struct hash_state state;
@@ -103,13 +103,13 @@ static int hash_content(struct hashing *hashing, int fd, uint64_t expected, uint
             (void)posix_fadvise(fd, (off_t)ahead, AHEAD_SIZE, POSIX_FADV_WILLNEED);
             ahead += AHEAD_SIZE;
         }
-        const ssize_t got = read(fd, room, READ_SIZE);
+        const ssize_t got = read(fd, buffer, READ_SIZE);
 
         if (got < 0 && errno == EINTR) continue;
         if (got < 0) return errno;
         if (got == 0) break;
-        hash_update(&state, room, (size_t)got);
-        claim_update(check, room, (size_t)got);
+        hash_update(&state, buffer, (size_t)got);
+        claim_update(check, buffer, (size_t)got);
         size += (uint64_t)got;
         add_done(hashing, (uint64_t)got);
     }
@@ -119,7 +119,7 @@ static int hash_content(struct hashing *hashing, int fd, uint64_t expected, uint
 }
 
 /* The reason of a failure, NULL when there is none. */
-static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *room,
+static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *buffer,
                                   struct tally_manifest_file *file, struct claim_check *check,
                                   enum tally_err *ret_err)
 {
@@ -136,7 +136,7 @@ static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *room
     struct second second = {hashing->how->reader, file->path, fd, size, TALLY_OK};
     const bool beside = second.reader != NULL && size >= THREADS_PAY_SIZE &&
                         pthread_create(&thread, NULL, read_second, &second) == 0;
-    const int error = hash_content(hashing, fd, size, room, file, check);
+    const int error = hash_content(hashing, fd, size, buffer, file, check);
 
     if (beside)
         pthread_join(thread, NULL);
@@ -168,7 +168,7 @@ static void note_failure(struct hashing *hashing, size_t index, enum tally_err e
     pthread_mutex_unlock(&hashing->lock);
 }
 
-static void hash_one(struct hashing *hashing, size_t index, uint8_t *room)
+static void hash_one(struct hashing *hashing, size_t index, uint8_t *buffer)
 {
     struct tally_manifest_file *file = &hashing->files[index];
     const int fd = openat(hashing->how->root, file->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -181,7 +181,7 @@ static void hash_one(struct hashing *hashing, size_t index, uint8_t *room)
         return;
     }
     if (claim_begin(hashing->how->claims, file->path, &check))
-        why = hash_open_file(hashing, fd, room, file, &check, &err);
+        why = hash_open_file(hashing, fd, buffer, file, &check, &err);
     claim_end(&check, why == NULL);
     if (why != NULL) note_failure(hashing, index, err, why);
     close(fd);
@@ -205,17 +205,17 @@ static size_t take_next(struct hashing *hashing)
 static void *work(void *context)
 {
     struct hashing *hashing = context;
-    uint8_t *room = malloc(READ_SIZE);
+    uint8_t *buffer = malloc(READ_SIZE);
 
-    if (room == NULL)
+    if (buffer == NULL)
         note_failure(hashing, 0, TALLY_E_NO_MEMORY, "not enough memory to read the file");
     for (;;) {
-        const size_t index = room == NULL ? hashing->count : take_next(hashing);
+        const size_t index = buffer == NULL ? hashing->count : take_next(hashing);
 
         if (index == hashing->count) break;
-        hash_one(hashing, index, room);
+        hash_one(hashing, index, buffer);
     }
-    free(room);
+    free(buffer);
     pthread_mutex_lock(&hashing->lock);
     hashing->running--;
     pthread_cond_signal(&hashing->changed);
@@ -224,20 +224,20 @@ static void *work(void *context)
 }
 
 /* Tell of progress until the last thread has nothing left. */
-static void watch(struct hashing *hashing)
+static void report_progress(struct hashing *hashing)
 {
     const struct manifest_hash *how = hashing->how;
-    uint64_t told = 0;
+    uint64_t reported = 0;
 
     pthread_mutex_lock(&hashing->lock);
-    while (hashing->running > 0 || hashing->done != told) {
-        if (hashing->done == told) {
+    while (hashing->running > 0 || hashing->done != reported) {
+        if (hashing->done == reported) {
             pthread_cond_wait(&hashing->changed, &hashing->lock);
             continue;
         }
-        told = hashing->done;
+        reported = hashing->done;
         pthread_mutex_unlock(&hashing->lock);
-        if (how->progress != NULL) how->progress(how->context, told, how->size);
+        if (how->progress != NULL) how->progress(how->context, reported, how->size);
         pthread_mutex_lock(&hashing->lock);
     }
     pthread_mutex_unlock(&hashing->lock);
@@ -256,7 +256,7 @@ static void work_on_threads(struct hashing *hashing, unsigned count)
     pthread_mutex_lock(&hashing->lock);
     hashing->running -= count - started;
     pthread_mutex_unlock(&hashing->lock);
-    if (started > 0) watch(hashing);
+    if (started > 0) report_progress(hashing);
     for (unsigned i = 0; i < started; i++) pthread_join(threads[i], NULL);
     if (started > 0) return;
     hashing->threaded = false; /* the system gives no thread: the caller's must do */
@@ -287,13 +287,13 @@ enum tally_err manifest_hash(const struct manifest_hash *how, struct tally_manif
 {
     struct hashing hashing = {
         .how = how, .files = files, .count = count, .failed = count, .running = 1};
-    struct position *order = malloc(count * sizeof *order);
+    struct job *order = malloc(count * sizeof *order);
     const unsigned threads = threads_for(how, count);
 
     ASSERT(count > 0);
     if (order == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < count; i++) order[i] = (struct position){files[i].size, i};
-    qsort(order, count, sizeof *order, compare_positions);
+    for (size_t i = 0; i < count; i++) order[i] = (struct job){files[i].size, i};
+    qsort(order, count, sizeof *order, compare_jobs);
     hashing.order = order;
     pthread_mutex_init(&hashing.lock, NULL);
     pthread_cond_init(&hashing.changed, NULL);

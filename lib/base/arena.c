@@ -51,7 +51,7 @@ void arena_reset(struct arena *arena, size_t size_max)
 }
 
 /* A chunk with room for `size` bytes: the current one, a later kept one, or a new one. */
-static struct chunk *chunk_with_room(struct arena *arena, size_t size)
+static struct chunk *chunk_with_space(struct arena *arena, size_t size)
 {
     struct chunk *last = NULL, *chunk;
 
@@ -59,12 +59,12 @@ static struct chunk *chunk_with_room(struct arena *arena, size_t size)
         if (chunk->size - chunk->used >= size) return chunk;
         last = chunk;
     }
-    const size_t room = size > CHUNK_SIZE ? size : CHUNK_SIZE;
+    const size_t capacity = size > CHUNK_SIZE ? size : CHUNK_SIZE;
 
-    chunk = malloc(sizeof *chunk + room);
+    chunk = malloc(sizeof *chunk + capacity);
     if (chunk == NULL) return NULL;
     chunk->next = NULL;
-    chunk->size = room;
+    chunk->size = capacity;
     chunk->used = 0;
     if (last == NULL) {
         arena->first = chunk;
@@ -83,7 +83,7 @@ void *arena_alloc(struct arena *arena, size_t size)
     if (rounded < size || rounded > arena->size_max - arena->used) return NULL;
     chunk = arena->current;
     if (chunk == NULL || chunk->size - chunk->used < rounded) {
-        chunk = chunk_with_room(arena, rounded);
+        chunk = chunk_with_space(arena, rounded);
         if (chunk == NULL) return NULL;
         arena->current = chunk;
     }

@@ -129,8 +129,8 @@ void blake3_update(struct blake3 *state, const void *data, size_t size)
             add_block(state, ends ? CHUNK_END : 0);
             if (ends) add_chunk(state);
         }
-        const size_t room = BLAKE3_BLOCK_BYTES - state->block_size;
-        const size_t part = size < room ? size : room;
+        const size_t space = BLAKE3_BLOCK_BYTES - state->block_size;
+        const size_t part = size < space ? size : space;
 
         memcpy(state->block + state->block_size, at, part);
         state->block_size += (uint32_t)part;

@@ -316,7 +316,7 @@ static int compare_names(const void *a, const void *b)
     return bytes_compare(((const struct tensor *)a)->name, ((const struct tensor *)b)->name);
 }
 
-static int compare_positions(const void *a, const void *b)
+static int compare_offsets(const void *a, const void *b)
 {
     const struct tensor *x = a, *y = b;
 
@@ -334,7 +334,7 @@ static enum tally_err check_tensors(struct parse *parse)
     for (size_t i = 1; i < parse->count; i++)
         if (bytes_equal(tensors[i - 1].name, tensors[i].name))
             return refuse(parse, tensors[i].name, "the name appears twice");
-    if (parse->count > 0) qsort(tensors, parse->count, sizeof *tensors, compare_positions);
+    if (parse->count > 0) qsort(tensors, parse->count, sizeof *tensors, compare_offsets);
     for (size_t i = 0; i < parse->count; i++) {
         if (tensors[i].begin < end)
             return refuse(parse, tensors[i].name, "its data overlaps that of another tensor");

@@ -220,13 +220,14 @@ enum tally_err dsse_read(const struct json_t *root, struct arena *arena,
 
 /* `payload_room` bytes behind the head; NULL without memory. */
 static uint8_t *pae_head(const char *version, const char *payload_type, size_t payload_size,
-                         size_t payload_room, struct arena *arena, size_t *ret_size)
+                         size_t payload_capacity, struct arena *arena, size_t *ret_size)
 {
-    const size_t room = strlen(payload_type) + 64; /* two lengths of at most 20 digits */
-    uint8_t *text = arena_alloc(arena, room + payload_room);
+    const size_t head_capacity =
+        strlen(payload_type) + 64; /* two lengths of at most 20 digits */
+    uint8_t *text = arena_alloc(arena, head_capacity + payload_capacity);
 
     if (text != NULL)
-        *ret_size = (size_t)snprintf((char *)text, room, "%s %zu %s %zu ", version,
+        *ret_size = (size_t)snprintf((char *)text, head_capacity, "%s %zu %s %zu ", version,
                                      strlen(payload_type), payload_type, payload_size);
     return text;
 }

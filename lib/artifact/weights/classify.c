@@ -14,7 +14,7 @@
 #include "artifact/weights/tensors.h"
 #include "base/os/file.h"
 
-enum { START_SIZE = 512, LARGE_SIZE = 1024, PATH_ROOM = MANIFEST_PATH_MAX + 32 };
+enum { START_SIZE = 512, LARGE_SIZE = 1024, PATH_CAPACITY = MANIFEST_PATH_MAX + 32 };
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -108,7 +108,7 @@ bool classify_is_checkpoint(const char *path)
 static bool has_sibling(const struct tally_manifest *manifest, const char *path,
                         const char *end)
 {
-    char sibling[PATH_ROOM];
+    char sibling[PATH_CAPACITY];
 
     (void)snprintf(sibling, sizeof sibling, "%s%s", path, end);
     return manifest_find(manifest, sibling) != NULL;
@@ -140,7 +140,7 @@ static bool is_in_range(const struct tally_manifest *manifest, const char *path,
                         size_t width, unsigned long total)
 {
     const unsigned long number = strtoul(path + at, NULL, 10);
-    char last[PATH_ROOM];
+    char last[PATH_CAPACITY];
 
     if (number > 0) return number <= total;
     (void)snprintf(last, sizeof last, "%.*s%0*lu%s", (int)at, path, (int)width, total,

@@ -15,7 +15,7 @@
 #include "base/os/file.h"
 #include "crypto/hash.h"
 
-enum { INDEX_SIZE_MAX = 256 * 1024 * 1024, PATH_ROOM = 2 * MANIFEST_PATH_MAX };
+enum { INDEX_SIZE_MAX = 256 * 1024 * 1024, PATH_CAPACITY = 2 * MANIFEST_PATH_MAX };
 
 /* One file of the manifest. */
 struct item {
@@ -95,10 +95,10 @@ static enum tally_err read_tensors(struct folder *folder, struct manifest_hash h
 
 /* Give a file its rank and its group, if it can hold weights. Files that are not numbered
  * shards are grouped by directory, format and rank. */
-static enum tally_err position(struct folder *folder, struct item *item)
+static enum tally_err assign_group(struct folder *folder, struct item *item)
 {
     const char *path = item->file->path;
-    char group[PATH_ROOM];
+    char group[PATH_CAPACITY];
     size_t at = 0, width = 0;
 
     if (item->tensors != NULL ? item->tensors->count == 0 : item->class == CLASS_OTHER)
@@ -127,7 +127,7 @@ static enum tally_err add_weight_map(struct folder *folder,
                                      const struct tally_manifest_file *index,
                                      const struct object *map)
 {
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
 
     for (uint32_t i = 0; i < map->count; i++) {
         if (map->members[i].kind != JSON_KIND_STRING) continue;
@@ -153,7 +153,7 @@ static enum tally_err add_index(struct folder *folder, const struct tally_manife
 {
     struct object root = {0}, map = {0};
     struct arena *arena = NULL;
-    char path[PATH_ROOM];
+    char path[PATH_CAPACITY];
     uint8_t *data = NULL;
     size_t size = 0;
 
@@ -244,7 +244,7 @@ static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
 
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++) {
         folder->items[i].tensors = tensors_find(tensors, manifest->files[i].path);
-        err = position(folder, &folder->items[i]);
+        err = assign_group(folder, &folder->items[i]);
     }
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++)
         if (faults_is_index(manifest->files[i].path))

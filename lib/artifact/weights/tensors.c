@@ -131,18 +131,18 @@ static int compare_spans(const void *a, const void *b)
 }
 
 /* A tensor of an unknown type reaches to `end`, without the zero bytes that may be padding. */
-static bool find_size(int fd, uint64_t at, uint64_t end, uint8_t *room, uint64_t *ret_size)
+static bool find_size(int fd, uint64_t at, uint64_t end, uint8_t *buffer, uint64_t *ret_size)
 {
     const size_t tail = end - at < PADDING_MAX ? (size_t)(end - at) : PADDING_MAX;
     size_t kept = tail;
 
-    if (!file_read_at(fd, room, tail, end - tail)) return false;
-    while (kept > 0 && room[kept - 1] == 0) kept--;
+    if (!file_read_at(fd, buffer, tail, end - tail)) return false;
+    while (kept > 0 && buffer[kept - 1] == 0) kept--;
     *ret_size = end - at - (tail - kept);
     return true;
 }
 
-static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *room,
+static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
                        struct tally_hash *ret_hash)
 {
     struct hash_state state;
@@ -151,8 +151,8 @@ static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *room,
     for (uint64_t done = 0; done < size;) {
         const size_t part = size - done < READ_SIZE ? (size_t)(size - done) : READ_SIZE;
 
-        if (!file_read_at(fd, room, part, at + done)) return false;
-        hash_update(&state, room, part);
+        if (!file_read_at(fd, buffer, part, at + done)) return false;
+        hash_update(&state, buffer, part);
         done += part;
     }
     hash_finish(&state, ret_hash);
@@ -162,7 +162,7 @@ static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *room,
 /* Hash the tensors in file order. Overlapping tensors are TALLY_E_MALFORMED: no loader takes
  * them, and they would let a small file cause any amount of work. */
 static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct spans *spans,
-                                 uint8_t *room, struct tally_hash *digests)
+                                 uint8_t *buffer, struct tally_hash *digests)
 {
     if (spans->count == 0) return TALLY_OK;
     qsort(spans->items, spans->count, sizeof *spans->items, compare_spans);
@@ -175,8 +175,8 @@ static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct
         struct tally_hash parts[2] = {span->description};
 
         if (at == end || span->size > end - at) return TALLY_E_MALFORMED;
-        if ((span->size_unknown && !find_size(fd, at, end, room, &span->size)) ||
-            !hash_range(fd, at, span->size, room, &parts[1]))
+        if ((span->size_unknown && !find_size(fd, at, end, buffer, &span->size)) ||
+            !hash_range(fd, at, span->size, buffer, &parts[1]))
             return TALLY_E_IO;
         hash_tagged("tally/tensor/v1", parts, sizeof parts, &digests[i]);
     }
@@ -209,24 +209,24 @@ static enum tally_err read_file(void *context, const char *path, int fd, uint64_
 {
     struct spans spans = {0};
     struct tensor_file file = {0};
-    uint8_t *room = NULL;
+    uint8_t *buffer = NULL;
     uint64_t data_at = 0;
     enum tally_err err = read_header(fd, size, &spans, &data_at);
 
     if (err == TALLY_OK) {
         file = (struct tensor_file){
             strdup(path), malloc((spans.count + 1) * sizeof *file.digests), spans.count};
-        room = malloc(READ_SIZE);
-        err = file.path == NULL || file.digests == NULL || room == NULL
+        buffer = malloc(READ_SIZE);
+        err = file.path == NULL || file.digests == NULL || buffer == NULL
                   ? TALLY_E_NO_MEMORY
-                  : hash_spans(fd, size, data_at, &spans, room, file.digests);
+                  : hash_spans(fd, size, data_at, &spans, buffer, file.digests);
     }
     if (err == TALLY_OK && !add_file(context, &file)) err = TALLY_E_NO_MEMORY;
     if (err != TALLY_OK) {
         free(file.path);
         free(file.digests);
     }
-    free(room);
+    free(buffer);
     free(spans.items);
     return err == TALLY_E_MALFORMED ? TALLY_OK : err;
 }

@@ -146,15 +146,15 @@ bool json_string_is(struct bytes written, const char *want)
 {
     const size_t size = strlen(want);
     size_t at = 0, done = 0, escape_size = 0;
-    uint8_t room[4];
+    uint8_t decoded[4];
 
     while (at < written.size && done < size) {
         size_t count = 1;
 
-        room[0] = written.data[at];
+        decoded[0] = written.data[at];
         escape_size = 1;
-        if (room[0] == '\\') count = put_utf8(escape(written, at, &escape_size), room);
-        if (count > size - done || memcmp(want + done, room, count) != 0) return false;
+        if (decoded[0] == '\\') count = put_utf8(escape(written, at, &escape_size), decoded);
+        if (count > size - done || memcmp(want + done, decoded, count) != 0) return false;
         at += escape_size;
         done += count;
     }

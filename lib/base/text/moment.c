@@ -74,12 +74,12 @@ bool moment_parse(const char *text, uint64_t *ret_time_ms)
     if (tm.tm_year < 1970) return false;
     tm.tm_year -= 1900;
     tm.tm_mon -= 1;
-    const struct tm said = tm;
+    const struct tm parsed = tm;
     time = timegm(&tm);
     /* No 30th of February and no 61st minute: what was said comes back. */
-    if (time < 0 || gmtime_r(&time, &back) == NULL || back.tm_mon != said.tm_mon ||
-        back.tm_mday != said.tm_mday || back.tm_hour != said.tm_hour ||
-        back.tm_min != said.tm_min || back.tm_sec != said.tm_sec)
+    if (time < 0 || gmtime_r(&time, &back) == NULL || back.tm_mon != parsed.tm_mon ||
+        back.tm_mday != parsed.tm_mday || back.tm_hour != parsed.tm_hour ||
+        back.tm_min != parsed.tm_min || back.tm_sec != parsed.tm_sec)
         return false;
     time -= (time_t)ahead_minutes * 60;
     if (time < 0) return false;

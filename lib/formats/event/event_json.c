@@ -15,11 +15,11 @@
 #include "formats/event/canon.h"
 #include "formats/event/message_json.h"
 
-enum { DEPTH_MAX = 8, PAIR_SIZE = 128 }; /* schemas nest less deep */
+enum { DEPTH_MAX = 8, KEY_PATH_SIZE = 128 }; /* schemas nest less deep */
 
 /* Where in the JSON text we are, for messages: "event.artifacts[1].role". */
-struct position {
-    const struct position *above;
+struct key_path {
+    const struct key_path *above;
     const char *key;
     size_t element; /* SIZE_MAX: not in a list */
 };
@@ -29,16 +29,16 @@ struct walk {
     struct tally_diag *diag;
 };
 
-static void position_text(const struct position *position, char text[PAIR_SIZE])
+static void key_path_text(const struct key_path *key_path, char text[KEY_PATH_SIZE])
 {
-    struct bytes_writer writer = bytes_writer(text, PAIR_SIZE - 1);
-    const struct position *chain[DEPTH_MAX + 2];
+    struct bytes_writer writer = bytes_writer(text, KEY_PATH_SIZE - 1);
+    const struct key_path *chain[DEPTH_MAX + 2];
     size_t depth = 0;
 
-    for (; position != NULL && depth < DEPTH_MAX + 2; position = position->above)
-        chain[depth++] = position;
+    for (; key_path != NULL && depth < DEPTH_MAX + 2; key_path = key_path->above)
+        chain[depth++] = key_path;
     while (depth > 0) {
-        const struct position *next = chain[--depth];
+        const struct key_path *next = chain[--depth];
         char element[24];
 
         if (next->key == NULL) continue;
@@ -51,12 +51,12 @@ static void position_text(const struct position *position, char text[PAIR_SIZE])
     text[writer.at] = '\0'; /* what did not fit is left out */
 }
 
-static enum tally_err wrong(const struct walk *walk, const struct position *position,
+static enum tally_err wrong(const struct walk *walk, const struct key_path *key_path,
                             const char *what)
 {
-    char text[PAIR_SIZE];
+    char text[KEY_PATH_SIZE];
 
-    position_text(position, text);
+    key_path_text(key_path, text);
     tally_diag_set(walk->diag, "%s: %s", text[0] == '\0' ? "the JSON text" : text, what);
     return TALLY_E_MALFORMED;
 }
@@ -65,34 +65,34 @@ static enum tally_err wrong(const struct walk *walk, const struct position *posi
 
 static enum tally_err take_message(const struct walk *walk, const json_t *json,
                                    const ProtobufCMessageDescriptor *descriptor,
-                                   const struct position *position,
+                                   const struct key_path *key_path,
                                    ProtobufCMessage **ret_message);
 
 static enum tally_err take_bytes(const struct walk *walk, const json_t *json,
-                                 const struct position *position, ProtobufCBinaryData *to)
+                                 const struct key_path *key_path, ProtobufCBinaryData *to)
 {
     const char *hex = json_string_value(json);
     const size_t size = json_string_length(json);
 
     if (hex == NULL || size % 2 != 0)
-        return wrong(walk, position, "must be a string of lower-case hexadecimal digits");
+        return wrong(walk, key_path, "must be a string of lower-case hexadecimal digits");
     to->len = size / 2;
     to->data = arena_alloc(walk->arena, to->len);
     if (to->data == NULL) return TALLY_E_NO_MEMORY;
     if (!bytes_unhex(hex, size, to->data, to->len)) {
-        return wrong(walk, position, "must be a string of lower-case hexadecimal digits");
+        return wrong(walk, key_path, "must be a string of lower-case hexadecimal digits");
     }
     return TALLY_OK;
 }
 
 static enum tally_err take_string(const struct walk *walk, const json_t *json,
-                                  const struct position *position, char **to)
+                                  const struct key_path *key_path, char **to)
 {
     struct bytes copy;
 
-    if (!json_is_string(json)) return wrong(walk, position, "must be a string");
+    if (!json_is_string(json)) return wrong(walk, key_path, "must be a string");
     if (!bytes_utf8(json_string_value(json), json_string_length(json))) {
-        return wrong(walk, position, "must be UTF-8 without NUL");
+        return wrong(walk, key_path, "must be UTF-8 without NUL");
     }
     copy = arena_copy(walk->arena, bytes_of(json_string_value(json), json_string_length(json)));
     if (copy.data == NULL) return TALLY_E_NO_MEMORY;
@@ -101,18 +101,18 @@ static enum tally_err take_string(const struct walk *walk, const json_t *json,
 }
 
 static enum tally_err take_integer(const struct walk *walk, const json_t *json,
-                                   const struct position *position, int64_t min, int64_t max,
+                                   const struct key_path *key_path, int64_t min, int64_t max,
                                    int64_t *ret_value)
 {
-    if (!json_is_integer(json)) return wrong(walk, position, "must be an integer");
+    if (!json_is_integer(json)) return wrong(walk, key_path, "must be an integer");
     *ret_value = json_integer_value(json);
-    if (*ret_value < min || *ret_value > max) return wrong(walk, position, "is out of range");
+    if (*ret_value < min || *ret_value > max) return wrong(walk, key_path, "is out of range");
     return TALLY_OK;
 }
 
 /* JSON integers end at 2^63 - 1; what is above stands in a string, and only that. */
 static enum tally_err take_uint64(const struct walk *walk, const json_t *json,
-                                  const struct position *position, uint64_t *ret_value)
+                                  const struct key_path *key_path, uint64_t *ret_value)
 {
     int64_t integer = 0;
     enum tally_err err;
@@ -123,17 +123,17 @@ static enum tally_err take_uint64(const struct walk *walk, const json_t *json,
             *ret_value > INT64_MAX) {
             return TALLY_OK;
         }
-        return wrong(walk, position,
+        return wrong(walk, key_path,
                      "must be an integer; only values above 2^63 - 1 are written as strings");
     }
-    err = take_integer(walk, json, position, 0, INT64_MAX, &integer);
+    err = take_integer(walk, json, key_path, 0, INT64_MAX, &integer);
     if (err == TALLY_OK) *ret_value = (uint64_t)integer;
     return err;
 }
 
 static enum tally_err take_enum(const struct walk *walk, const json_t *json,
                                 const ProtobufCEnumDescriptor *descriptor,
-                                const struct position *position, int *to)
+                                const struct key_path *key_path, int *to)
 {
     const ProtobufCEnumValue *value =
         json_is_string(json)
@@ -144,7 +144,7 @@ static enum tally_err take_enum(const struct walk *walk, const json_t *json,
     if (value == NULL) {
         snprintf(text, sizeof text, "must be a value of %s, such as %s", descriptor->short_name,
                  descriptor->values[descriptor->n_values > 1 ? 1 : 0].name);
-        return wrong(walk, position, text);
+        return wrong(walk, key_path, text);
     }
     *to = value->value;
     return TALLY_OK;
@@ -153,42 +153,42 @@ static enum tally_err take_enum(const struct walk *walk, const json_t *json,
 /* One value of `field` at `to`. */
 static enum tally_err take_value(const struct walk *walk, const json_t *json,
                                  const ProtobufCFieldDescriptor *field,
-                                 const struct position *position, void *to)
+                                 const struct key_path *key_path, void *to)
 {
     enum tally_err err = TALLY_OK;
     int64_t integer = 0;
 
     switch (field->type) {
     case PROTOBUF_C_TYPE_BYTES:
-        return take_bytes(walk, json, position, to);
+        return take_bytes(walk, json, key_path, to);
     case PROTOBUF_C_TYPE_STRING:
-        return take_string(walk, json, position, to);
+        return take_string(walk, json, key_path, to);
     case PROTOBUF_C_TYPE_MESSAGE:
-        return take_message(walk, json, field->descriptor, position, to);
+        return take_message(walk, json, field->descriptor, key_path, to);
     case PROTOBUF_C_TYPE_ENUM:
-        return take_enum(walk, json, field->descriptor, position, to);
+        return take_enum(walk, json, field->descriptor, key_path, to);
     case PROTOBUF_C_TYPE_BOOL:
-        if (!json_is_boolean(json)) return wrong(walk, position, "must be true or false");
+        if (!json_is_boolean(json)) return wrong(walk, key_path, "must be true or false");
         *(protobuf_c_boolean *)to = json_is_true(json);
         return TALLY_OK;
     case PROTOBUF_C_TYPE_UINT32:
     case PROTOBUF_C_TYPE_FIXED32:
-        err = take_integer(walk, json, position, 0, UINT32_MAX, &integer);
+        err = take_integer(walk, json, key_path, 0, UINT32_MAX, &integer);
         if (err == TALLY_OK) *(uint32_t *)to = (uint32_t)integer;
         return err;
     case PROTOBUF_C_TYPE_INT32:
     case PROTOBUF_C_TYPE_SINT32:
     case PROTOBUF_C_TYPE_SFIXED32:
-        err = take_integer(walk, json, position, INT32_MIN, INT32_MAX, &integer);
+        err = take_integer(walk, json, key_path, INT32_MIN, INT32_MAX, &integer);
         if (err == TALLY_OK) *(int32_t *)to = (int32_t)integer;
         return err;
     case PROTOBUF_C_TYPE_UINT64:
     case PROTOBUF_C_TYPE_FIXED64:
-        return take_uint64(walk, json, position, to);
+        return take_uint64(walk, json, key_path, to);
     case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_SINT64:
     case PROTOBUF_C_TYPE_SFIXED64:
-        err = take_integer(walk, json, position, INT64_MIN, INT64_MAX, &integer);
+        err = take_integer(walk, json, key_path, INT64_MIN, INT64_MAX, &integer);
         if (err == TALLY_OK) *(int64_t *)to = integer;
         return err;
     case PROTOBUF_C_TYPE_FLOAT:
@@ -200,15 +200,15 @@ static enum tally_err take_value(const struct walk *walk, const json_t *json,
 
 static enum tally_err take_list(const struct walk *walk, const json_t *json,
                                 const ProtobufCFieldDescriptor *field,
-                                const struct position *position, ProtobufCMessage *message)
+                                const struct key_path *key_path, ProtobufCMessage *message)
 {
     const size_t count = json_array_size(json);
     uint8_t *items = arena_zalloc(walk->arena, count, canon_value_size(field));
 
-    if (!json_is_array(json)) return wrong(walk, position, "must be a list");
+    if (!json_is_array(json)) return wrong(walk, key_path, "must be a list");
     if (items == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) {
-        const struct position element = {position->above, position->key, i};
+        const struct key_path element = {key_path->above, key_path->key, i};
         enum tally_err err = take_value(walk, json_array_get(json, i), field, &element,
                                         items + i * canon_value_size(field));
 
@@ -221,23 +221,23 @@ static enum tally_err take_list(const struct walk *walk, const json_t *json,
 
 static enum tally_err take_field(const struct walk *walk, const json_t *json,
                                  const ProtobufCFieldDescriptor *field,
-                                 const struct position *position, ProtobufCMessage *message)
+                                 const struct key_path *key_path, ProtobufCMessage *message)
 {
     if (field->label == PROTOBUF_C_LABEL_REPEATED)
-        return take_list(walk, json, field, position, message);
+        return take_list(walk, json, field, key_path, message);
     if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
         uint32_t *which = (uint32_t *)((uint8_t *)message + field->quantifier_offset);
 
         if (*which != 0)
-            return wrong(walk, position, "is a second payload, but an event has exactly one");
+            return wrong(walk, key_path, "is a second payload, but an event has exactly one");
         *which = field->id;
     }
-    return take_value(walk, json, field, position, (uint8_t *)message + field->offset);
+    return take_value(walk, json, field, key_path, (uint8_t *)message + field->offset);
 }
 
 static enum tally_err take_message(const struct walk *walk, const json_t *json,
                                    const ProtobufCMessageDescriptor *descriptor,
-                                   const struct position *position,
+                                   const struct key_path *key_path,
                                    ProtobufCMessage **ret_message)
 {
     ProtobufCMessage *message = arena_alloc(walk->arena, descriptor->sizeof_message);
@@ -245,11 +245,11 @@ static enum tally_err take_message(const struct walk *walk, const json_t *json,
     json_t *value;
 
     if (message == NULL) return TALLY_E_NO_MEMORY;
-    if (!json_is_object(json)) return wrong(walk, position, "must be an object");
+    if (!json_is_object(json)) return wrong(walk, key_path, "must be an object");
     protobuf_c_message_init(descriptor, message);
     json_object_foreach((json_t *)json, key, value)
     {
-        const struct position here = {position, key, SIZE_MAX};
+        const struct key_path here = {key_path, key, SIZE_MAX};
         const ProtobufCFieldDescriptor *field =
             protobuf_c_message_descriptor_get_field_by_name(descriptor, key);
         enum tally_err err;
@@ -267,7 +267,7 @@ enum tally_err event_json_decode(struct bytes json, struct arena *arena,
                                  struct bytes *ret_event, struct tally_diag *diag)
 {
     const struct walk walk = {arena, diag};
-    const struct position top = {NULL, NULL, SIZE_MAX};
+    const struct key_path top = {NULL, NULL, SIZE_MAX};
     ProtobufCMessage *message = NULL;
     json_error_t error;
     enum tally_err err;

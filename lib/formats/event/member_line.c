@@ -26,8 +26,8 @@ void member_line_name(struct ledger_member *member, const struct node_public *ke
 }
 
 /* The first bytes of the hash of all that stands in the line. */
-static void check_of(const struct ledger_member *member, const uint8_t keys[KEYS_BYTES],
-                     uint8_t ret_check[CHECK_BYTES])
+static void checksum_of(const struct ledger_member *member, const uint8_t keys[KEYS_BYTES],
+                        uint8_t ret_check[CHECK_BYTES])
 {
     const char *const texts[] = {member->name, member->site, member->peer_url,
                                  member->client_url};
@@ -54,7 +54,7 @@ void member_line_put(const struct ledger_member *member, char ret_line[MEMBER_LI
     bytes_put(&writer, member->peer_key, SIGN_PUBLIC_BYTES);
     bytes_put(&writer, member->tls_key, SIGN_PUBLIC_BYTES);
     ASSERT(!writer.bad && writer.at == KEYS_BYTES);
-    check_of(member, keys, keys + KEYS_BYTES);
+    checksum_of(member, keys, keys + KEYS_BYTES);
     base64_encode(keys, sizeof keys, encoded);
     text_put(&text, "%s,%s,%s,%s,%s", member->name, member->site, member->peer_url,
              member->client_url, encoded);
@@ -76,20 +76,20 @@ enum tally_err member_line_take(const char *line, struct ledger_member *ret_memb
     uint8_t keys[KEYS_BYTES + CHECK_BYTES] = {0}, check[CHECK_BYTES];
     struct bytes_reader reader = bytes_reader(keys, KEYS_BYTES);
     char *const parts[] = {member.name, member.site, member.peer_url, member.client_url};
-    const size_t rooms[] = {sizeof member.name, sizeof member.site, sizeof member.peer_url,
-                            sizeof member.client_url};
+    const size_t capacities[] = {sizeof member.name, sizeof member.site, sizeof member.peer_url,
+                                 sizeof member.client_url};
     const char *at = line;
 
     for (size_t i = 0; i < 4; i++) {
         const char *end = strchr(at, ',');
 
-        if (end == NULL || (size_t)(end - at) >= rooms[i]) return malformed(line, diag);
+        if (end == NULL || (size_t)(end - at) >= capacities[i]) return malformed(line, diag);
         memcpy(parts[i], at, (size_t)(end - at));
         at = end + 1;
     }
     if (strlen(at) != KEYS_TEXT || !base64_decode(at, KEYS_TEXT, keys))
         return malformed(line, diag);
-    check_of(&member, keys, check);
+    checksum_of(&member, keys, check);
     if (memcmp(check, keys + KEYS_BYTES, CHECK_BYTES) != 0) return malformed(line, diag);
     member.incarnation = bytes_get_u64(&reader);
     bytes_get_copy(&reader, member.log_key, SIGN_PUBLIC_BYTES);

@@ -201,7 +201,7 @@ static enum tally_err read_checkpoint(const struct trust *trust, const void *not
 }
 
 /* Members that cosigned and that the file does not know. */
-static uint32_t count_strangers(const struct trust *trust, const struct note *note)
+static uint32_t count_unknown_members(const struct trust *trust, const struct note *note)
 {
     const char *origin = trust_origin(trust);
     const size_t size = strlen(origin);
@@ -225,7 +225,7 @@ static enum tally_err no_quorum(const struct trust *trust, const struct note *no
                                 const struct trust_checkpoint *found, struct tally_diag *diag)
 {
     const int cosigned = __builtin_popcount(found->witnesses);
-    const uint32_t strangers = count_strangers(trust, note);
+    const uint32_t strangers = count_unknown_members(trust, note);
 
     if (strangers == 0)
         tally_diag_set(

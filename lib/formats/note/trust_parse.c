@@ -42,12 +42,12 @@ static void fault(struct parser *parser, const char *format, ...)
     va_end(args);
     ASSERT(size >= 0);
     parser->faults_count++;
-    const size_t room = sizeof parser->faults.text - parser->faults_size;
+    const size_t capacity = sizeof parser->faults.text - parser->faults_size;
     const int added =
-        snprintf(parser->faults.text + parser->faults_size, room, "%sline %u: %s",
+        snprintf(parser->faults.text + parser->faults_size, capacity, "%sline %u: %s",
                  parser->faults_count > 1 ? "; " : "", (unsigned)parser->line, text);
     ASSERT(added >= 0);
-    parser->faults_size += (size_t)added < room ? (size_t)added : room - 1;
+    parser->faults_size += (size_t)added < capacity ? (size_t)added : capacity - 1;
 }
 
 /* For messages: a word as a C string, cut. */
@@ -58,9 +58,10 @@ struct shown {
 static struct shown show(struct bytes word)
 {
     struct shown shown = {""};
-    const size_t room = sizeof shown.text - 1;
+    const size_t capacity = sizeof shown.text - 1;
 
-    if (word.size > 0) memcpy(shown.text, word.data, word.size < room ? word.size : room);
+    if (word.size > 0)
+        memcpy(shown.text, word.data, word.size < capacity ? word.size : capacity);
     return shown;
 }
 
@@ -79,10 +80,10 @@ static bool word_hash(struct bytes word, struct tally_hash *ret_hash)
     return bytes_unhex((const char *)word.data, word.size, ret_hash->bytes, TALLY_HASH_BYTES);
 }
 
-static void copy_word(struct bytes word, char *to, size_t room)
+static void copy_word(struct bytes word, char *to, size_t capacity)
 {
-    ASSERT(word.size < room);
-    memset(to, 0, room);
+    ASSERT(word.size < capacity);
+    memset(to, 0, capacity);
     memcpy(to, word.data, word.size);
 }
 

@@ -402,7 +402,7 @@ static struct last_lines find_last(const struct trust *old)
 }
 
 /* Does this line name a member who is gone? */
-static bool names_who_left(const struct updating *updating, uint32_t number)
+static bool names_former_member(const struct updating *updating, uint32_t number)
 {
     const struct trust *old = updating->old;
 
@@ -440,7 +440,7 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
     const uint8_t quorum = update->old->quorum;
     struct bytes rest = update->text, line;
     enum tally_err err = TALLY_OK;
-    bool told = false;
+    bool comments_written = false;
 
     if (quorum < TRUST_GROUP && has_left(&updating, quorum)) {
         tally_diag_set(diag,
@@ -451,9 +451,9 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
     }
     for (uint32_t number = 1; err == TALLY_OK && lines_take(&rest, &line); number++) {
         if (is_rule(line)) {
-            if (!told) put_comments(writer, update->now);
-            told = true;
-        } else if (!names_who_left(&updating, number)) {
+            if (!comments_written) put_comments(writer, update->now);
+            comments_written = true;
+        } else if (!names_former_member(&updating, number)) {
             err = put_line(&updating, number, line);
         }
         if (number == last.log) put_new_logs(&updating);

@@ -110,16 +110,16 @@ static struct bytes encode_event(const struct record *record, struct arena *aren
 {
     enum { SIGNER_MAX = 144, RULE_MAX = 3, REST_MAX = 160 };
     const struct record_decision *decision = &record->event.decision;
-    const size_t room = record->event.event.size +
-                        (size_t)record->event.signers_count * SIGNER_MAX +
-                        (size_t)decision->failed_rules_count * RULE_MAX + REST_MAX;
-    struct backward to = {.begin = arena_alloc(arena, room)};
+    const size_t capacity = record->event.event.size +
+                            (size_t)record->event.signers_count * SIGNER_MAX +
+                            (size_t)decision->failed_rules_count * RULE_MAX + REST_MAX;
+    struct backward to = {.begin = arena_alloc(arena, capacity)};
     const uint8_t *end;
 
     ASSERT(record->event.signers_count <= LIMIT_GENESIS_SIGNERS);
     ASSERT(decision->failed_rules_count <= LIMIT_FAILED_RULES);
     if (to.begin == NULL) return (struct bytes){0};
-    end = to.at = to.begin + room;
+    end = to.at = to.begin + capacity;
     if (record->event.cut) put_bytes(&to, 4, record->event.event_hash.bytes, 32);
     put_decision(&to, decision);
     for (uint32_t i = record->event.signers_count; i > 0; i--)

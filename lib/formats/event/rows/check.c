@@ -11,22 +11,22 @@
 #include "formats/event/event_check.h"
 #include "formats/event/event_fields.h"
 
-enum { DEPTH_MAX = 6, PAIR_SIZE = 128 }; /* payloads nest less deep */
+enum { DEPTH_MAX = 6, KEY_PATH_SIZE = 128 }; /* payloads nest less deep */
 
 /* Where in the event we are: "evaluation_recorded.metrics.name". */
-struct position {
-    const struct position *above;
+struct key_path {
+    const struct key_path *above;
     const char *name;
     struct tally_diag *diag;
 };
 
-static enum tally_err wrong(const struct position *position, const char *what)
+static enum tally_err wrong(const struct key_path *key_path, const char *what)
 {
     const char *names[DEPTH_MAX];
-    char text[PAIR_SIZE] = "";
+    char text[KEY_PATH_SIZE] = "";
     size_t depth = 0, size = 0;
 
-    for (const struct position *at = position; at != NULL && depth < DEPTH_MAX;
+    for (const struct key_path *at = key_path; at != NULL && depth < DEPTH_MAX;
          at = at->above) {
         names[depth++] = at->name;
     }
@@ -35,67 +35,67 @@ static enum tally_err wrong(const struct position *position, const char *what)
         size += (size_t)snprintf(text + size, sizeof text - size, "%s%s", names[depth],
                                  depth > 0 ? "." : "");
     }
-    tally_diag_set(position->diag, "%s %s", text, what);
+    tally_diag_set(key_path->diag, "%s %s", text, what);
     return TALLY_E_MALFORMED;
 }
 
 static enum tally_err check_bytes(const struct event_field *row, struct bytes value,
-                                  const struct position *position)
+                                  const struct key_path *key_path)
 {
     char text[64];
 
     if (value.size == 0 && row->optional) return TALLY_OK;
     switch (row->form) {
     case FORM_HASH:
-        if (value.size != 32) return wrong(position, "must have 32 bytes");
+        if (value.size != 32) return wrong(key_path, "must have 32 bytes");
         if (event_hash_plausible(value)) return TALLY_OK;
-        return wrong(position, "is a placeholder; give the SHA-256 of the real data");
+        return wrong(key_path, "is a placeholder; give the SHA-256 of the real data");
     case FORM_KEY:
         if (value.size == EVENT_KEY_BYTES) return TALLY_OK;
-        return wrong(position, "must be a 32-byte Ed25519 key");
+        return wrong(key_path, "must be a 32-byte Ed25519 key");
     default:
         ASSERT(row->form == FORM_BYTES);
         if (value.size >= row->min && value.size <= row->max) return TALLY_OK;
         (void)snprintf(text, sizeof text, "must have %" PRIu64 " to %" PRIu64 " bytes",
                        row->min, row->max);
-        return wrong(position, text);
+        return wrong(key_path, text);
     }
 }
 
 static enum tally_err check_string(const struct event_field *row, const char *value,
-                                   const struct position *position)
+                                   const struct key_path *key_path)
 {
     const uint64_t max = row->max > 0 ? row->max : LIMIT_TEXT_SIZE;
     char text[96];
 
-    if (value[0] == '\0') return row->optional ? TALLY_OK : wrong(position, "is missing");
+    if (value[0] == '\0') return row->optional ? TALLY_OK : wrong(key_path, "is missing");
     switch (row->form) {
     case FORM_SEGMENT:
         if (event_segment_valid(value)) return TALLY_OK;
-        return wrong(position,
+        return wrong(key_path,
                      "must be 1 to 64 characters from a-z 0-9 . _ - (and not . or ..)");
     case FORM_SUBJECT:
         if (event_subject_fits(row->kind, event_subject_kind(value, NULL))) return TALLY_OK;
         (void)snprintf(text, sizeof text, "must be %s",
                        row->kind == SUBJECT_ANY ? "a subject, such as model/m"
                                                 : event_subject_form(row->kind));
-        return wrong(position, text);
+        return wrong(key_path, text);
     case FORM_SCOPE:
         if (event_scope_valid(value)) return TALLY_OK;
-        return wrong(position, "must be a subject or its leading segments, such as model/m");
+        return wrong(key_path, "must be a subject or its leading segments, such as model/m");
     default:
         ASSERT(row->form == FORM_TEXT);
         if (row->printable && !event_text_printable(value))
-            return wrong(position, "must be printable ASCII, without a space at either end");
+            return wrong(key_path, "must be printable ASCII, without a space at either end");
         if (strlen(value) <= max) return TALLY_OK;
         (void)snprintf(text, sizeof text, "is longer than %" PRIu64 " bytes", max);
-        return wrong(position, text);
+        return wrong(key_path, text);
     }
 }
 
 static enum tally_err check_enum(const struct event_field *row,
                                  const ProtobufCFieldDescriptor *field, int value,
-                                 const struct position *position)
+                                 const struct key_path *key_path)
 {
     const ProtobufCEnumDescriptor *values = field->descriptor;
     char text[128];
@@ -103,12 +103,12 @@ static enum tally_err check_enum(const struct event_field *row,
     if (value != 0 || row->optional) return TALLY_OK; /* canon.c: it is registered */
     (void)snprintf(text, sizeof text, "is missing; give a value of %s, such as %s",
                    values->short_name, values->values[1].name);
-    return wrong(position, text);
+    return wrong(key_path, text);
 }
 
 static enum tally_err check_number(const struct event_field *row,
                                    const ProtobufCFieldDescriptor *field, const void *at,
-                                   const struct position *position)
+                                   const struct key_path *key_path)
 {
     char text[96];
     uint64_t value;
@@ -125,38 +125,38 @@ static enum tally_err check_number(const struct event_field *row,
         (void)snprintf(text, sizeof text, "must be %" PRIu64 " to %" PRIu64, row->min,
                        row->max);
     }
-    return wrong(position, text);
+    return wrong(key_path, text);
 }
 
 static enum tally_err check_message(const ProtobufCMessage *message,
                                     const struct event_message *rows,
-                                    const struct position *position);
+                                    const struct key_path *key_path);
 
 static enum tally_err check_value(const struct event_field *row,
                                   const ProtobufCFieldDescriptor *field, const void *at,
-                                  const struct position *position)
+                                  const struct key_path *key_path)
 {
     switch (row->form) {
     case FORM_HASH:
     case FORM_KEY:
     case FORM_BYTES:
-        return check_bytes(row, canon_bytes(*(const ProtobufCBinaryData *)at), position);
+        return check_bytes(row, canon_bytes(*(const ProtobufCBinaryData *)at), key_path);
     case FORM_SEGMENT:
     case FORM_TEXT:
     case FORM_SUBJECT:
     case FORM_SCOPE:
-        return check_string(row, *(char *const *)at, position);
+        return check_string(row, *(char *const *)at, key_path);
     case FORM_ENUM:
-        return check_enum(row, field, *(const int *)at, position);
+        return check_enum(row, field, *(const int *)at, key_path);
     case FORM_NUMBER:
     case FORM_TIME:
-        return check_number(row, field, at, position);
+        return check_number(row, field, at, key_path);
     case FORM_FLAG:
         return TALLY_OK;
     case FORM_PART:
         if (*(void *const *)at == NULL)
-            return row->optional ? TALLY_OK : wrong(position, "is missing");
-        return check_message(*(ProtobufCMessage *const *)at, row->part, position);
+            return row->optional ? TALLY_OK : wrong(key_path, "is missing");
+        return check_message(*(ProtobufCMessage *const *)at, row->part, key_path);
     }
     UNREACHABLE("enum field_form");
 }
@@ -181,7 +181,7 @@ static bool ascends(const ProtobufCFieldDescriptor *field, const void *last, con
 static enum tally_err check_list(const struct event_field *row,
                                  const ProtobufCFieldDescriptor *field,
                                  const ProtobufCMessage *message,
-                                 const struct position *position)
+                                 const struct key_path *key_path)
 {
     const size_t count = *(const size_t *)((const uint8_t *)message + field->quantifier_offset);
     const uint8_t *items = *(uint8_t *const *)((const uint8_t *)message + field->offset);
@@ -189,14 +189,14 @@ static enum tally_err check_list(const struct event_field *row,
     struct event_field element = *row;
 
     element.optional = false; /* a list may be empty; what is in it may not */
-    if (count == 0 && !row->optional) return wrong(position, "is missing");
-    if (count > LIMIT_REPEATED) return wrong(position, "has more than 256 elements");
+    if (count == 0 && !row->optional) return wrong(key_path, "is missing");
+    if (count > LIMIT_REPEATED) return wrong(key_path, "has more than 256 elements");
     for (size_t i = 0; i < count; i++) {
-        const enum tally_err err = check_value(&element, field, items + i * size, position);
+        const enum tally_err err = check_value(&element, field, items + i * size, key_path);
 
         if (err != TALLY_OK) return err;
         if (i > 0 && row->sorted && !ascends(field, items + (i - 1) * size, items + i * size)) {
-            return wrong(position, "must be sorted in ascending order, without duplicates");
+            return wrong(key_path, "must be sorted in ascending order, without duplicates");
         }
     }
     return TALLY_OK;
@@ -205,13 +205,13 @@ static enum tally_err check_list(const struct event_field *row,
 /* Rows nest as payloads do: a few levels, and never in a circle. */
 static enum tally_err check_message(const ProtobufCMessage *message,
                                     const struct event_message *rows,
-                                    const struct position *position)
+                                    const struct key_path *key_path)
 {
     ASSERT(message->descriptor == rows->descriptor);
     for (size_t i = 0; i < rows->fields_count; i++) {
         const struct event_field *row = &rows->fields[i];
         const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
-        const struct position here = {position, row->name, position->diag};
+        const struct key_path here = {key_path, row->name, key_path->diag};
         const enum tally_err err =
             field->label == PROTOBUF_C_LABEL_REPEATED
                 ? check_list(row, field, message, &here)
@@ -226,7 +226,7 @@ enum tally_err event_check_fields(const struct ProtobufCMessage *message,
                                   const struct event_message *rows, const char *name,
                                   struct tally_diag *diag)
 {
-    const struct position top = {NULL, name, diag};
+    const struct key_path top = {NULL, name, diag};
 
     return check_message(message, rows, &top);
 }
