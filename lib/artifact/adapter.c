@@ -49,7 +49,7 @@ static enum tally_err changed(const struct reading *reading, const char *path)
 
 /* ---- the configuration --------------------------------------------------------------- */
 
-/* Has it the name that programs look for, in any folder? */
+/* Does the file, in any folder, have the name that loaders look for? */
 static bool is_named(const struct tally_manifest_file *file)
 {
     const char *slash = strrchr(file->path, '/');
@@ -57,8 +57,8 @@ static bool is_named(const struct tally_manifest_file *file)
     return strcmp(slash == NULL ? file->path : slash + 1, CONFIG_NAME) == 0;
 }
 
-/* The view of one file. A file that is no JSON object is none of ours, unless its name says
- * that it should be: then TALLY_E_MALFORMED. */
+/* Parse one file. A file that is not a JSON object is ignored, unless it has the standard name,
+ * in which case the result is TALLY_E_MALFORMED. */
 static enum tally_err read_config(const struct reading *reading,
                                   const struct tally_manifest_file *file,
                                   struct adapter_view *ret_view)
@@ -92,9 +92,9 @@ static enum tally_err read_config(const struct reading *reading,
     return err;
 }
 
-/* A larger file is something else, unless its name says what it is. In folders only the name
- * counts: MLflow puts an adapter into peft/, PEFT one with a name into a folder of that
- * name. */
+/* A large file is a candidate only if it has the standard name. In subfolders only that name
+ * counts: MLflow puts an adapter into peft/, and PEFT puts a named adapter into a folder of
+ * that name. */
 static bool may_be_config(const struct tally_manifest_file *file, bool top)
 {
     if ((strchr(file->path, '/') == NULL) != top) return false;
@@ -112,7 +112,7 @@ static bool same_number(const struct object_number *a, const struct object_numbe
     return a->found == b->found && a->value == b->value && a->exponent == b->exponent;
 }
 
-/* Do both say the same of the adapter and its base? Files may differ in the order of a set. */
+/* Do both views describe the same adapter and base? Files may differ in the order of a set. */
 static bool same_view(const struct adapter_view *a, const struct adapter_view *b)
 {
     bool same = strcmp(a->schema, b->schema) == 0 && strcmp(a->method, b->method) == 0 &&
@@ -127,8 +127,8 @@ static bool same_view(const struct adapter_view *a, const struct adapter_view *b
     return same;
 }
 
-/* The one that programs look for comes first, then others by name; one that nobody knows is
- * taken only under the name that programs look for, and when there is no better one. */
+/* Prefer the file with the standard name, then others in name order. A file with an unknown
+ * schema is chosen only if it has the standard name and there is no better one. */
 static enum tally_err find_config(const struct reading *reading, bool top,
                                   struct adapter_view *ret_view)
 {
@@ -182,7 +182,8 @@ static enum tally_err open_file(const struct reading *reading,
     return TALLY_OK;
 }
 
-/* What a file's header says, or what is wrong with it; only without memory no answer. */
+/* Store a file's parsed header, or the reason why it is invalid. Running out of memory fails
+ * the call. */
 static enum tally_err read_weights(const struct reading *reading, int fd,
                                    struct adapter_weights *weights)
 {

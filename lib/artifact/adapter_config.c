@@ -29,10 +29,10 @@ static const char *compact(struct bytes text, struct arena *arena)
     return to;
 }
 
-/* Does this member say only that nothing was asked for? */
+/* Does this member have a value that only means that the feature is unused? */
 static bool is_plain(const struct member *member, const char *text)
 {
-    const bool begins = strncmp(member->name, "init_", 5) == 0; /* as usual, unless false */
+    const bool begins = strncmp(member->name, "init_", 5) == 0; /* true is the default */
 
     if (member->kind == JSON_KIND_TRUE) return begins;
     if (member->kind == JSON_KIND_FALSE) return !begins;
@@ -40,7 +40,7 @@ static bool is_plain(const struct member *member, const char *text)
            strcmp(text, "{}") == 0;
 }
 
-/* All members that no field took. */
+/* Collect the members that have no field of their own in the view. */
 static enum tally_err take_settings(const struct object *object, struct adapter_view *view)
 {
     struct adapter_setting *settings = arena_zalloc(
@@ -84,7 +84,8 @@ static const struct {
     {"shadow_model", "mirror", "loads this other model, which is not recorded with it"},
 };
 
-/* The value of an item that asks for something, as text; NULL: it does not, or no memory. */
+/* Return the value of an item that enables something, as text. Returns NULL for other items, or
+ * if out of memory. */
 static const char *asked(struct json_scan scan, const struct json_item *item,
                          struct arena *arena)
 {
@@ -96,7 +97,8 @@ static const char *asked(struct json_scan scan, const struct json_item *item,
     return compact(bytes_of(scan.data + start, scan.at - start), arena);
 }
 
-/* Room for each item of the file would be too much: they are counted first. */
+/* The calls are counted first, because an array element for every item of the file would use
+ * too much memory. */
 static uint32_t find_calls(struct bytes json, struct arena *arena, struct adapter_call *found)
 {
     struct json_scan scan = object_scan(json);
@@ -186,7 +188,7 @@ static enum tally_err take_adapterhub(const struct object *root, struct adapter_
     if (err != TALLY_OK) return err;
     member->taken = true;
     view->method = object_text(&config, "architecture");
-    /* A null architecture means the bottleneck adapters that all began with. */
+    /* A null architecture means a bottleneck adapter, the original kind. */
     if (view->method[0] == '\0' && object_find(&config, "reduction_factor") != NULL)
         view->method = "bottleneck";
     view->rank = object_whole(&config, "r");
@@ -221,7 +223,7 @@ static enum tally_err take_mlx(const struct object *root, struct adapter_view *v
     return err == TALLY_OK ? take_settings(root, view) : err;
 }
 
-/* AdapterHub writes prediction heads in the same shape: those are no adapters. */
+/* AdapterHub writes prediction heads in the same shape, but they are not adapters. */
 static bool is_adapterhub(const struct object *root)
 {
     const struct member *member = object_find(root, "config");

@@ -35,7 +35,7 @@ bool claim_begin(const struct claims *claims, const char *path, struct claim_che
     return ret_check->digest != NULL;
 }
 
-/* The present piece is complete. */
+/* Compare the digest of the piece that has just been completed. */
 static void compare_piece(struct claim_check *check)
 {
     const struct bytes claimed = check->claim->digests;

@@ -18,8 +18,8 @@ enum {
     PATH_CAPACITY = 8192
 };
 
-/* Where a fault goes: NULL when it says nothing new. One that is only told gives way to one
- * that is refused. */
+/* Return the slot for a new fault, or NULL if the fault is to be dropped. A warning (TALLY_OK)
+ * is replaced by a fault that prevents recording. */
 static struct fault *slot_for(struct faults *faults, enum tally_err err, const char *path)
 {
     struct fault *warning = NULL;
@@ -76,7 +76,7 @@ bool faults_are_weights(const char *path)
 
 /* ---- files by their names ------------------------------------------------------------ */
 
-/* NULL: there is none. */
+/* Returns NULL if the manifest has no such file. */
 static const struct tally_manifest_file *find(const struct search *search, const char *path)
 {
     return manifest_find(search->manifest, path);
@@ -106,7 +106,7 @@ static size_t folder_size(const char *path)
 
 /* ---- unfinished downloads ------------------------------------------------------------ */
 
-/* What browsers, rsync and others call weights that are on their way. */
+/* Is this a name that browsers, rsync and others give to weights during a download? */
 static bool is_partial(const char *path)
 {
     static const char *const ends[] = {".part",       ".partial", ".filepart", ".download",
@@ -121,7 +121,7 @@ static bool is_partial(const char *path)
             (path[folder_size(path)] == '.' && strlen(dot) == strlen(".x8Fj2k")));
 }
 
-/* What a download in progress is called, and NAME.dvc, which stands for NAME. */
+/* Detect the names of downloads in progress, and NAME.dvc, which stands for NAME. */
 static void look_at_name(struct search *search, const char *path)
 {
     static const char *const parts[] = {".incomplete", ".crdownload", ".aria2", NULL};
@@ -165,7 +165,7 @@ static void look_for_cache(struct search *search)
     }
 }
 
-/* Weights in the folder of this file, or below it. */
+/* Are there weights in this file's folder or below it? */
 static bool has_weights(const struct search *search, const char *beside, bool below)
 {
     const size_t size = folder_size(beside);
@@ -201,7 +201,8 @@ static void look_for_parts(struct search *search, const char *index, const struc
     }
 }
 
-/* What a library reads first. A download that ended early has it, and no weights. */
+/* Check a configuration, which libraries fetch first. An interrupted download has it, but no
+ * weights. */
 static enum tally_err look_at_config(struct search *search,
                                      const struct tally_manifest_file *file)
 {
@@ -248,12 +249,12 @@ bool faults_is_index(const char *path)
 /* The files that an index names. */
 struct shards {
     uint32_t count, missing;
-    uint64_t size; /* of those that are there */
+    uint64_t size; /* of the files that exist */
     const char *first, *last;
 };
 
-/* Files of the index {"weight_map": {TENSOR: FILE, ...}}, each once if its tensors stand
- * together. `tell`: add the missing ones as faults of this weight. */
+/* Count the files of the index {"weight_map": {TENSOR: FILE, ...}}, each once if its tensors
+ * are adjacent. With `report`, add each missing file as a fault with error `err`. */
 static struct shards read_shards(struct search *search, const char *index,
                                  const struct object *map, bool report, enum tally_err err)
 {
@@ -284,8 +285,9 @@ static struct shards read_shards(struct search *search, const char *index,
     return shards;
 }
 
-/* What the tensors need by an index, and what its files have. Only safetensors files tell by
- * themselves that they are cut; and a number that is too large may be an old one. */
+/* Compare the total size in the index with the size of its shards. Safetensors shards are
+ * skipped, because their headers reveal truncation. A total that is too large may only be
+ * outdated, so the fault is a warning. */
 static void compare_sizes(struct search *search, const char *index, const struct object *root,
                           const struct shards *shards)
 {
@@ -389,7 +391,7 @@ static bool is_numbered(const char *path, struct numbered *ret_numbered)
     return true;
 }
 
-/* The path of another one of the same shards. Returns `to`. */
+/* Write the path of another shard of the same set. Returns `to`. */
 static const char *sibling(const struct numbered *numbered, uint64_t number,
                            char to[PATH_CAPACITY])
 {
@@ -399,8 +401,8 @@ static const char *sibling(const struct numbered *numbered, uint64_t number,
     return to;
 }
 
-/* Both neighbours must be there: so each gap is noticed, and its ends are named. Weights count
- * from 1, data sets from 0. Of a data set one may want a part. */
+/* Check that both neighbours of a shard exist, which detects every gap and names its ends.
+ * Weights are numbered from 1, data sets from 0. A partial data set may be intentional. */
 static void look_at_neighbours(struct search *search, const char *path)
 {
     struct numbered numbered;

@@ -14,7 +14,7 @@
 
 enum { START_SIZE = 64, POINTER_SIZE_MAX = 1024, PATH_CAPACITY = 8192 };
 
-/* Small texts that stand for large files in a clone. */
+/* Pointer files that stand for large files in a clone. */
 static const struct {
     const char *begin, *what;
 } pointers[] = {
@@ -28,7 +28,7 @@ static const struct {
      "this is a git-annex pointer, not the file itself; run 'git annex get'"},
 };
 
-/* Formats that end as they begin. */
+/* Formats that have the same magic number at both ends. */
 static const struct {
     const char *mark;
     size_t size;
@@ -38,7 +38,8 @@ static const char ungathered[] =
     "which happens when DeepSpeed ZeRO-3 saves a model without gathering its weights; save it "
     "with stage3_gather_16bit_weights_on_model_save, or run the checkpoint's zero_to_fp32.py";
 
-/* Text never does: so nobody cut it. */
+/* Does the file start with a plausible safetensors header size? Text never does, so a text file
+ * is not mistaken for a truncated one. */
 static bool begins_as_safetensors(int fd)
 {
     uint8_t start[8];
@@ -69,8 +70,8 @@ static enum tally_err look_at_safetensors(struct search *search, int fd, const c
     return err == TALLY_E_MALFORMED ? TALLY_OK : err;
 }
 
-/* PyTorch's zip has the numbers of each tensor as a file in data/. Only names that say that it
- * is a model must have some: trainers keep their settings in the same form. */
+/* A PyTorch zip stores each tensor as a file in data/. Tensors are required only if the file
+ * name indicates a model, because trainers save their settings in the same format. */
 static void look_at_zip(struct search *search, int fd, uint64_t size, const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -121,7 +122,8 @@ static void look_at_end(struct search *search, int fd, uint64_t size, const char
     }
 }
 
-/* What curl and the like save when a server has no file for them; NULL: it is none of that. */
+/* Describe an error response that curl or a similar tool saved instead of the file. Returns
+ * NULL for other content. */
 static const char *server_error_kind(const char *start)
 {
     static const struct {

@@ -13,7 +13,7 @@ enum { HEX_SIZE = 64, LINE_EXTRA = HEX_SIZE + 1 + 20 + 1 + 1 };
 
 /* ---- writing ------------------------------------------------------------------------- */
 
-/* Returns how many bytes; `to` NULL: only that. */
+/* Write the escaped path and return its size. If `to` is NULL, only compute the size. */
 static size_t put_path(const char *path, char *to)
 {
     size_t size = 0;
@@ -126,7 +126,8 @@ enum tally_err file_list_read(const char *path, const uint8_t *root, struct aren
 
     if (err != TALLY_OK) return err;
     err = take_lines(bytes_of(data, size), root, arena, ret_files, ret_count, &fault);
-    /* Somebody saved it in an editor? Tidied only now: a path may end with a space. */
+    /* The list may have been saved by an editor. Normalise it only after a failure, because a
+     * path may end with a space. */
     if (err != TALLY_OK && lines_tidy(data, &size, true, &fault) == TALLY_OK)
         err = take_lines(bytes_of(data, size), root, arena, ret_files, ret_count, &fault);
     free(data);

@@ -18,8 +18,8 @@ struct finding {
     struct arena *arena;
     struct tally_diag *diag;
     struct kind_view *view;
-    const char *weights; /* that have the name of a whole model's */
-    const char *config;  /* that is a whole model's */
+    const char *weights; /* a weights file named like a whole model's */
+    const char *config;  /* a whole model's configuration */
 };
 
 static const char *const words[] = {"", "adapter", "full", "merge", "quantised", "distilled"};
@@ -62,7 +62,7 @@ static bool ends_with_one(const char *path, const char *const *ends)
 /* Libraries give a whole model's weights these names, and no adapter's. */
 static bool is_whole_name(const char *path)
 {
-    /* Of Keras, TensorFlow, NeMo, Core ML, ONNX, OpenVINO: they have no adapters. */
+    /* Keras, TensorFlow, NeMo, Core ML, ONNX and OpenVINO have no adapters. */
     static const char *const always[] = {
         ".keras", ".tflite",        ".nemo",      ".mlmodel",
         ".onnx",  "saved_model.pb", ".llamafile", "openvino_model.bin",
@@ -100,7 +100,7 @@ static bool is_one_of(const char *name, const char *const *names)
     return *names != NULL;
 }
 
-/* The first file, or the first one at the top. */
+/* Remember the first file, preferring one at the top level. */
 static void keep(const char **to, const char *path)
 {
     if (*to == NULL || (strchr(*to, '/') != NULL && strchr(path, '/') == NULL)) *to = path;
@@ -132,7 +132,7 @@ static enum tally_err look_at_config(struct finding *finding, const char *path)
 
     (void)snprintf(full, sizeof full, "%s/%s", finding->directory, path);
     enum tally_err err = file_read(full, ADAPTER_CONFIG_SIZE_MAX, &data, &size, finding->diag);
-    if (err == TALLY_E_TOO_LARGE) return TALLY_OK; /* something else */
+    if (err == TALLY_E_TOO_LARGE) return TALLY_OK; /* not a configuration */
     if (err != TALLY_OK) return err;
     const bool read =
         object_read(bytes_of(data, size), finding->arena, &root, NULL) == TALLY_OK;
@@ -154,7 +154,7 @@ static enum tally_err look_at_config(struct finding *finding, const char *path)
     return err;
 }
 
-/* One that cannot be read is a fault of its own (faults.h). */
+/* An unreadable file is reported separately (faults.h). */
 static void look_at_gguf(struct finding *finding, const struct tally_manifest_file *file)
 {
     struct gguf_view view;
@@ -176,8 +176,8 @@ static void look_at_gguf(struct finding *finding, const struct tally_manifest_fi
     (void)close(fd);
 }
 
-/* What lies at the top is what the folder is: models come with adapters in folders, and
- * trainers leave whole models below an adapter. */
+/* The top level determines the kind: models come with adapters in subfolders, and trainers
+ * leave whole models below an adapter. */
 static void drop_inner(struct kind_view *view)
 {
     if (view->adapter == NULL || view->whole == NULL) return;
@@ -218,7 +218,7 @@ enum tally_err kind_find(const char *directory, const struct tally_manifest *man
     return err;
 }
 
-/* ---- what follows -------------------------------------------------------------------- */
+/* ---- deriving the kind --------------------------------------------------------------- */
 
 enum kind kind_of(const struct kind_view *view)
 {

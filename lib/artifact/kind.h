@@ -43,7 +43,7 @@ bool kind_is_standard_name(const char *path);
 
 /* "adapter"; "" for KIND_UNKNOWN. Static. */
 const char *kind_word(enum kind kind);
-/* KIND_UNKNOWN: no such word. */
+/* Returns KIND_UNKNOWN for an unknown word. */
 enum kind kind_of_word(const char *word);
 
 #endif

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum { LOCK_SIZE_MAX = 64 }; /* a lock names a process at most; a list of packages is longer */
+enum { LOCK_SIZE_MAX = 64 }; /* a lock holds at most a process id; a package list is longer */
 
 /* Where a row applies. */
 enum scope {
@@ -14,7 +14,7 @@ enum scope {
 };
 
 static const struct row {
-    const char *pattern; /* of the last name, or of the last two; case does not count */
+    const char *pattern; /* of the last one or two segments, ignoring case */
     enum scope scope;
 } rows[] = {
     /* downloads */
@@ -70,7 +70,7 @@ static const struct row {
 /* `*` stands for any text, `?` for one byte; A-Z as a-z, whatever the locale. */
 static bool matches(const char *pattern, const char *name)
 {
-    const char *star = NULL, *from = NULL; /* where to go on when the rest does not fit */
+    const char *star = NULL, *from = NULL; /* where to backtrack to after a mismatch */
 
     while (*name != '\0') {
         const char want = *pattern;
@@ -107,7 +107,7 @@ static bool row_applies(const struct row *row, const char *path, bool is_folder,
     return false;
 }
 
-/* The last name of a path, or its last two. */
+/* Return the last segment of a path, or its last two. */
 static const char *last_names(const char *path, bool two)
 {
     const char *at = path + strlen(path);

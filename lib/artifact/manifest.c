@@ -20,7 +20,7 @@
 
 enum {
     FILES_MAX = 10 * 1000 * 1000,
-    DEPTH_MAX = 64, /* directories below each other */
+    DEPTH_MAX = 64, /* nested directories */
 };
 
 struct list {
@@ -30,7 +30,7 @@ struct list {
 
 struct walk {
     const char *directory;
-    bool whole;                         /* leftovers count */
+    bool whole;                         /* include leftovers */
     const struct tally_manifest *known; /* files that were read before, or NULL */
     struct arena *arena;
     struct list directories, ignored;  /* relative paths */
@@ -205,7 +205,8 @@ static int compare_folded(const void *a, const void *b)
     }
 }
 
-/* Paths that differ only in case are one file on some systems: which bytes would be meant? */
+/* Reject paths that differ only in case. Some file systems treat them as one file, so the
+ * content would be ambiguous. */
 static enum tally_err check_collisions(const struct walk *walk)
 {
     const size_t count = walk->files_count;
@@ -256,7 +257,8 @@ void manifest_root(const struct tally_manifest_file *files, size_t count,
     merkle_frontier_root(&frontier, ret_root);
 }
 
-/* Take over what is known of files, and move the others to the start of `rest`. How many. */
+/* Reuse the sizes and digests of files in `known`, and copy the other files to `rest`. Returns
+ * the number of files in `rest`. */
 static size_t take_known(const struct tally_manifest *known, struct tally_manifest_file *files,
                          size_t count, struct tally_manifest_file *rest)
 {
@@ -344,7 +346,7 @@ static enum tally_err read_all(struct walk *walk, int root, struct tally_manifes
     return hash_files(walk, root, manifest);
 }
 
-/* `walk` says what is wanted, and gets the rest. */
+/* The caller sets the options in `walk`, and this function fills in the rest. */
 static enum tally_err read_folder(struct walk *walk, struct tally_manifest *ret_manifest)
 {
     struct tally_manifest manifest = {0};

@@ -35,7 +35,7 @@ static enum tally_err refuse(struct copying *copying, enum tally_err err, const 
     return err;
 }
 
-/* Copy what can be read, and hash it on the way. */
+/* Copy a file to its end, hashing it at the same time. */
 static enum tally_err copy_bytes(struct copying *copying, int from, int to, const char *path,
                                  struct tally_hash *ret_digest)
 {
@@ -60,7 +60,7 @@ static enum tally_err copy_bytes(struct copying *copying, int from, int to, cons
     return TALLY_OK;
 }
 
-/* Make the directories above a file. */
+/* Create the parent directories of a file. */
 static bool make_directories(int to, const char *path)
 {
     char part[MANIFEST_PATH_MAX + 1];
@@ -109,13 +109,14 @@ static int remove_one(const char *path, const struct stat *status, int type, str
     return kept || remove(path) == 0 || type == FTW_DNR ? 0 : -1;
 }
 
-/* Remove what is in the target, and not the target: it may be the root of a volume. */
+/* Remove the target's content but not the target, which may be the root of a volume. */
 static void empty(const char *directory)
 {
     (void)nftw(directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
 }
 
-/* Is the target ready? *ret_there: these very files are in it already. */
+/* Check that the target is usable. *ret_there is set if it already holds exactly these
+ * files. */
 static enum tally_err look(const struct tally_manifest *manifest, const char *to,
                            bool *ret_there, struct tally_diag *diag)
 {
@@ -126,7 +127,7 @@ static enum tally_err look(const struct tally_manifest *manifest, const char *to
     (void)snprintf(mark, sizeof mark, "%.*s/%s", MANIFEST_PATH_MAX, to, unfinished);
     if (access(mark, F_OK) == 0) empty(to);
     const enum tally_err err = tally_manifest_read(to, NULL, NULL, &found, NULL);
-    if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* no file is in it */
+    if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* it holds no files */
     *ret_there = err == TALLY_OK && hash_equal(&found.root, &manifest->root);
     tally_manifest_free(&found);
     if (*ret_there) return TALLY_OK;
@@ -145,8 +146,8 @@ static enum tally_err copy_all(struct copying *copying, const struct tally_manif
     (void)close(mark);
     for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++)
         err = copy_file(copying, &manifest->files[i]);
-    /* On the disk before the mark goes: else a power cut could leave what nobody can
-     * explain. */
+    /* Sync the files before removing the marker. Otherwise a power failure could leave an
+     * incomplete copy that is not marked as one. */
     if (err == TALLY_OK &&
         (syncfs(copying->to) != 0 || unlinkat(copying->to, unfinished, 0) != 0))
         err = refuse(copying, TALLY_E_IO, copying->to_name, unfinished, strerror(errno));

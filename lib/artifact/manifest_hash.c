@@ -16,9 +16,9 @@
 #include "crypto/hash.h"
 
 enum {
-    READ_SIZE = 256 * 1024,            /* fits a core's cache: hashed while it is there */
-    AHEAD_SIZE = 8 * 1024 * 1024,      /* asked of the kernel before it is read */
-    THREADS_PAY_SIZE = 2 * 1024 * 1024 /* with less to read, threads cost more than they give */
+    READ_SIZE = 256 * 1024,       /* fits a core's cache, so the data is hashed from there */
+    AHEAD_SIZE = 8 * 1024 * 1024, /* read-ahead requested from the kernel */
+    THREADS_PAY_SIZE = 2 * 1024 * 1024 /* below this, threads cost more than they save */
 };
 
 struct job {
@@ -32,7 +32,7 @@ struct hashing {
     size_t count;
     const struct job *order; /* biggest first */
     bool threaded;
-    pthread_mutex_t lock; /* of all below */
+    pthread_mutex_t lock; /* guards the fields below */
     pthread_cond_t changed;
     size_t next; /* in `order` */
     unsigned running;
@@ -118,7 +118,7 @@ static int hash_content(struct hashing *hashing, int fd, uint64_t expected, uint
     return 0;
 }
 
-/* The reason of a failure, NULL when there is none. */
+/* Returns the reason for a failure, or NULL on success. */
 static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *buffer,
                                   struct tally_manifest_file *file, struct claim_check *check,
                                   enum tally_err *ret_err)
@@ -154,7 +154,8 @@ static const char *hash_open_file(struct hashing *hashing, int fd, uint8_t *buff
                                     : "not enough memory to read the file";
 }
 
-/* Of several failures the first file's is told: the same whatever the threads did. */
+/* Keep the failure of the first file in the list, so that the error does not depend on thread
+ * timing. */
 static void note_failure(struct hashing *hashing, size_t index, enum tally_err err,
                          const char *why)
 {
@@ -187,7 +188,8 @@ static void hash_one(struct hashing *hashing, size_t index, uint8_t *buffer)
     close(fd);
 }
 
-/* The next file, or `count`. Files behind one that failed change nothing any more. */
+/* Return the next file, or `count`. Files after a failed one are skipped, because they cannot
+ * change the result. */
 static size_t take_next(struct hashing *hashing)
 {
     size_t index = hashing->count;
@@ -223,7 +225,7 @@ static void *work(void *context)
     return NULL;
 }
 
-/* Tell of progress until the last thread has nothing left. */
+/* Report progress until the last thread has finished. */
 static void report_progress(struct hashing *hashing)
 {
     const struct manifest_hash *how = hashing->how;
@@ -259,7 +261,7 @@ static void work_on_threads(struct hashing *hashing, unsigned count)
     if (started > 0) report_progress(hashing);
     for (unsigned i = 0; i < started; i++) pthread_join(threads[i], NULL);
     if (started > 0) return;
-    hashing->threaded = false; /* the system gives no thread: the caller's must do */
+    hashing->threaded = false; /* no thread started; use the calling thread */
     hashing->running = 1;
     (void)work(hashing);
 }

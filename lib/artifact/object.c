@@ -14,11 +14,10 @@ struct json_scan object_scan(struct bytes json)
 {
     struct json_scan scan = json_scan(json);
 
-    scan.python = true; /* all these programs are written in Python */
+    scan.python = true; /* the programs that write these files use Python */
     return scan;
 }
 
-/* A string as it is, with a NUL behind it; NULL without memory. */
 const char *object_string(struct bytes written, struct arena *arena)
 {
     char *text = arena_alloc(arena, written.size + 1);
@@ -32,8 +31,8 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* A name that is there twice means one thing to one program and another to the next. NULL:
- * there is none. */
+/* Return a duplicate member name, or NULL if there is none. Programs resolve duplicates
+ * differently. */
 static const char *find_twice(const struct object *object)
 {
     const char **names = arena_zalloc(object->arena, object->count, sizeof *names);
@@ -47,8 +46,8 @@ static const char *find_twice(const struct object *object)
     return twice;
 }
 
-/* The next member of the object that `scan` is in, with all that is inside it; its name only
- * with an arena. */
+/* Read the next member of the current object, including nested values. Its name is decoded only
+ * if `arena` is given. */
 static bool next_member(struct json_scan *scan, struct arena *arena, struct member *ret_member)
 {
     struct json_item item;
@@ -71,7 +70,7 @@ static enum tally_err no_object(const struct json_scan *scan, struct tally_diag 
 
     if (lines_utf8(&text, diag) != TALLY_OK) return TALLY_E_MALFORMED;
     for (size_t i = 0; i < scan->at; i++) line += scan->data[i] == '\n' ? 1 : 0;
-    if (text.size < scan->size) /* the programs that load it would not, either */
+    if (text.size < scan->size) /* the programs that load it would also fail */
         tally_diag_set(diag,
                        "the file begins with a byte order mark; save it as UTF-8 without one");
     else
@@ -109,7 +108,6 @@ enum tally_err object_read(struct bytes json, struct arena *arena, struct object
     return TALLY_OK;
 }
 
-/* NULL: it is not there, or null. */
 struct member *object_find(const struct object *object, const char *name)
 {
     for (uint32_t i = 0; i < object->count; i++)
@@ -127,7 +125,8 @@ bool object_has(const struct object *object, const char *name, enum json_kind ki
 
 /* ---- numbers ------------------------------------------------------------------------- */
 
-/* The exponent behind the digits: "", "e5", "E-05"; false: out of any sense. */
+/* Parse the exponent after the digits: "", "e5" or "E-05". Returns false if it exceeds
+ * EXPONENT_MAX. */
 static bool exponent_of(struct bytes text, size_t at, int64_t *ret_exponent)
 {
     bool negative = false;
@@ -163,7 +162,7 @@ static struct object_number decimal_of(struct bytes text)
         if (after_point) fraction++;
         zeros++;
         if (text.data[at] == '0') continue;
-        if (value == 0) zeros = 0; /* leading ones */
+        if (value == 0) zeros = 0; /* leading zeros */
         for (; zeros > 0; zeros--)
             if (__builtin_mul_overflow(value, 10, &value)) return decimal;
         if (__builtin_add_overflow(value, text.data[at] - '0', &value)) return decimal;
@@ -181,7 +180,6 @@ static struct object_number decimal_of(struct bytes text)
     return decimal;
 }
 
-/* A number, also one that is written as a text. */
 struct object_number object_number(const struct object *object, const char *name)
 {
     struct member *member = object_find(object, name);
@@ -214,7 +212,6 @@ uint32_t object_whole(const struct object *object, const char *name)
 
 /* ---- other values -------------------------------------------------------------------- */
 
-/* A text that fits its field; "" for anything else. */
 const char *object_text(const struct object *object, const char *name)
 {
     struct member *member = object_find(object, name);
@@ -237,8 +234,8 @@ enum object_choice object_choice(const struct object *object, const char *name)
     return member->kind == JSON_KIND_TRUE ? OBJECT_YES : OBJECT_NO;
 }
 
-/* The texts of a list, up to the first item that is none of 1 to LIMIT_TEXT_SIZE bytes; how
- * many, or 0 if there is such an item. `texts` NULL: count them. */
+/* Read a list of strings and return their number. Returns 0 if any item is not a string of 1 to
+ * LIMIT_TEXT_SIZE bytes. If `texts` is NULL, the strings are only counted. */
 static uint32_t read_list(struct bytes list, struct arena *arena, const char **texts)
 {
     struct json_scan scan = object_scan(list);
@@ -256,7 +253,7 @@ static uint32_t read_list(struct bytes list, struct arena *arena, const char **t
     return item.kind == JSON_KIND_END ? count : 0;
 }
 
-/* The texts of a list; empty for anything else, and when one of them is no text to keep. */
+/* The set is empty if the member is not a list, or if read_list() rejects an item. */
 struct object_set object_set(const struct object *object, const char *name)
 {
     struct member *member = object_find(object, name);

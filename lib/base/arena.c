@@ -50,7 +50,7 @@ void arena_reset(struct arena *arena, size_t size_max)
     arena->size_max = size_max == 0 ? SIZE_MAX : size_max;
 }
 
-/* A chunk with room for `size` bytes: the current one, a later kept one, or a new one. */
+/* Return a chunk with `size` free bytes: the current one, a later kept one, or a new one. */
 static struct chunk *chunk_with_space(struct arena *arena, size_t size)
 {
     struct chunk *last = NULL, *chunk;

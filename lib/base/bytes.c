@@ -82,8 +82,8 @@ static size_t utf8_sequence(uint8_t lead, uint8_t *ret_low, uint8_t *ret_high)
     return 0;
 }
 
-/* Eight characters of ASCII without a NUL, as nearly all text is: a byte that is 0 or above
- * 0x7f has its highest bit set in the word, or in the word less 1 in each byte. */
+/* Fast path for eight ASCII characters without a NUL. A byte that is 0 or above 0x7f sets its
+ * highest bit either in the word, or in the word minus 1 in each byte. */
 static bool is_plain(const uint8_t *text)
 {
     uint64_t word;

@@ -49,7 +49,7 @@ bool queue_push(struct queue *queue, void *item)
         taken = true;
     }
     pthread_mutex_unlock(&queue->lock);
-    /* Who is woken under the lock would wait for it at once. */
+    /* Signal after unlocking, or the woken thread would block on the lock at once. */
     if (taken) pthread_cond_signal(&queue->filled);
     return taken;
 }

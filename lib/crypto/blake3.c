@@ -30,7 +30,7 @@ static inline void mix(uint32_t *v, int a, int b, int c, int d, uint32_t x, uint
     v[b] = rotated(v[b] ^ v[c], 7);
 }
 
-/* Mix columns, then diagonals; then the words of the message change places (table 2). */
+/* Mix the columns, then the diagonals, and then permute the message words (table 2). */
 static inline void mix_round(uint32_t v[16], uint32_t m[16])
 {
     const uint32_t next[16] = {m[2], m[6],  m[3],  m[10], m[7], m[0],  m[4],  m[13],
@@ -47,7 +47,7 @@ static inline void mix_round(uint32_t v[16], uint32_t m[16])
     memcpy(m, next, sizeof next);
 }
 
-/* `value` becomes the chaining value behind this block of `size` bytes. */
+/* `value` becomes the chaining value after this block of `size` bytes. */
 static void compress(uint32_t value[8], const uint8_t block[BLAKE3_BLOCK_BYTES],
                      uint64_t counter, uint32_t size, uint32_t flags)
 {
@@ -61,7 +61,7 @@ static void compress(uint32_t value[8], const uint8_t block[BLAKE3_BLOCK_BYTES],
     v[15] = flags;
     memcpy(m, block, sizeof m);
     for (int i = 0; i < 16; i++) m[i] = le32toh(m[i]);
-        /* Unrolled, since then no word has to move: half as fast again. */
+        /* Unrolling removes the permutation's moves, and is 1.5 times as fast. */
 #pragma GCC unroll 7
     for (int i = 0; i < ROUNDS; i++) mix_round(v, m);
     for (int i = 0; i < 8; i++) value[i] = v[i] ^ v[i + 8];
@@ -75,7 +75,7 @@ static void begin_chunk(struct blake3 *state)
     state->blocks = 0;
 }
 
-/* Compress the block that is there, which ends the chunk or does not. */
+/* Compress the buffered block, which may be the last of its chunk. */
 static void add_block(struct blake3 *state, uint32_t flags)
 {
     if (state->blocks == 0) flags |= CHUNK_START;
@@ -85,7 +85,7 @@ static void add_block(struct blake3 *state, uint32_t flags)
     state->block_size = 0;
 }
 
-/* `value` becomes that of the node over the last tree and itself. */
+/* Replace `value` with the parent node of the last subtree and `value`. */
 static void join(struct blake3 *state, uint32_t value[8], uint32_t flags)
 {
     uint32_t both[16];
@@ -97,8 +97,8 @@ static void join(struct blake3 *state, uint32_t value[8], uint32_t flags)
     compress(value, (const uint8_t *)both, 0, sizeof both, PARENT | flags);
 }
 
-/* Trees of one size become one, as when 1 is added to a binary number. There is more to come,
- * so none of them is the root. */
+/* Merge subtrees of equal size, like carries in a binary counter. More input follows, so none
+ * of them is the root. */
 static void add_chunk(struct blake3 *state)
 {
     state->chunks++;

@@ -10,7 +10,7 @@
 #include "base/text/base64.h"
 #include "crypto/secret.h"
 
-/* What stands before the 32 bytes of a key in DER (RFC 8410). */
+/* The DER prefix of a 32-byte key (RFC 8410). */
 static const uint8_t public_head[] = {0x30, 0x2a, 0x30, 0x05, 0x06, 0x03,
                                       0x2b, 0x65, 0x70, 0x03, 0x21, 0x00};
 static const uint8_t private_head[] = {0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06,
@@ -52,7 +52,7 @@ bool certificate_take_public(const uint8_t *der, size_t size,
     return true;
 }
 
-/* From the beginning of time to its end. */
+/* Fill in the certificate, with an unlimited validity period. */
 static bool fill(X509 *cert, const char *name, EVP_PKEY *pair)
 {
     X509_NAME *subject = X509_get_subject_name(cert);

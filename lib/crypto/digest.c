@@ -14,12 +14,12 @@ struct digest_kind {
 };
 
 struct digest {
-    EVP_MD_CTX *context; /* knows its algorithm; NULL: `blake3` */
+    EVP_MD_CTX *context; /* NULL if `blake3` is used */
     struct blake3 blake3;
 };
 
-/* The names of in-toto's DigestSet. SHA-1 and MD5 are left out: others can make files for
- * them. */
+/* The names of in-toto's DigestSet. SHA-1 and MD5 are omitted, because an attacker can
+ * construct collisions. */
 static const struct digest_kind kinds[] = {
     {"sha256", EVP_sha256, 32},      {"sha512", EVP_sha512, 64},
     {"sha384", EVP_sha384, 48},      {"blake2b", EVP_blake2b512, 64},
@@ -73,7 +73,7 @@ void digest_close(struct digest *digest)
     free(digest);
 }
 
-/* The calls below can fail only if the library is another one than we were built with. */
+/* The calls below can fail only with a different library than the one used for the build. */
 void digest_update(struct digest *digest, const void *data, size_t size)
 {
     if (digest->context == NULL) {

@@ -18,7 +18,7 @@ static SHA256_CTX *context(struct hash_state *state)
     return (SHA256_CTX *)(void *)state;
 }
 
-/* The calls below can fail only if the library is another one than we were built with. */
+/* The calls below can fail only with a different library than the one used for the build. */
 void hash_begin(struct hash_state *state)
 {
     const int ok = SHA256_Init(context(state));

@@ -24,7 +24,7 @@ static const char kdf_context[crypto_kdf_CONTEXTBYTES] = {'t', 'a', 'l', 'l',
 /* Subkey numbers of a node's seed. */
 enum { SUBKEY_LOG = 1, SUBKEY_COSIGN = 2, SUBKEY_PEER = 3, SUBKEY_TLS = 4 };
 
-/* A key file's text, on the way in or out. May hold a seed: wiped by its user. */
+/* The text of a key file being read or written. It may hold a seed, so wipe it after use. */
 struct file_text {
     char data[FILE_SIZE_MAX + 1];
     size_t size;
@@ -67,7 +67,7 @@ static void put_number(struct file_text *text, const char *key, uint64_t value)
     put(text, key, digits);
 }
 
-/* The next line must be `key`, a space and something: that something, NULL otherwise. */
+/* Return the value of the next line if that line is "`key` value", and otherwise NULL. */
 static const char *take(struct file_text *text, const char *key, size_t *ret_size)
 {
     const char *line = text->data + text->at;

@@ -17,7 +17,7 @@
 enum { FILE_SIZE = 1 << 20 }; /* of many certificates */
 enum { SECURITY_LEVEL = 2 };  /* 112 bits: no SHA-1, no RSA below 2048 bits in a chain */
 
-/* What a curve signs with: a signature made with another hash does not verify. */
+/* The hash used with each curve. A signature made with another hash does not verify. */
 static const struct kind {
     const char *group; /* NULL: Ed25519 */
     const char *hash;
@@ -37,12 +37,12 @@ struct pem_key {
 
 struct pem_root {
     X509 *certificate;
-    STACK_OF(X509) * others; /* that came with it, and are not trusted */
+    STACK_OF(X509) * others; /* untrusted intermediates from the same text */
 };
 
 /* ---- keys ---------------------------------------------------------------------------- */
 
-/* NULL: none that we take. */
+/* Returns NULL for an unsupported kind of key. */
 static const struct kind *kind_of(const EVP_PKEY *key)
 {
     char group[64] = "";
@@ -57,7 +57,7 @@ static const struct kind *kind_of(const EVP_PKEY *key)
     return NULL;
 }
 
-/* Takes `key` over. */
+/* Takes ownership of `key`. */
 static enum tally_err make_key(EVP_PKEY *key, struct pem_key **ret_key, struct tally_diag *diag)
 {
     const struct kind *kind = kind_of(key);
@@ -90,7 +90,8 @@ int pem_no_passphrase(char *to, int size, int writing, void *context)
     return -1;
 }
 
-/* `wanted` is not there, or twice; what is there helps to see which file was meant. */
+/* Report a missing or repeated `wanted` block. Naming the block that was found helps the user
+ * to pick the right file. */
 static enum tally_err wrong_text(struct bytes pem, const char *wanted, struct tally_diag *diag)
 {
     static const char begin[] = "-----BEGIN ";
@@ -158,7 +159,7 @@ bool pem_key_equal(const struct pem_key *a, const struct pem_key *b)
     return equal;
 }
 
-/* `size` is what libcrypto gave with `der`, which is freed. */
+/* Hash and free `der`; `size` is the result of the libcrypto call that produced it. */
 static enum tally_err hash_der(unsigned char *der, int size, struct tally_hash *ret_digest)
 {
     ERR_clear_error();
@@ -244,7 +245,7 @@ enum tally_err pem_certificates(struct bytes pem, struct arena *arena,
     return err;
 }
 
-/* NULL: not exactly one certificate. */
+/* Returns NULL unless `der` is exactly one certificate. */
 static X509 *decode(struct bytes der)
 {
     const unsigned char *at = der.data;
@@ -289,7 +290,7 @@ static bool has_issuer(const struct pem_root *root, X509 *certificate)
     return false;
 }
 
-/* Take the one that no other leads to out of the others. */
+/* Move the only certificate that no other one signed from `others` to the root. */
 static enum tally_err choose_root(struct pem_root *root, struct tally_diag *diag)
 {
     int position = -1, found = 0;
@@ -419,7 +420,7 @@ enum tally_err pem_certificate_key(struct bytes certificate, uint64_t now_s,
     return err;
 }
 
-/* Once, with or without the clock. Returns an X509_V_ code. */
+/* Verify the chain once, with or without checking times. Returns an X509_V_ code. */
 static int try_chain(const struct pem_root *root, X509 *leaf, STACK_OF(X509) * others,
                      uint64_t now_s, bool with_time)
 {

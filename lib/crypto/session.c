@@ -18,8 +18,9 @@ _Static_assert(SESSION_MAC_KEY_BYTES <= crypto_generichash_KEYBYTES_MAX, "MAC ke
     (sizeof HELLO_LABEL - 1 + TALLY_HASH_BYTES + 4 + 4 + 8 + SESSION_EPHEMERAL_BYTES +         \
      SESSION_NONCE_BYTES + SESSION_NONCE_BYTES)
 
-/* The two highest bits of a counter. Who knows neither takes them for a part of the number. */
-#define COUNTER_READS_POLY (UINT64_C(1) << 62) /* the sender can check such tags */
+/* The two highest bits of a counter are flags. A peer that does not support them treats them as
+ * part of the number. */
+#define COUNTER_READS_POLY (UINT64_C(1) << 62) /* the sender accepts Poly1305 tags */
 #define COUNTER_POLY       (UINT64_C(1) << 63) /* this message has one */
 
 static const char kdf_context[crypto_kdf_CONTEXTBYTES] = {'t', 'a', 'l', 'l',
@@ -81,7 +82,7 @@ enum tally_err session_hello_verify(const struct session_hello *hello,
     return sign_verify(peer_public, message, sizeof message, signature, signature_size);
 }
 
-/* SHA-256("tally/session/v1" || 0x00 || first's ephemeral || second's), cut. */
+/* SHA-256("tally/session/v1" || 0x00 || first's ephemeral || second's), truncated. */
 static void session_id(const uint8_t *first, const uint8_t *second,
                        uint8_t ret_id[SESSION_ID_BYTES])
 {
@@ -102,7 +103,7 @@ enum tally_err session_derive(const struct session_ephemeral *own,
     uint8_t send[crypto_kx_SESSIONKEYBYTES];
     struct session session = {0};
 
-    /* "client" and "server" only say whose public key is hashed first. */
+    /* "client" and "server" only determine whose public key is hashed first. */
     const int failed = first ? crypto_kx_client_session_keys(receive, send, own->public_key,
                                                              own->secret, other_ephemeral)
                              : crypto_kx_server_session_keys(receive, send, own->public_key,
@@ -151,8 +152,8 @@ static void blake_tag(const uint8_t key[SESSION_MAC_KEY_BYTES],
     crypto_generichash_final(&state, ret_tag, SESSION_TAG_BYTES);
 }
 
-/* The key of Poly1305 serves one message: it is the tag that an empty one would have by
- * BLAKE2b, which is never sent with such a counter. */
+/* The one-time Poly1305 key is the BLAKE2b tag of an empty message with this counter. That tag
+ * is never sent, because the counter has COUNTER_POLY set. */
 static void message_tag(const uint8_t key[SESSION_MAC_KEY_BYTES],
                         const uint8_t id[SESSION_ID_BYTES], uint32_t channel, uint64_t counter,
                         const void *payload, size_t size, uint8_t ret_tag[SESSION_TAG_BYTES])

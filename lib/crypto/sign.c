@@ -14,7 +14,7 @@ _Static_assert(crypto_sign_SECRETKEYBYTES == sizeof((struct sign_key *)0)->secre
 
 enum tally_err sign_init(void)
 {
-    return sodium_init() < 0 ? TALLY_E_IO : TALLY_OK; /* 1: was ready already */
+    return sodium_init() < 0 ? TALLY_E_IO : TALLY_OK; /* 1 means already initialised */
 }
 
 void sign_keypair_from_seed(const uint8_t seed[SIGN_SEED_BYTES], struct sign_key *ret_key)

@@ -155,7 +155,7 @@ void vkey_format(const struct vkey *vkey, char ret_text[VKEY_TEXT_MAX])
     *at++ = '+';
     struct bytes_writer writer = bytes_writer(id, sizeof id);
     bytes_put_u32(&writer, vkey->id);
-    bytes_hex(id, sizeof id, at); /* its NUL is the place of the next '+' */
+    bytes_hex(id, sizeof id, at); /* the next '+' overwrites its NUL */
     at += 8;
     *at++ = '+';
     memcpy(material + 1, vkey->public_key, SIGN_PUBLIC_BYTES);

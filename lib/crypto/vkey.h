@@ -18,7 +18,7 @@ enum vkey_type {
     VKEY_COSIGNATURE = 0x04, /* a timestamped cosignature: members, witnesses */
 };
 
-/* Room for a formatted vkey and its NUL. */
+/* The buffer size for a formatted vkey and its NUL. */
 #define VKEY_TEXT_MAX (LIMIT_KEY_NAME_SIZE + 1 + 8 + 1 + 44 + 1)
 
 struct vkey {

@@ -12,8 +12,8 @@ enum {
     NAME_SIZE_MAX = 1024,
 };
 
-/* Kinds of numbers, by their place: so many bytes for a block of so many. Those with bytes 0
- * are not known here: their size is not checked. A size that is added later changes the weight
+/* Tensor types, indexed by GGUF type number: `bytes` bytes hold `block` elements. A type with
+ * `bytes` 0 is unknown, and its size is not checked. Adding a size later changes the weight
  * digest of tensors of that type whose data end with a zero byte
  * (docs/reference/formats.md). */
 static const struct number {
@@ -44,7 +44,7 @@ struct reading {
     const struct tensor_visitor *visitor; /* or NULL */
     struct gguf_view *view;
     uint64_t alignment;
-    uint64_t data_end; /* behind the last tensor, from the start of the data */
+    uint64_t data_end; /* end of the last tensor, relative to the data section */
 };
 
 static bool take_number(struct reading *reading, uint32_t width, uint64_t *ret_value)
@@ -54,7 +54,7 @@ static bool take_number(struct reading *reading, uint32_t width, uint64_t *ret_v
     return true;
 }
 
-/* A text; the first bytes are kept. */
+/* Read a string and keep its first bytes. */
 static bool take_text(struct reading *reading, char *to, size_t to_size)
 {
     uint64_t size = 0;
@@ -69,7 +69,7 @@ static bool take_text(struct reading *reading, char *to, size_t to_size)
     return window_pass(&reading->file, size - kept);
 }
 
-/* Pass a value that is no list. */
+/* Skip a value that is not a list. */
 static bool pass_plain(struct reading *reading, uint64_t type)
 {
     if (type >= VALUES || type == VALUE_LIST) return false;
@@ -170,7 +170,7 @@ static bool take_header(struct reading *reading)
     uint64_t version = 0, tensors = 0, pairs = 0;
 
     if (!window_pass(&reading->file, 4) || !take_number(reading, 4, &version)) return false;
-    reading->big = (version & 0xffff) == 0; /* no version is so high: llama.cpp tells it so */
+    reading->big = (version & 0xffff) == 0; /* the same test as in llama.cpp */
     if (reading->big) version = __builtin_bswap32((uint32_t)version);
     if (version < 1 || version > 3) return false;
     reading->width = version == 1 ? 4 : 8;

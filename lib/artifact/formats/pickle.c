@@ -14,7 +14,7 @@
 enum {
     ARRAY_HEADER_MAX = 1024 * 1024,
     START_SIZE = 12,        /* of an array, before its header */
-    PACKED_MAX = 32 * 1024, /* so much is looked at, packed and unpacked */
+    PACKED_MAX = 32 * 1024, /* bytes examined, compressed and uncompressed */
 };
 
 static bool ends_with(const char *path, size_t size, const char *end)
@@ -41,8 +41,7 @@ enum pickle_kind pickle_by_name(const char *path)
 
 /* ---- NumPy --------------------------------------------------------------------------- */
 
-/* Does a type name objects: a text that begins with O, behind the sign for the order of bytes?
- */
+/* Does the header have an object dtype, that is, O after the byte order character? */
 static bool names_objects(const uint8_t *header, size_t size)
 {
     for (size_t i = 0; i + 1 < size; i++) {
@@ -56,8 +55,8 @@ static bool names_objects(const uint8_t *header, size_t size)
     return false;
 }
 
-/* Is this the start of an array? Says where its header is, whose size stands in 2 bytes, from
- * version 2 on in 4. */
+/* Is this the start of an array? If so, locate its header, whose size field has 2 bytes, or 4
+ * from version 2 on. */
 static bool array_start(const uint8_t start[START_SIZE], size_t *ret_header_at,
                         uint64_t *ret_header_size)
 {
@@ -67,11 +66,11 @@ static bool array_start(const uint8_t start[START_SIZE], size_t *ret_header_at,
     return true;
 }
 
-/* An array of `size` bytes at `at`. */
+/* Does the array of `size` bytes at `at` hold objects? */
 static bool object_array(int fd, uint64_t at, uint64_t size)
 {
     uint8_t start[START_SIZE], *header;
-    bool objects = true; /* the worse is assumed when it cannot be read */
+    bool objects = true; /* assume so if the header cannot be read */
     uint64_t header_size = 0;
     size_t header_at = 0;
 
@@ -79,7 +78,7 @@ static bool object_array(int fd, uint64_t at, uint64_t size)
         !array_start(start, &header_at, &header_size))
         return false;
 
-    if (header_size > size - header_at) header_size = size - header_at; /* it is cut */
+    if (header_size > size - header_at) header_size = size - header_at; /* truncated */
     if (header_size > ARRAY_HEADER_MAX) return true;
     header = malloc((size_t)header_size + 1);
     if (header == NULL) return true;
@@ -91,7 +90,7 @@ static bool object_array(int fd, uint64_t at, uint64_t size)
 
 /* ---- zip ----------------------------------------------------------------------------- */
 
-/* The same for a packed one, which is before `end`. */
+/* The same for a compressed array that ends before `end`. */
 static bool packed_object_array(int fd, uint64_t at, uint64_t end)
 {
     const size_t size = end - at < PACKED_MAX ? (size_t)(end - at) : PACKED_MAX;
@@ -114,7 +113,8 @@ static bool packed_object_array(int fd, uint64_t at, uint64_t end)
     return objects;
 }
 
-/* One of an .npz file. The worse is assumed of one that is packed in a rare way. */
+/* The same for an entry of an .npz file. With an unusual compression method, assume that it
+ * holds objects. */
 static bool entry_is_object_array(int fd, uint64_t size, const struct zip_entry *entry)
 {
     uint64_t at = 0;
@@ -125,7 +125,7 @@ static bool entry_is_object_array(int fd, uint64_t size, const struct zip_entry 
     return entry->method != 8 || at > size || packed_object_array(fd, at, size);
 }
 
-/* The worse is assumed of one whose list cannot be read. */
+/* A zip whose directory cannot be read is assumed to contain a pickle. */
 static bool zip_has_pickle(int fd, uint64_t size)
 {
     struct zip zip = {0};

@@ -6,12 +6,12 @@
 #include "base/os/window.h"
 
 enum {
-    MARKS_MAX = 1024,                /* text does not nest so */
-    STEPS_MAX = 16 * 1024 * 1024,    /* nor does it go on for so long */
-    LINE_SIZE_MAX = 16 * 1024 * 1024 /* of one text in text form */
+    MARKS_MAX = 1024,                /* ordinary text never nests this deep */
+    STEPS_MAX = 16 * 1024 * 1024,    /* and never parses for this many steps */
+    LINE_SIZE_MAX = 16 * 1024 * 1024 /* of one string in text form */
 };
 
-/* What stands behind an opcode. */
+/* The kind of argument that follows an opcode. */
 enum argument {
     NOTHING,
     LINE,  /* any text up to the end of the line */
@@ -19,18 +19,18 @@ enum argument {
     QUOTE, /* a line in quotes */
     NAMES, /* two lines: a module, and a name in it */
     FIXED, /* `size` bytes */
-    SIZED, /* a little-endian number of `size` bytes, and so many bytes */
+    SIZED, /* a length of `size` bytes, little-endian, then the data */
 };
 
-/* What a step means for who loads the file. */
+/* The effect of an opcode when the file is loaded. */
 enum meaning { DATA, FETCHES, CALLS, ENDS };
 
 enum { TO_MARK = -1 };
 
 static const struct opcode {
     uint8_t code, argument, size;
-    int8_t takes; /* items of the stack; TO_MARK: all above the newest mark, which must exist */
-    int8_t needs; /* items that must stay below those that are taken */
+    int8_t takes; /* stack items popped; TO_MARK: all above the top mark, which must exist */
+    int8_t needs; /* items that must remain below the popped ones */
     int8_t gives;
     uint8_t meaning;
 } opcodes[] = {
@@ -77,7 +77,7 @@ struct walk {
     uint32_t marks_count;
     uint64_t marks[MARKS_MAX]; /* how many items are below each */
     bool fetched;              /* a function lies on the stack or in the memo */
-    bool known;                /* it is one of a module that pickles use */
+    bool known;                /* it comes from a module that pickles commonly use */
 };
 
 /* ---- arguments ----------------------------------------------------------------------- */
@@ -88,7 +88,7 @@ static bool name_byte(int c)
            c == '_' || c == '.' || c >= 0x80;
 }
 
-/* A line of a name; its first bytes are kept. */
+/* Read a line that holds a name, and keep its first bytes. */
 static bool pass_name(struct walk *walk, char to[32])
 {
     size_t size = 0;
@@ -101,7 +101,7 @@ static bool pass_name(struct walk *walk, char to[32])
     return c == '\n' && size > 0;
 }
 
-/* A line of one of the forms that have a shape. */
+/* Skip a line, checking that it has the syntax of `argument`. */
 static bool pass_line(struct walk *walk, enum argument argument)
 {
     const int first = window_byte(&walk->file);
@@ -119,8 +119,8 @@ static bool pass_line(struct walk *walk, enum argument argument)
     return argument == LINE || size > 0;
 }
 
-/* Modules that pickles fetch their functions from: so two lines that name one are no words of a
- * list, even if nothing follows. */
+/* Is this a module that pickles commonly import from? If so, the two lines are an import and
+ * not part of a word list, even if nothing follows them. */
 static bool known_module(const char *name)
 {
     static const char *const modules[] = {
@@ -161,7 +161,7 @@ static bool pass_argument(struct walk *walk, const struct opcode *opcode)
 
 /* ---- the stack ----------------------------------------------------------------------- */
 
-/* False: Python's machine would stop here. */
+/* Apply an opcode to the stack. Returns false if Python's unpickler would fail here. */
 static bool move(struct walk *walk, const struct opcode *opcode)
 {
     const uint64_t floor = walk->marks_count == 0 ? 0 : walk->marks[walk->marks_count - 1];
@@ -172,7 +172,7 @@ static bool move(struct walk *walk, const struct opcode *opcode)
         return true;
     }
     if (opcode->code == '0' && walk->items == floor && walk->marks_count > 0) {
-        walk->marks_count--; /* POP takes a mark, too */
+        walk->marks_count--; /* POP also removes a mark */
         return true;
     }
     if (opcode->takes == TO_MARK) {
@@ -208,5 +208,5 @@ bool pickle_walk_calls(int fd, uint64_t size)
         if (opcode->meaning == CALLS && walk.fetched) return true;
         if (opcode->meaning == ENDS) return walk.fetched;
     }
-    return true; /* nothing else reads as one for so long */
+    return true; /* only a pickle parses for this long */
 }

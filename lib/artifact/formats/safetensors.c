@@ -11,7 +11,7 @@
 #include "base/text/decimal.h"
 #include "base/text/json_scan.h"
 
-/* Names of the format's list, and the size of one number in bits. */
+/* The format's dtypes, with the size of one element in bits. */
 static const struct dtype {
     const char *name;
     uint32_t bits;
@@ -26,7 +26,7 @@ enum { DTYPES = sizeof dtypes / sizeof dtypes[0], DTYPE_UNKNOWN = DTYPES - 1 };
 _Static_assert(sizeof dtypes / sizeof dtypes[0] <= (size_t)SAFETENSORS_DTYPES, "room for all");
 
 struct tensor {
-    struct bytes name; /* as it is, not as written */
+    struct bytes name; /* decoded */
     uint64_t begin, end;
 };
 
@@ -39,7 +39,7 @@ struct parse {
     struct safetensors_dtype totals[DTYPES];
     struct tensor *tensors; /* malloc'd */
     size_t count, capacity;
-    size_t adapters; /* tensors with the names of an adapter's */
+    size_t adapters; /* tensors with adapter names */
     bool has_metadata;
 };
 
@@ -51,7 +51,7 @@ struct fields {
     struct tensor_entry entry; /* for the visitor; its dtype is still escaped */
 };
 
-/* "tensor 'NAME': WHY", the name cut to what helps. */
+/* Report "tensor 'NAME': WHY", truncating a long name. */
 static enum tally_err refuse(const struct parse *parse, struct bytes name, const char *why)
 {
     const int shown = name.size > 80 ? 80 : (int)name.size;
@@ -84,7 +84,7 @@ static size_t dtype_of(struct bytes written)
     return DTYPE_UNKNOWN;
 }
 
-/* The numbers of a list, multiplied. */
+/* Read a shape and multiply its dimensions. */
 static const char *take_shape(struct parse *parse, struct fields *fields)
 {
     struct json_item item;
@@ -147,7 +147,7 @@ static const char *take_field(struct parse *parse, const struct json_item *item,
     return has == &fields->has_shape ? take_shape(parse, fields) : take_offsets(parse, fields);
 }
 
-/* Everything there, inside the file, and as many bytes as the numbers need. */
+/* Check that all fields are present, and that the data fit the file, shape and dtype. */
 static const char *check_fields(const struct parse *parse, const struct fields *fields)
 {
     const uint32_t bits = dtypes[fields->dtype].bits;
@@ -170,7 +170,7 @@ static const char *check_fields(const struct parse *parse, const struct fields *
 
 /* ---- the header ---------------------------------------------------------------------- */
 
-/* A string as it is: in place when nothing in it is escaped. data is NULL without memory. */
+/* Decode a string, without copying it if it has no escapes. `data` is NULL if out of memory. */
 static struct bytes plain(struct parse *parse, struct bytes written)
 {
     uint8_t *to;
@@ -180,8 +180,9 @@ static struct bytes plain(struct parse *parse, struct bytes written)
     return bytes_of(to, to == NULL ? 0 : json_string_decode(written, to));
 }
 
-/* A trainer that splits a model (DeepSpeed's ZeRO-3) and saves what one process holds leaves
- * weights without elements. Other tensors may have none: those that help to unpack numbers. */
+/* A trainer that partitions a model (DeepSpeed's ZeRO-3) and saves only one process's part
+ * leaves weights without elements. Other tensors, such as quantisation helpers, may
+ * legitimately be empty. */
 static bool is_weight(struct bytes name)
 {
     return (name.size >= 6 && memcmp(name.data + name.size - 6, "weight", 6) == 0) ||
@@ -257,7 +258,7 @@ static enum tally_err take_tensor(struct parse *parse, const struct json_item *m
     return add_tensor(parse, name, &fields);
 }
 
-/* A copy with a NUL behind it; NULL without memory. */
+/* Return a NUL-terminated copy, or NULL if out of memory. */
 static const char *text_of(struct parse *parse, struct bytes written)
 {
     return (const char *)arena_copy(parse->arena, plain(parse, written)).data;
@@ -324,7 +325,7 @@ static int compare_offsets(const void *a, const void *b)
     return x->end < y->end ? -1 : x->end > y->end;
 }
 
-/* Names once, and every byte behind the header in exactly one tensor. */
+/* Check that names are unique, and that every data byte belongs to exactly one tensor. */
 static enum tally_err check_tensors(struct parse *parse)
 {
     struct tensor *tensors = parse->tensors;
@@ -398,7 +399,7 @@ static enum tally_err parse_header(struct bytes header, uint64_t data_size,
                           .view = &view};
     enum tally_err err;
 
-    /* The reference reader demands it: no other format begins so. */
+    /* The reference reader requires this, which rules out other formats. */
     if (header.size == 0 || header.data[0] != '{')
         return refuse_all(&parse, "does not begin with {");
     err = take_members(&parse);

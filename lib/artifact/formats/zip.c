@@ -12,8 +12,8 @@ enum {
     ENTRY_SIZE = 46,                   /* before its name */
 };
 
-/* Where the directory of a zip lies; false: it cannot be found. Sizes beyond 32 bits are in a
- * second record, which a third one before the last names. */
+/* Locate the central directory; returns false if it cannot be found. Sizes beyond 32 bits are
+ * in the ZIP64 end record, whose locator precedes the last record. */
 static bool find_directory(int fd, uint64_t size, uint64_t *ret_at, uint64_t *ret_size)
 {
     const size_t end_size = size < END_SIZE ? (size_t)size : END_SIZE;

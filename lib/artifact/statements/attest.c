@@ -106,7 +106,7 @@ static enum attest_kind kind_of_document(const json_t *root)
     return ATTEST_UNKNOWN;
 }
 
-/* UTF-16 that begins like JSON, behind its mark. */
+/* Is this UTF-16 that begins like JSON after its byte order mark? */
 static bool is_wide_json(struct bytes text)
 {
     return text.size >= 4 &&
@@ -127,7 +127,7 @@ static bool looks_signed(struct bytes text)
     return false;
 }
 
-/* Another object follows the first one. */
+/* Does another object follow the first one? */
 static bool is_several(struct bytes text)
 {
     struct json_scan scan = json_scan(text);
@@ -144,7 +144,7 @@ static enum tally_err refuse_inner(struct tally_diag *diag)
     return TALLY_E_MALFORMED;
 }
 
-/* What is wrong with a text matters only if something signed could be lost with it. */
+/* A syntax error matters only if the document seems to contain something signed. */
 static enum tally_err read_broken(struct bytes text, struct tally_diag *diag)
 {
     struct json_scan scan = json_scan(text);

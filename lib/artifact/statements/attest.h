@@ -57,7 +57,7 @@ TALLY_NODISCARD enum tally_err attest_read(struct bytes document, struct arena *
  * ("ATTESTATION_KIND_MODEL_CARD"). Both are static. */
 const char *attest_kind_word(enum attest_kind kind);
 const char *attest_kind_name(enum attest_kind kind);
-/* ATTEST_UNKNOWN: no such word. */
+/* Returns ATTEST_UNKNOWN for an unknown word. */
 enum attest_kind attest_kind_of(const char *word);
 /* The kinds whose documents are statements, which can be signed. */
 bool attest_kind_signs(enum attest_kind kind);

@@ -11,14 +11,14 @@
 struct beside {
     const struct attest_view *view;
     const struct tally_manifest *manifest;
-    const struct tally_manifest_file *
-        *by_digest;        /* the files, by digest and then by last name */
-    bool *matched, *named; /* by place in the manifest */
+    const struct tally_manifest_file **by_digest; /* sorted by digest, then by base name */
+    bool *matched, *named;                        /* indexed like the manifest's files */
 };
 
 /* ---- finding a file ------------------------------------------------------------------ */
 
-/* Its place in the manifest, which is in raw byte order; files_count: not there. */
+/* Return the path's index in the manifest, which is in raw byte order, or files_count if it is
+ * absent. */
 static size_t find_path(const struct tally_manifest *manifest, const char *path)
 {
     size_t low = 0, high = manifest->files_count;
@@ -94,7 +94,7 @@ static enum compare_match match_at(const struct beside *beside,
     return file->claim->holds ? COMPARE_MATCHES : COMPARE_DIFFERS;
 }
 
-/* Is it, or a folder above it, what programs leave beside a model? */
+/* Is the path, or one of its parent folders, a leftover (leftovers.h)? */
 static bool is_leftover(const char *path)
 {
     char above[MANIFEST_PATH_MAX];
@@ -127,8 +127,8 @@ static enum compare_match match(const struct beside *beside, const struct statem
         found = COMPARE_NOT_COMPARED;
     }
     if (found != COMPARE_MATCHES && file->is_sha256 && (!is_model || alone)) {
-        /* A file of that name has other bytes: only one of the same last name is meant. That
-         * two empty files are equal means nothing. */
+        /* Search by digest. If the file at that path has other content, accept only a file with
+         * the same base name. Empty files never count as a match. */
         position =
             find_digest(beside, &file->sha256, position < count ? last_name(file->name) : "");
         if (position < count && beside->manifest->files[position].size > 0)
@@ -150,8 +150,9 @@ static bool is_below(const char *path, const char *folder)
            (path[size] == '\0' || path[size] == '/');
 }
 
-/* Does a signer of models leave it out: what git has, what he said, and the signature itself?
- * So are empty files, of which there are no pieces. */
+/* Do model signers exclude this file? They exclude git's files, the paths that the statement
+ * ignores, and the signature itself. A statement in pieces also excludes empty files, which
+ * have no pieces. */
 static bool left_out(const struct beside *beside, const struct tally_manifest_file *file)
 {
     static const char *const always[] = {".github", ".gitignore"}; /* and two leftovers */
@@ -175,7 +176,7 @@ static enum compare_answer answer(const struct beside *beside, const struct comp
     for (size_t i = 0; i < beside->manifest->files_count; i++)
         all_matched = all_matched && beside->matched[i];
     if (counts[COMPARE_DIFFERS] > 0) return COMPARE_OTHER;
-    if (all_matched) return COMPARE_SAME; /* what else it names is somewhere else */
+    if (all_matched) return COMPARE_SAME; /* the other named files are stored elsewhere */
     if (counts[COMPARE_MISSING] > 0) return COMPARE_OTHER;
     if (compared->unsigned_count > 0) return COMPARE_OTHER;
     return counts[COMPARE_NOT_COMPARED] > 0 ? COMPARE_UNSURE : COMPARE_SAME;

@@ -9,7 +9,7 @@
 
 static const char bundle_type[] = "application/vnd.dev.sigstore.bundle";
 
-/* Of an envelope; of a Sigstore bundle; of the bundles that cosign wrote before 3.0. */
+/* The members of an envelope, of a Sigstore bundle, and of a cosign bundle before 3.0. */
 const char *const dsse_members[] = {
     "payload",
     "payloadType",
@@ -57,8 +57,8 @@ static enum tally_err decode(const json_t *value, size_t size_max, struct arena 
     return TALLY_E_MALFORMED;
 }
 
-/* A certificate beside a signature: DER or PEM in base64, or PEM as it is, which may hold a
- * chain. A public key in its place proves nothing and is passed over. */
+/* Read the certificate attached to a signature: DER or PEM in base64, or plain PEM, which may
+ * hold a chain. A bare public key proves nothing and is ignored. */
 static enum tally_err take_certificate(const json_t *value, struct arena *arena,
                                        struct dsse_signature *to, struct tally_diag *diag)
 {
@@ -78,7 +78,8 @@ static enum tally_err take_certificate(const json_t *value, struct arena *arena,
     return TALLY_OK;
 }
 
-/* What slsa-github-generator ("cert") and witness write beside a signature. */
+/* Read a signature, and the certificates that slsa-github-generator ("cert") and in-toto's
+ * witness tool attach to it. */
 static enum tally_err read_signature(const json_t *value, struct arena *arena,
                                      struct dsse_signature *to, struct tally_diag *diag)
 {
@@ -141,7 +142,7 @@ static enum tally_err read_material(const json_t *material, struct arena *arena,
     return err;
 }
 
-/* The signature of bytes that are somewhere else says nothing of what they are. */
+/* A detached blob signature does not describe the data that it signs. */
 static enum tally_err refuse_blob(struct tally_diag *diag)
 {
     return fault(
@@ -218,7 +219,8 @@ enum tally_err dsse_read(const struct json_t *root, struct arena *arena,
 
 /* ---- what is signed ------------------------------------------------------------------ */
 
-/* `payload_room` bytes behind the head; NULL without memory. */
+/* Allocate the head, followed by `payload_capacity` free bytes. Returns NULL if out of
+ * memory. */
 static uint8_t *pae_head(const char *version, const char *payload_type, size_t payload_size,
                          size_t payload_capacity, struct arena *arena, size_t *ret_size)
 {
@@ -242,9 +244,9 @@ struct bytes dsse_pae(const char *payload_type, struct bytes payload, struct are
     return bytes_of(text, size + payload.size);
 }
 
-/* What model_signing signed before 0.3 by mistake, and verifies to this day: another version in
- * front, and the payload as Python prints bytes, b'{\n...'. Python would take double quotes for
- * a payload without any; JSON has some. */
+/* Build the message that model_signing signed by mistake before 0.3, and still verifies. It has
+ * a different version prefix, and the payload as Python prints bytes: b'{\n...'. Python would
+ * use double quotes for a payload that contains none, but JSON always contains some. */
 static struct bytes pae_of_0_2(const char *payload_type, struct bytes payload,
                                struct arena *arena)
 {
@@ -284,7 +286,7 @@ struct verifier {
     bool old; /* the message is that of model_signing 0.2 */
 };
 
-/* The caller vouches for the key; a certificate for it still says when it was to be used. */
+/* The caller trusts the key, but a certificate for that key still gives its validity period. */
 static enum tally_err certificate_time(const struct dsse_signature *signature,
                                        const struct dsse_trust *trust, bool *ret_valid,
                                        struct tally_diag *diag)
@@ -296,7 +298,7 @@ static enum tally_err certificate_time(const struct dsse_signature *signature,
     if (signature->certificates_count == 0) return TALLY_OK;
     const enum tally_err err =
         pem_certificate_key(signature->certificates[0], trust->now_s, &own, &valid, diag);
-    if (err == TALLY_E_INVALID) return TALLY_OK; /* not for a key that we could be given */
+    if (err == TALLY_E_INVALID) return TALLY_OK; /* cannot be for the trusted key */
     if (err != TALLY_OK) return err;
     *ret_valid = valid || !pem_key_equal(own, trust->key);
     pem_key_free(own);
@@ -323,7 +325,7 @@ static enum tally_err verify_with(const struct verifier *verifier, const struct 
     return err;
 }
 
-/* One signature. */
+/* Verify one signature. */
 static enum tally_err verify(const struct verifier *verifier,
                              const struct dsse_signature *signature, const char **ret_kind,
                              bool *ret_valid, struct tally_diag *diag)
@@ -351,7 +353,7 @@ static enum tally_err verify(const struct verifier *verifier,
     return err;
 }
 
-/* All of them; the first reason why one does not verify is told if none does. */
+/* Verify all signatures. If none is valid, report the first failure. */
 static enum tally_err verify_all(const struct verifier *verifier,
                                  const struct dsse_envelope *envelope,
                                  struct dsse_result *result, struct tally_diag *diag)
@@ -387,7 +389,7 @@ enum tally_err dsse_verify(const struct dsse_envelope *envelope, const struct ds
     struct verifier verifier = {.trust = trust,
                                 .message = dsse_pae(envelope->payload_type, payload, arena)};
     struct dsse_result result = {.verified = 0};
-    struct tally_diag why_old = {""}; /* the first reason is the better one */
+    struct tally_diag why_old = {""}; /* the first failure is more useful */
     enum tally_err err = TALLY_E_NO_MEMORY;
 
     if (verifier.message.data != NULL) err = verify_all(&verifier, envelope, &result, diag);

@@ -4,7 +4,8 @@
 
 #include "artifact/object.h"
 
-/* NULL, with the reason in the diag: it is no JSON, or has a member twice further inside. */
+/* Returns NULL, with the reason in the diag, if the value is not JSON or has a nested duplicate
+ * member. */
 static json_t *load(const struct member *member, struct tally_diag *diag)
 {
     const size_t quote = member->kind == JSON_KIND_STRING ? 1 : 0;
@@ -29,7 +30,7 @@ enum tally_err members_read(struct bytes json, const char *const *wanted, struct
     for (; *wanted != NULL && err == TALLY_OK; wanted++) {
         const struct member *member = object_find(&object, *wanted);
 
-        if (member == NULL || member->text.data == NULL) continue; /* or true, or false */
+        if (member == NULL || member->text.data == NULL) continue; /* null or a boolean */
         json_t *value = load(member, diag);
         if (value == NULL)
             err = TALLY_E_MALFORMED;

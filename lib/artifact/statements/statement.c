@@ -8,14 +8,14 @@
 #include "base/limits.h"
 #include "crypto/hash.h"
 
-/* The predicate types of model_signing. Before 1.0 a digest was called sha256 whatever it was,
- * and a note beside it said its true algorithm. */
+/* The predicate types of model_signing. Before 1.0 every digest was labelled sha256, and a
+ * separate note gave its real algorithm. */
 static const struct model_type {
     const char *type;
     const char *list; /* of its files, in the predicate; NULL: they are the subjects */
 } model_types[] = {
     {"https://model_signing/signature/v1.0", "resources"},
-    {"https://model_signing/Digests/v0.1", NULL}, /* what the programs 0.1 and 0.2 write */
+    {"https://model_signing/Digests/v0.1", NULL}, /* written by versions 0.1 and 0.2 */
     {"https://model_signing/ShardDigests/v0.1", NULL},
     {"https://model_signing/Digest/v0.1", NULL},
     {"https://model_signing/DigestOfDigests/v0.1", "files"},
@@ -25,7 +25,7 @@ static const struct model_type {
 /* One digest of the list: of a file, or of a piece of it. */
 struct entry {
     const char *name, *algorithm;
-    const struct digest_kind *kind;  /* NULL: none that is computed here */
+    const struct digest_kind *kind;  /* NULL if the algorithm is not supported */
     uint64_t piece_size, start, end; /* zeros: of the whole file */
     uint8_t digest[DIGEST_SIZE_MAX];
     size_t digest_size;
@@ -65,7 +65,7 @@ static const char *without_dot(const char *path)
 
 /* ---- one digest ---------------------------------------------------------------------- */
 
-/* A number in decimal digits and nothing else; 0: it is none. */
+/* Parse a number that consists only of decimal digits. Returns 0 for other text. */
 static uint64_t number(const char *text)
 {
     const size_t size = strspn(text, "0123456789");
@@ -73,8 +73,8 @@ static uint64_t number(const char *text)
     return size == 0 || size > 18 || text[size] != '\0' ? 0 : strtoull(text, NULL, 10);
 }
 
-/* "sha256"; before 1.0 "file-sha256"; of pieces "sha256-sharded-1000000",
- * "file-sha256-1000000". What has another form is another algorithm. */
+/* Parse "sha256" ("file-sha256" before 1.0) or, for pieces, "sha256-sharded-1000000" or
+ * "file-sha256-1000000". Any other form names another algorithm. */
 static void read_algorithm(const char *text, struct entry *entry)
 {
     const char *name = strncmp(text, "file-", 5) == 0 ? text + 5 : text;
@@ -87,7 +87,8 @@ static void read_algorithm(const char *text, struct entry *entry)
     if (rest[0] == '\0' || entry->piece_size > 0) entry->kind = digest_kind(name, size);
 }
 
-/* Hexadecimal of either case. False: it is none, or not of this algorithm. */
+/* Parse hexadecimal digits of either case. Returns false if they are not a digest of this
+ * algorithm. */
 static bool read_digest(const char *hex, struct entry *entry)
 {
     char lower[2 * DIGEST_SIZE_MAX];
@@ -116,7 +117,7 @@ static bool read_range(char *name, struct entry *entry)
     return entry->end > entry->start && (entry->start > 0 || strcmp(start + 1, "0") == 0);
 }
 
-/* `entry` has its algorithm. */
+/* The algorithm of `entry` must already be set. */
 static enum tally_err take_entry(struct reader *reader, const char *name, const char *hex,
                                  struct entry *entry)
 {
@@ -126,7 +127,7 @@ static enum tally_err take_entry(struct reader *reader, const char *name, const 
     entry->algorithm =
         entry->kind != NULL ? digest_name(entry->kind) : copy(reader->arena, entry->algorithm);
     if (own == NULL || entry->algorithm == NULL) return TALLY_E_NO_MEMORY;
-    /* A subject may be something else than a file, known by no digest at all. */
+    /* A subject need not be a file, so its identifier need not be a digest. */
     if (!read_digest(hex, entry) && (entry->kind != NULL || reader->model != NULL))
         return fault(reader,
                      "the digest is not hexadecimal, or has the wrong length for its "
@@ -152,7 +153,7 @@ static enum tally_err open_list(struct reader *reader, const json_t *list)
     return reader->entries == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* The best digest that we can compute, of those that a subject has. */
+/* Choose the best supported digest of a subject. */
 static const char *choose_digest(const json_t *digests, struct entry *entry)
 {
     for (size_t i = 0; (entry->kind = digest_kind_at(i)) != NULL; i++) {
@@ -228,7 +229,7 @@ static enum tally_err read_resources(struct reader *reader, const json_t *subjec
         if (shards && entry->piece_size == 0)
             return fault(
                 reader, "the model signature lists file shards, but shard_size is missing", "");
-        if (!known) { /* pieces of another sort */
+        if (!known) { /* an unknown kind of pieces */
             entry->kind = NULL;
             entry->algorithm = method;
         }
@@ -247,8 +248,8 @@ static int compare_entries(const void *a, const void *b)
     return order != 0 ? order : (x->start > y->start) - (x->start < y->start);
 }
 
-/* The entries after the first one that are of the same file; -1: its pieces leave a gap or
- * overlap. */
+/* Count the entries after `first` that belong to the same file. Returns -1 if its pieces
+ * overlap or leave a gap. */
 static ptrdiff_t pieces_after(const struct entry *first, const struct entry *end)
 {
     const struct entry *at = first;
@@ -265,7 +266,8 @@ static ptrdiff_t pieces_after(const struct entry *first, const struct entry *end
     return at - first - 1;
 }
 
-/* What is to be compared while the file is read, unless the file's own SHA-256 is enough. */
+/* Add the digests to compare while the file is read, unless the file's own SHA-256 is
+ * enough. */
 static enum tally_err add_claim(struct reader *reader, const struct entry *first, size_t count,
                                 struct claims *claims, struct statement_file *file)
 {
@@ -275,7 +277,7 @@ static enum tally_err add_claim(struct reader *reader, const struct entry *first
 
     if (first->kind == NULL) return TALLY_OK;
     if (claims->count > 0 && strcmp(claim[-1].path, first->name) == 0)
-        return TALLY_OK; /* two subjects of one name: one of them is compared */
+        return TALLY_OK; /* duplicate subject: only one is compared */
     digests = arena_alloc(reader->arena, count * size);
     if (digests == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) memcpy(digests + i * size, first[i].digest, size);
@@ -288,7 +290,7 @@ static enum tally_err add_claim(struct reader *reader, const struct entry *first
     return TALLY_OK;
 }
 
-/* One file for each name, of the sorted entries. */
+/* Build one file for each name in the sorted entries. */
 static enum tally_err make_files(struct reader *reader, struct statement *statement)
 {
     const struct entry *end = reader->entries + reader->count;
@@ -321,7 +323,7 @@ static enum tally_err make_files(struct reader *reader, struct statement *statem
     return err;
 }
 
-/* What the signer of a model left out, in the version that says it. */
+/* Read the paths that the model's signer excluded, if this version records them. */
 static enum tally_err read_ignored(struct reader *reader, const json_t *predicate,
                                    struct statement *statement)
 {
@@ -384,7 +386,7 @@ static enum tally_err read_model(struct reader *reader, struct bytes json,
 enum tally_err statement_read(struct bytes json, struct arena *arena,
                               struct statement *ret_statement, struct tally_diag *diag)
 {
-    /* The predicate may be a whole bill of materials: it is read of a model only. */
+    /* The predicate may be a whole bill of materials, so it is parsed only for a model. */
     static const char *const wanted[] = {"_type", "predicateType", "subject", NULL};
     struct reader reader = {.arena = arena, .diag = diag};
     struct statement statement = {.predicate = ""};

@@ -29,7 +29,7 @@ const char *classify_name(const char *path)
     return slash == NULL ? path : slash + 1;
 }
 
-/* The text behind `prefix`, which is compared without regard to case; NULL without it. */
+/* Return the text after `prefix`, ignoring case, or NULL if the prefix is absent. */
 static const char *behind(const char *text, const char *prefix)
 {
     const size_t size = strlen(prefix);

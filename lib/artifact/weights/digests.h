@@ -12,7 +12,7 @@
 
 /* The digests of the lowest rank that occurs are primary; RANK_PART is never primary. */
 enum digest_rank {
-    RANK_LOADED,    /* what a loader takes */
+    RANK_LOADED,    /* the files that a loader reads */
     RANK_CONTAINED, /* a checkpoint, or a binary file of an unknown format */
     RANK_AUXILIARY, /* a tokenizer, a trainer's state or the like */
     RANK_PART,      /* a part of something that has a digest of its own */

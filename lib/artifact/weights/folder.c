@@ -170,8 +170,8 @@ static enum tally_err add_index(struct folder *folder, const struct tally_manife
     return err == TALLY_E_MALFORMED || err == TALLY_E_TOO_LARGE ? TALLY_OK : err;
 }
 
-/* What an index names has the index's digest. Numbered sets and unnumbered files among these
- * are still listed as parts, so that an added index cannot hide them. */
+/* Files that an index names are covered by the index's digest. Numbered sets and unnumbered
+ * files among them are still listed as parts, so that an added index cannot hide them. */
 static enum digest_rank rank_beside_index(const struct item *item)
 {
     return item->index != NULL ? RANK_PART : item->rank;

@@ -12,7 +12,7 @@
 enum {
     READ_SIZE = 256 * 1024,
     START_SIZE = 9,
-    TENSORS_MAX = 1 << 21, /* in one file; a safetensors header has no room for more */
+    TENSORS_MAX = 1 << 21, /* per file; a safetensors header cannot hold more */
     PADDING_MAX = 65536,   /* behind a GGUF tensor of an unknown type */
 };
 
@@ -159,7 +159,7 @@ static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
     return true;
 }
 
-/* Hash the tensors in file order. Overlapping tensors are TALLY_E_MALFORMED: no loader takes
+/* Hash the tensors in file order. Overlapping tensors are TALLY_E_MALFORMED: no loader accepts
  * them, and they would let a small file cause any amount of work. */
 static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct spans *spans,
                                  uint8_t *buffer, struct tally_hash *digests)

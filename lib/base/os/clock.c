@@ -6,7 +6,7 @@ static uint64_t now_us(clockid_t id)
 {
     struct timespec now;
 
-    /* Both clocks exist on every Linux, so a failure is a wrong program. */
+    /* Both clocks exist on every Linux, so a failure is a programming error. */
     const int failed = clock_gettime(id, &now);
     ASSERT(failed == 0);
     return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;

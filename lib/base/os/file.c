@@ -15,7 +15,7 @@ static enum tally_err refuse(const char *path, const char *why, struct tally_dia
     return TALLY_E_IO;
 }
 
-/* Read `size` bytes, or up to the end; how many, or -1. */
+/* Read `size` bytes, or up to the end of the file. Returns the count, or -1. */
 static ssize_t read_fully(int fd, uint8_t *to, size_t size)
 {
     size_t done = 0;
@@ -68,7 +68,7 @@ static enum tally_err read_open(int fd, const char *path, bool secret, size_t si
                        (long long)status.st_size, size_max);
         return TALLY_E_TOO_LARGE;
     }
-    /* One byte more than it had: a file that grows meanwhile is noticed. */
+    /* Read one extra byte to detect a file that has grown. */
     data = malloc((size_t)status.st_size + 2);
     if (data == NULL) return TALLY_E_NO_MEMORY;
     size = read_fully(fd, data, (size_t)status.st_size + 1);
@@ -199,7 +199,7 @@ static enum tally_err replace(const char *path, struct bytes data, uint32_t mode
     if (snprintf(beside, sizeof beside, "%s.new", path) >= (int)sizeof beside) {
         return refuse(path, "the path is too long", diag);
     }
-    unlink(beside); /* of a run that was cut short */
+    unlink(beside); /* left by an interrupted run */
     err = write_new(beside, data, mode, sync, diag);
     if (err == TALLY_E_CONFLICT) err = TALLY_E_IO;
     if (err != TALLY_OK) return err;

@@ -11,7 +11,7 @@ struct own_file {
     int fd;
 };
 
-/* Held while a file is opened or closed, and across fork(): the list has all of them. */
+/* Held while a file is opened or closed, and across fork(), so that the list is complete. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct own_file *files;
 

@@ -11,7 +11,7 @@
 
 enum { PORT_DIGITS_MAX = 5 };
 
-/* 0: it is none. */
+/* Returns 0 if the text is not a port number. */
 static uint16_t port_of(const char *text)
 {
     const size_t size = strlen(text);

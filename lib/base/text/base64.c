@@ -51,7 +51,7 @@ bool base64_decode(const char *text, size_t text_size, void *to)
     while (padding < 2 && padding < text_size && text[text_size - 1 - padding] == '=')
         padding++;
 
-    uint32_t group = 0; /* bits not yet written; the used ones are shifted out of sight */
+    uint32_t group = 0; /* bits not yet written; used ones are shifted out */
     unsigned bits = 0;
     for (size_t i = 0; i < text_size - padding; i++) {
         const int value = digit_value(text[i]);
@@ -63,6 +63,6 @@ bool base64_decode(const char *text, size_t text_size, void *to)
         bits -= 8;
         if (out != NULL) *out++ = (uint8_t)(group >> bits);
     }
-    /* 2 or 4 spare bits are left before padding: zero, or two texts would mean the same. */
+    /* The 2 or 4 spare bits before the padding must be zero, so that the encoding is unique. */
     return (group & ((UINT32_C(1) << bits) - 1)) == 0;
 }

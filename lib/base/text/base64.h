@@ -19,8 +19,9 @@ void base64_encode(const void *data, size_t size, char *to);
  * length is not a multiple of 4. */
 size_t base64_decoded_size(const char *text, size_t text_size);
 
-/* Decode all of `text` into `to`, which has room for base64_decoded_size() bytes. False,
- * with `to` in any state, when `text` is not canonical base64. `to` NULL only checks. */
+/* Decode all of `text` into `to`, which must hold base64_decoded_size() bytes. Returns false,
+ * leaving `to` undefined, if `text` is not canonical base64. If `to` is NULL, the text is only
+ * validated. */
 bool base64_decode(const char *text, size_t text_size, void *to);
 
 #endif

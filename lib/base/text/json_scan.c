@@ -33,7 +33,7 @@ static void pass_space(struct json_scan *scan)
 
 /* ---- strings ------------------------------------------------------------------------- */
 
-/* Four hexadecimal digits; -1: they are not. */
+/* Parse four hexadecimal digits, or return -1. */
 static int32_t hex4(struct bytes text, size_t at)
 {
     int32_t value = 0;
@@ -54,8 +54,8 @@ static int32_t hex4(struct bytes text, size_t at)
 
 enum { UNSHOWN = -2, REPLACEMENT = 0xfffd };
 
-/* The character that the escape at text[at] (a backslash) stands for, and the escape's size;
- * UNSHOWN: half of a surrogate pair, or NUL; -1: it is no escape. */
+/* Decode the escape at text[at] (a backslash) and get its size. Returns UNSHOWN for an unpaired
+ * surrogate or NUL, and -1 for an invalid escape. */
 static int32_t escape(struct bytes text, size_t at, size_t *ret_size)
 {
     static const char letters[] = "\"\\/bfnrt", values[] = "\"\\/\b\f\n\r\t";
@@ -102,7 +102,7 @@ static bool take_string(struct json_scan *scan, struct bytes *ret_text)
 static size_t put_utf8(int32_t c, uint8_t *to)
 {
     if (c == UNSHOWN) c = REPLACEMENT;
-    ASSERT(c > 0); /* the scan let it pass */
+    ASSERT(c > 0); /* the scan validated it */
     if (c < 0x80) {
         to[0] = (uint8_t)c;
         return 1;
@@ -231,7 +231,7 @@ static enum json_kind take_value(struct json_scan *scan, struct bytes *ret_text)
 
 /* ---- the scan ------------------------------------------------------------------------ */
 
-/* What stands before a value inside a container: a comma, and a key with its colon. */
+/* Consume the comma, and the key and colon, that precede a value inside a container. */
 static bool take_before(struct json_scan *scan, struct json_item *item)
 {
     if (!scan->first && !take(scan, ',')) return false;

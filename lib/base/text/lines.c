@@ -17,7 +17,7 @@ enum tally_err lines_utf8(struct bytes *text, struct tally_diag *diag)
 {
     const uint8_t *data = text->data;
 
-    /* UTF-16 with its mark, or without one and with a first character of ASCII. */
+    /* Detect UTF-16 by its byte order mark, or by an ASCII first character. */
     if (text->size >= 2 &&
         ((data[0] == 0xff && data[1] == 0xfe) || (data[0] == 0xfe && data[1] == 0xff) ||
          (data[0] == 0) != (data[1] == 0))) {
@@ -52,7 +52,8 @@ enum tally_err lines_tidy(uint8_t *data, size_t *size, bool close, struct tally_
     return TALLY_OK;
 }
 
-/* Valid UTF-8 with more than ASCII in it, between its NULs: hashes and signatures never are. */
+/* Is the data, between its NULs, valid UTF-8 that is not all ASCII? Hashes and signatures never
+ * are. */
 static bool is_converted(struct bytes data)
 {
     bool beyond = false;

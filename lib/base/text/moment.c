@@ -3,7 +3,7 @@
 #include <string.h>
 #include <time.h>
 
-/* `count` digits at *at, which moves behind them. */
+/* Parse `count` digits at *at, and advance past them. */
 static bool digits(const char **at, uint32_t count, int *ret_value)
 {
     *ret_value = 0;
@@ -32,7 +32,7 @@ static bool fraction(const char **at, int *ret_milliseconds)
     return true;
 }
 
-/* The zone behind a time: nothing, Z or UTC, or how far it is ahead: +01:00, +0100, +01. */
+/* Parse the zone after a time: nothing, Z, UTC, or an offset such as +01:00, +0100 or +01. */
 static bool zone(const char **at, int *ret_minutes)
 {
     int hours = 0, minutes = 0;
@@ -76,7 +76,7 @@ bool moment_parse(const char *text, uint64_t *ret_time_ms)
     tm.tm_mon -= 1;
     const struct tm parsed = tm;
     time = timegm(&tm);
-    /* No 30th of February and no 61st minute: what was said comes back. */
+    /* A round trip rejects 30 February, a 61st minute and the like. */
     if (time < 0 || gmtime_r(&time, &back) == NULL || back.tm_mon != parsed.tm_mon ||
         back.tm_mday != parsed.tm_mday || back.tm_hour != parsed.tm_hour ||
         back.tm_min != parsed.tm_min || back.tm_sec != parsed.tm_sec)

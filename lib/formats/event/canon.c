@@ -46,19 +46,18 @@ size_t canon_value_size(const ProtobufCFieldDescriptor *field)
 }
 
 /* ---- reading ----
- *
- * One walk over the bytes fills the structs of the generated code and holds every rule of the
- * canonical form. protobuf-c's own parser takes much more than that form; to find out, one has
- * to write what it read and compare, and each of its walks passes all fields that a message
- * could have. tests/support/canon_reference.c does so: what it accepts is what is read here. */
+ * A single pass over the bytes fills the generated structs and enforces every rule of the
+ * canonical form. protobuf-c's own parser accepts much more, so using it would require
+ * re-encoding and comparing, and each of its passes visits every field that a message could
+ * have. tests/support/canon_reference.c does that, and accepts the same inputs as this code. */
 
 enum wire { WIRE_NUMBER = 0, WIRE_FIXED64 = 1, WIRE_BYTES = 2 };
 
 struct reading {
     struct arena *arena;
-    size_t left;       /* of what it may take of the arena */
-    bool no_memory;    /* the arena refused */
-    const char *fault; /* NULL: the form is wrong, not a value */
+    size_t left;       /* remaining arena budget */
+    bool no_memory;    /* an allocation failed */
+    const char *fault; /* NULL if the encoding is wrong, rather than a value */
 };
 
 static void *member_at(ProtobufCMessage *message, size_t offset)
@@ -77,7 +76,7 @@ static void *take(struct reading *reading, size_t size)
     return given;
 }
 
-/* A varint in its shortest form, off the front of `rest`. */
+/* Consume a minimally encoded varint from `rest`. */
 static bool get_number(struct bytes *rest, uint64_t *ret_value)
 {
     uint64_t value = 0;
@@ -188,7 +187,8 @@ static bool read_value(struct reading *reading, const ProtobufCFieldDescriptor *
     }
 }
 
-/* The values of a list stand in a row, each behind the same tag; the first tag is read. */
+/* Count the values of a list, which are consecutive and have the same tag. The first tag has
+ * already been read. */
 static size_t count_values(struct bytes rest, uint64_t tag)
 {
     struct bytes value;
@@ -248,7 +248,7 @@ static enum wire wire_of(const ProtobufCFieldDescriptor *field)
     }
 }
 
-/* What stands for absent: it is not written. */
+/* Is this the default value, which means absent and is not encoded? */
 static bool is_default(const ProtobufCFieldDescriptor *field, const void *value)
 {
     switch (field->type) {
@@ -275,21 +275,21 @@ static bool read_field(struct reading *reading, const ProtobufCFieldDescriptor *
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
         uint32_t *which = member_at(message, field->quantifier_offset);
 
-        if (*which != 0) return false; /* another one of them is there */
+        if (*which != 0) return false; /* another member of the oneof is set */
         *which = field->id;
         return read_value(reading, field, rest, value);
     }
     return read_value(reading, field, rest, value) && !is_default(field, value);
 }
 
-/* The schemas nest a few levels and never refer to themselves, so the depth is theirs. */
+/* The schemas nest a few levels and are not recursive, which bounds the depth. */
 static bool read_message(struct reading *reading, const ProtobufCMessageDescriptor *descriptor,
                          struct bytes bytes, ProtobufCMessage **ret_message)
 {
     ProtobufCMessage *message = take(reading, descriptor->sizeof_message);
     const ProtobufCFieldDescriptor *fields = descriptor->fields;
     uint64_t last = 0;
-    size_t next = 0; /* the field behind the last one: most often it is there */
+    size_t next = 0; /* the field after the last one is the most likely */
 
     if (message == NULL) return false;
     protobuf_c_message_init(descriptor, message);

@@ -98,7 +98,7 @@ static int compare_signers(const void *a, const void *b)
     return strcmp(left == NULL ? "" : left, right == NULL ? "" : right);
 }
 
-/* The format wants signers by key id; people list them as they come. */
+/* The format requires signers sorted by key id, but users list them in any order. */
 static json_t *sorted_signers(json_t *signers)
 {
     json_t *items[LIMIT_EVENT_SIGNERS];
@@ -107,7 +107,7 @@ static json_t *sorted_signers(json_t *signers)
 
     if (count > LIMIT_EVENT_SIGNERS) {
         json_decref(sorted);
-        return json_incref(signers); /* refused with its own message */
+        return json_incref(signers); /* rejected later with a specific error */
     }
     for (size_t i = 0; i < count; i++) items[i] = json_array_get(signers, i);
     qsort(items, count, sizeof items[0], compare_signers);
@@ -122,7 +122,7 @@ static int fill_signers(json_t *draft, const struct draft_fill *fill,
         draft_signers(draft, type->type, fill->signers, fill->signers_count) != TALLY_OK)
         return -1;
     json_t *signers = json_object_get(draft, "required_signers");
-    if (!json_is_array(signers)) return 0; /* refused by whoever decodes it */
+    if (!json_is_array(signers)) return 0; /* the decoder rejects it */
     return json_object_set_new(draft, "required_signers", sorted_signers(signers));
 }
 

@@ -74,7 +74,7 @@ const struct event_ref *event_ref(const struct event *event, enum event_rel rel)
     return found;
 }
 
-/* The alias that names the weights among the files: artifact/weights.h makes it. */
+/* Get the artifact's "weights" alias, which artifact/weights.h computes. */
 static void view_weights(const Tally__Artifact *from, struct tally_hash *ret_weights)
 {
     for (size_t i = 0; i < from->n_aliases; i++) {

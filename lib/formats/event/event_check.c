@@ -8,7 +8,7 @@
 #include "formats/event/event.h"
 #include "formats/event/event_fields.h"
 
-/* What is wrong with the envelope: static texts; none has no field. */
+/* An error in the envelope, as static strings. `none` has no field. */
 struct fault {
     const char *field, *text;
 };
@@ -100,7 +100,8 @@ static struct fault check_envelope(const Tally__Event *event, bool genesis,
     return check_signers(event, genesis);
 }
 
-/* artifacts, refs, commitments: their elements by rows, and each role of an artifact once. */
+/* Check the elements of artifacts, refs and commitments against their rows, and that artifact
+ * roles are unique. */
 static enum tally_err check_lists(const Tally__Event *event, struct tally_diag *diag)
 {
     enum tally_err err = TALLY_OK;
@@ -153,7 +154,7 @@ static enum tally_err check_refs(const Tally__Event *event, const struct event_t
     return TALLY_OK;
 }
 
-/* What the type asks beyond the form of its fields. */
+/* Check the type's requirements beyond the form of its fields. */
 static enum tally_err check_type(const Tally__Event *event, const struct event_type_info *info,
                                  struct tally_diag *diag)
 {

@@ -29,8 +29,7 @@ const char *event_payload_name(enum event_type type, char to[EVENT_PAYLOAD_NAME_
 
 /* ---- examples ---- */
 
-/* A hash for examples: SHA-256 of what it stands for. */
-/* At most 64 bytes that look real: a hash, once or twice. */
+/* Generate up to 64 plausible bytes for an example: the SHA-256 of `of`, once or twice. */
 static json_t *example_hash(const char *of, size_t size)
 {
     uint8_t bytes[2 * TALLY_HASH_BYTES];
@@ -77,7 +76,7 @@ static json_t *example_value(const struct event_field *row,
     UNREACHABLE("enum field_form");
 }
 
-/* Rows nest as payloads do: a few levels, and never in a circle. */
+/* The recursion is bounded: payloads nest a few levels and have no cycles. */
 static json_t *example_message(const struct event_message *rows)
 {
     json_t *object = json_object();
@@ -108,7 +107,7 @@ static json_t *example_of(const struct event_type_info *info)
     size_t rules_count;
     const struct event_ref_rule *rules = event_ref_rules(info->type, &rules_count);
 
-    if (info->type == EVENT_ROOT_ROTATED) /* the root keys say it */
+    if (info->type == EVENT_ROOT_ROTATED) /* the root keys are the actor */
         (void)json_object_set_new(event, "actor", json_string(""));
     if (info->head == HEAD_CLAIMED) {
         (void)json_object_set_new(event, "expected_head", example_hash("expected_head", 32));

@@ -68,7 +68,8 @@ static const struct event_field required_signer[] = {
 };
 static const struct event_message part_signer = EVENT_MESSAGE(required_signer, required_signer);
 
-/* 'tally append' fills in what is optional here and required on the wire (event_check.c). */
+/* 'tally append' fills in the fields that are optional here but required on the wire
+ * (event_check.c). */
 static const struct event_field envelope[] = {
     FIELD("schema", FORM_NUMBER, "the version of the event schema, which is 1", MAYBE, .min = 1,
           .max = 1),

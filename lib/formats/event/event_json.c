@@ -17,7 +17,7 @@
 
 enum { DEPTH_MAX = 8, KEY_PATH_SIZE = 128 }; /* schemas nest less deep */
 
-/* Where in the JSON text we are, for messages: "event.artifacts[1].role". */
+/* A key path in the JSON text, for error messages: "event.artifacts[1].role". */
 struct key_path {
     const struct key_path *above;
     const char *key;
@@ -48,7 +48,7 @@ static void key_path_text(const struct key_path *key_path, char text[KEY_PATH_SI
         snprintf(element, sizeof element, "[%zu]", next->element);
         bytes_put(&writer, element, strlen(element));
     }
-    text[writer.at] = '\0'; /* what did not fit is left out */
+    text[writer.at] = '\0'; /* truncated if too long */
 }
 
 static enum tally_err wrong(const struct walk *walk, const struct key_path *key_path,
@@ -110,7 +110,7 @@ static enum tally_err take_integer(const struct walk *walk, const json_t *json,
     return TALLY_OK;
 }
 
-/* JSON integers end at 2^63 - 1; what is above stands in a string, and only that. */
+/* JSON integers end at 2^63 - 1. Larger values, and only those, are written as strings. */
 static enum tally_err take_uint64(const struct walk *walk, const json_t *json,
                                   const struct key_path *key_path, uint64_t *ret_value)
 {

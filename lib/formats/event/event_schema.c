@@ -26,7 +26,8 @@ static json_t *string_schema(const char *pattern, uint64_t min, uint64_t max)
     return schema;
 }
 
-/* "model/<name>/version/<version>" with every <...> as a segment; at the end of `to`. */
+/* Append a form such as "model/<name>/version/<version>" to `to`, with a segment pattern for
+ * every <...>. */
 static void put_form(const char *form, char to[PATTERN_SIZE])
 {
     for (const char *at = form; *at != '\0'; at++) {
@@ -90,7 +91,7 @@ static json_t *number_schema(const struct event_field *row,
     (void)json_object_set_new(integer, "maximum",
                               json_integer(large ? INT64_MAX : (json_int_t)row->max));
     if (!large) return integer;
-    /* JSON integers of the ledger end at 2^63 - 1; what is above stands in a string. */
+    /* The ledger's JSON integers end at 2^63 - 1; larger values are written as strings. */
     return json_pack("{s:[o, o]}", "anyOf", integer,
                      string_schema("^[1-9][0-9]{18,19}$", 0, 0));
 }
@@ -153,7 +154,7 @@ static json_t *field_schema(const struct event_field *row,
     return schema;
 }
 
-/* Rows nest as payloads do: a few levels, and never in a circle. */
+/* The recursion is bounded: payloads nest a few levels and have no cycles. */
 static json_t *message_schema(const struct event_message *rows)
 {
     json_t *properties = json_object(), *required = json_array();
@@ -201,7 +202,7 @@ static json_t *schema_of(const struct event_type_info *info)
         (void)json_array_append_new(required, json_string("expected_head"));
     }
     if (info->artifact != NULL) must_contain(schema, "artifacts", "role", info->artifact);
-    for (size_t i = 0; i < rules_count; i++) { /* no type asks for two */
+    for (size_t i = 0; i < rules_count; i++) { /* no type requires two */
         if ((rules[i].flags & REF_REQUIRED) == 0) continue;
         must_contain(
             schema, "refs", "rel",

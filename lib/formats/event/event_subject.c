@@ -5,7 +5,7 @@
 #include "base/limits.h"
 #include "formats/event/event_types.h"
 
-/* Each form: its words, with NULL where a name stands. */
+/* The segments of each form, with NULL for a name. */
 static const struct {
     enum event_subject_kind kind;
     const char *text;
@@ -49,7 +49,7 @@ static const struct {
 };
 enum { FORMS_COUNT = sizeof forms / sizeof forms[0], SEGMENTS_MAX = 4 };
 
-/* How many characters at the start of the text may stand in a segment. */
+/* Count the leading characters that are allowed in a segment. */
 static size_t segment_span(const char *text)
 {
     size_t size = 0;
@@ -62,7 +62,7 @@ static size_t segment_span(const char *text)
     return size;
 }
 
-/* Of characters that may stand in one. */
+/* The characters must already have been checked. */
 static bool segment_valid(const char *segment, size_t size)
 {
     if (size == 0 || size > LIMIT_NAME_SIZE) return false;
@@ -83,7 +83,7 @@ struct path {
     size_t count;
 };
 
-/* NULL, or what is wrong with it. */
+/* Returns NULL on success, or the reason why the subject is invalid. */
 static const char *split(const char *subject, struct path *path)
 {
     path->count = 0;

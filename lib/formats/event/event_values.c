@@ -24,7 +24,7 @@ static const char *word_of(const ProtobufCEnumDescriptor *values, int value,
     return lower;
 }
 
-/* False: it is none that a rule can ask of, or absent. */
+/* Returns false if the field is absent, or has a form that rules cannot match. */
 static bool value_of(const struct event_field *row, const ProtobufCFieldDescriptor *field,
                      const void *at, struct arena *arena, struct event_value *ret_value,
                      enum tally_err *ret_err)

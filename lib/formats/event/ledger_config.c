@@ -242,7 +242,7 @@ static enum tally_err invalid(struct tally_diag *diag, const char *what)
     return TALLY_E_INVALID;
 }
 
-/* Is it the same member, but for its role? */
+/* Is it the same member, apart from its role? */
 static bool same_member(const struct ledger_member *a, const struct ledger_member *b)
 {
     return a->id == b->id && strcmp(a->name, b->name) == 0 && strcmp(a->site, b->site) == 0 &&
@@ -312,7 +312,7 @@ enum tally_err ledger_config_change(const struct ledger_config *now, struct byte
     next.authorising_index = authorising_index;
     strcpy(next.publication, change->publication);
     if (change->new_log_key) memset(next.log_key, 0, sizeof next.log_key);
-    /* What every Config has to be is checked where one is decoded. */
+    /* Decoding checks the invariants of every Config. */
     encoded = ledger_config_encode(&next, arena);
     if (encoded.data == NULL) return TALLY_E_NO_MEMORY;
     err = ledger_config_decode(encoded, arena, ret_next, diag);

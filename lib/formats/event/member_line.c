@@ -25,7 +25,7 @@ void member_line_name(struct ledger_member *member, const struct node_public *ke
     memcpy(member->tls_key, keys->tls, SIGN_PUBLIC_BYTES);
 }
 
-/* The first bytes of the hash of all that stands in the line. */
+/* Compute the line's checksum: the first bytes of the hash of all its fields. */
 static void checksum_of(const struct ledger_member *member, const uint8_t keys[KEYS_BYTES],
                         uint8_t ret_check[CHECK_BYTES])
 {

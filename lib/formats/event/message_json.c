@@ -49,7 +49,7 @@ static json_t *give_value(const ProtobufCFieldDescriptor *field, const void *at)
         char text[24];
 
         if (value <= INT64_MAX) return json_integer((json_int_t)value);
-        snprintf(text, sizeof text, "%" PRIu64, value); /* as take_uint64 wants it */
+        snprintf(text, sizeof text, "%" PRIu64, value); /* as take_uint64() expects */
         return json_string(text);
     }
     case PROTOBUF_C_TYPE_INT64:

@@ -13,7 +13,7 @@ uint32_t merkle_append(struct merkle_frontier *frontier, const struct tally_hash
     uint32_t level = 0;
 
     ASSERT(index < MERKLE_SIZE_MAX - 1);
-    /* As a binary counter: each set low bit is a complete left sibling waiting for us. */
+    /* As in a binary counter, each set low bit is a complete left sibling to merge with. */
     for (;; level++) {
         if (ret_nodes != NULL)
             ret_nodes[level] = (struct merkle_node){level, index >> level, hash};
@@ -30,7 +30,7 @@ void merkle_frontier_root(const struct merkle_frontier *frontier, struct tally_h
     struct tally_hash root = {{0}};
     bool started = false;
 
-    /* Smaller subtrees stand to the right: fold from the lowest level up. */
+    /* Smaller subtrees are on the right, so fold from the lowest level up. */
     for (uint32_t level = 0; level < MERKLE_LEVELS; level++) {
         if ((frontier->size >> level & 1) == 0) continue;
         if (started)

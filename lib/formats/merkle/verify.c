@@ -20,7 +20,7 @@ enum tally_err tally_verify_inclusion(const struct tally_hash *leaf, uint64_t in
     if (index >= size || size >= MERKLE_SIZE_MAX || proof_count > TALLY_PROOF_HASHES_MAX)
         return TALLY_E_INVALID;
     for (size_t i = 0; i < proof_count; i++) {
-        if (sn == 0) return TALLY_E_PROOF; /* a hash too many */
+        if (sn == 0) return TALLY_E_PROOF; /* too many hashes */
         if ((fn & 1) != 0 || fn == sn) {
             hash_node(&proof[i], &r, &r);
             while ((fn & 1) == 0 && fn != 0) {
@@ -63,7 +63,7 @@ enum tally_err tally_verify_consistency(uint64_t old_size, const struct tally_ha
     struct tally_hash fr = *seed;
     struct tally_hash sr = *seed;
     for (size_t i = next; i < proof_count; i++) {
-        if (sn == 0) return TALLY_E_PROOF; /* a hash too many */
+        if (sn == 0) return TALLY_E_PROOF; /* too many hashes */
         if ((fn & 1) != 0 || fn == sn) {
             hash_node(&proof[i], &fr, &fr);
             hash_node(&proof[i], &sr, &sr);
@@ -77,6 +77,6 @@ enum tally_err tally_verify_consistency(uint64_t old_size, const struct tally_ha
         fn >>= 1;
         sn >>= 1;
     }
-    if (sn != 0) return TALLY_E_PROOF; /* a hash too few */
+    if (sn != 0) return TALLY_E_PROOF; /* too few hashes */
     return hash_equal(&fr, old_root) && hash_equal(&sr, new_root) ? TALLY_OK : TALLY_E_PROOF;
 }

@@ -12,7 +12,7 @@
 #include <tally/err.h>
 #include <tally/verify.h>
 
-/* Room for the text: three lines with their newlines. */
+/* The buffer size for the text: three lines with their newlines. */
 #define CHECKPOINT_TEXT_MAX (LIMIT_KEY_NAME_SIZE + 1 + 19 + 1 + 44 + 1)
 
 struct checkpoint {
@@ -27,8 +27,8 @@ TALLY_NODISCARD enum tally_err checkpoint_parse(struct bytes text,
                                                 struct checkpoint *ret_checkpoint,
                                                 struct tally_diag *diag);
 
-/* Write the text. The origin must be a valid key name and the size below 2^63 (asserted);
- * CHECKPOINT_TEXT_MAX bytes are always room enough. */
+/* Write the text, which has at most CHECKPOINT_TEXT_MAX bytes. The origin must be a valid key
+ * name and the size below 2^63 (asserted). */
 void checkpoint_put(struct bytes_writer *writer, const struct checkpoint *checkpoint);
 
 /* Same origin, size and root? */

@@ -9,7 +9,7 @@ static const char header[] = "cosignature/v1\ntime ";
 #define MESSAGE_MAX (HEAD_MAX + CHECKPOINT_TEXT_MAX)
 #define TIME_MAX    ((uint64_t)INT64_MAX)
 
-/* What is signed; returns its size. */
+/* Build the signed message and return its size. */
 static size_t message(struct bytes text, uint64_t time_s, uint8_t ret_message[MESSAGE_MAX])
 {
     char digits[DECIMAL_TEXT_MAX];
@@ -43,7 +43,7 @@ enum tally_err cosignature_verify(const uint8_t public_key[SIGN_PUBLIC_BYTES],
     uint8_t signed_bytes[MESSAGE_MAX];
     struct bytes_reader reader = bytes_reader(cosignature, size);
 
-    /* A longer text is no checkpoint, and nobody cosigns anything else. */
+    /* Only checkpoints are cosigned, and a longer text cannot be one. */
     if (size != COSIGNATURE_BYTES || text.size > CHECKPOINT_TEXT_MAX) return TALLY_E_SIGNATURE;
     const uint64_t time_s = bytes_get_u64(&reader);
     const uint8_t *signature = bytes_get(&reader, SIGN_SIGNATURE_BYTES);

@@ -8,7 +8,7 @@
 static const char dash[] = "\xE2\x80\x94 "; /* U+2014 and a space begin a signature line */
 #define DASH_SIZE (sizeof dash - 1)
 
-/* Signature lines of our own are at most a cosignature: key id || time || Ed25519. */
+/* The longest signature that Tally writes is a cosignature: key id || time || Ed25519. */
 #define BLOB_MAX (4u + COSIGNATURE_BYTES)
 
 static enum tally_err malformed(struct tally_diag *diag, const char *text)

@@ -50,8 +50,8 @@ bool note_line_signature(const struct note_line *line, void *ret_signature, size
  *   TALLY_E_SIGNATURE  a line has, and does not verify: reject the note */
 TALLY_NODISCARD enum tally_err note_verify(const struct note *note, const struct vkey *vkey);
 
-/* Write a note: note_put_text() once, then each line. A writer that runs out of room is bad.
- * `text` must end with a newline. */
+/* Write a note: call note_put_text() once, then add each line. `text` must end with a newline.
+ * The writer's `bad` flag is set if it overflows. */
 void note_put_text(struct bytes_writer *writer, struct bytes text);
 /* Add the line `name base64(id || signature)` for a ready signature of `size` bytes, at
  * most 72: an Ed25519 signature or a cosignature. */

@@ -31,7 +31,7 @@ TALLY_NODISCARD enum tally_err tlogproof_parse(const void *data, size_t size,
 
 /* Decoded size of the extra data; 0 when there is none. */
 size_t tlogproof_extra_size(const struct tlogproof *proof);
-/* Decode the extra data into `ret_extra`, which has room for tlogproof_extra_size(). */
+/* Decode the extra data into `ret_extra`, which must hold tlogproof_extra_size() bytes. */
 void tlogproof_extra(const struct tlogproof *proof, void *ret_extra);
 
 /* Return an upper bound on the size of the file that tlogproof_put() writes. */

@@ -130,11 +130,11 @@ uint32_t trust_tolerates(const struct trust *trust)
     return overlap == 0 ? 0 : overlap - 1;
 }
 
-/* What to do when others signed than the file names. */
+/* The remedy when the signers are not those in the trust file. */
 static const char too_old[] = "if the members have changed, run 'tally trust update'; a "
                               "receipt from before the change needs the earlier trust file";
 
-/* The signature of at least one log key, and no bad one. */
+/* Require a valid signature by at least one log key, and no invalid one. */
 static enum tally_err check_logs(const struct trust *trust, const struct note *note,
                                  struct trust_checkpoint *found, struct tally_diag *diag)
 {
@@ -172,7 +172,7 @@ static enum tally_err check_witnesses(const struct trust *trust, const struct no
     return TALLY_OK;
 }
 
-/* Is it a checkpoint, in whatever form other logs have, of another log than `origin`? */
+/* Is this a checkpoint, in any format, of a log other than `origin`? */
 static bool of_another_log(struct bytes text, struct bytes origin)
 {
     struct bytes name, size, root;
@@ -200,7 +200,7 @@ static enum tally_err read_checkpoint(const struct trust *trust, const void *not
     return checkpoint_parse(found->text, &found->checkpoint, diag);
 }
 
-/* Members that cosigned and that the file does not know. */
+/* Count the members that cosigned but are not in the trust file. */
 static uint32_t count_unknown_members(const struct trust *trust, const struct note *note)
 {
     const char *origin = trust_origin(trust);
@@ -275,7 +275,7 @@ enum tally_err trust_check_later(const struct trust *trust, const void *note, si
     enum tally_err err = check(trust, note, note_size, true, &found, diag);
 
     if (err == TALLY_OK && trust->quorum == TRUST_NOBODY && found.log == TRUST_LOGS_MAX)
-        err = TALLY_E_QUORUM; /* without witnesses its log keys must vouch */
+        err = TALLY_E_QUORUM; /* without witnesses, a log key must sign */
     if (err == TALLY_E_QUORUM)
         tally_diag_set(
             diag,

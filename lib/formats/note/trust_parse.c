@@ -50,7 +50,7 @@ static void fault(struct parser *parser, const char *format, ...)
     parser->faults_size += (size_t)added < capacity ? (size_t)added : capacity - 1;
 }
 
-/* For messages: a word as a C string, cut. */
+/* A word as a truncated C string, for error messages. */
 struct shown {
     char text[49];
 };
@@ -99,8 +99,8 @@ static uint8_t find_name(const struct trust *trust, struct bytes name)
     return TRUST_NOBODY;
 }
 
-/* Split at spaces and tabs; a line of too many words is a fault. Behind its first two words a
- * line may end with a comment, as in files of others; but a name may begin with '#', too. */
+/* Split at spaces and tabs; too many words are an error. After its first two words a line may
+ * end with a comment, as in third-party files, but a name may also begin with '#'. */
 static bool split_words(struct parser *parser, struct bytes line)
 {
     parser->words_count = 0;
@@ -124,7 +124,7 @@ static bool split_words(struct parser *parser, struct bytes line)
     return true;
 }
 
-/* ---- our comment lines ---------------------------------------------------------------- */
+/* ---- `# tally` lines ------------------------------------------------------------------ */
 
 static void parse_roots(struct parser *parser)
 {
@@ -190,8 +190,8 @@ static void parse_one_number(struct parser *parser, uint64_t *ret_value)
         *ret_value = value;
 }
 
-/* An unknown word with a number behind it looks like a rule of ours: not to understand it is a
- * fault, since somebody may rely on it. What else people write after `# tally` is a comment. */
+/* An unknown word followed by a number looks like a directive. It is an error, because the user
+ * may rely on it. Any other text after `# tally` is a comment. */
 static void parse_other(struct parser *parser)
 {
     const struct bytes value = parser->words[3];
@@ -200,7 +200,7 @@ static void parse_other(struct parser *parser)
         fault(parser, "unknown directive `# tally %s`", show(parser->words[2]).text);
 }
 
-/* `# tally-tls ...`: for programs that do not know it a comment like any other. */
+/* Parse `# tally-tls ...`, which other programs treat as a comment. */
 static void parse_tls(struct parser *parser, struct bytes line)
 {
     struct trust *trust = parser->trust;
@@ -219,7 +219,7 @@ static void parse_tls(struct parser *parser, struct bytes line)
     }
 }
 
-/* A line that begins with '#'. Only `# tally ...` may be ours. */
+/* Parse a line that begins with '#'. Only `# tally ...` can be a directive. */
 static void parse_comment(struct parser *parser, struct bytes line)
 {
     struct trust *trust = parser->trust;
@@ -265,7 +265,7 @@ static bool new_name(struct parser *parser, struct bytes name)
     return false;
 }
 
-/* A key of this type, or of one that is not known here. */
+/* Parse a key of this type, or of an unknown type. */
 static bool parse_key(struct parser *parser, struct bytes word, enum vkey_type type,
                       struct vkey *ret_key)
 {
@@ -281,7 +281,7 @@ static bool parse_key(struct parser *parser, struct bytes word, enum vkey_type t
     return false;
 }
 
-/* Word number `place`, if there is one, is the last: a URL, for others. */
+/* Word number `position` is an optional URL for other programs, and must be the last word. */
 static bool parse_url(struct parser *parser, uint32_t position)
 {
     if (parser->words_count <= position + 1) return true;

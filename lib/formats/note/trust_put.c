@@ -37,7 +37,7 @@ static const char *member_name(const struct trust *trust, uint8_t member)
     return trust->groups[member - TRUST_GROUP].name;
 }
 
-/* The lines that only we read. */
+/* Write the `# tally` lines, which only Tally reads. */
 static void put_comments(struct bytes_writer *writer, const struct trust *trust)
 {
     if (trust->has_ledger) {
@@ -173,7 +173,7 @@ enum tally_err trust_put_members(struct bytes_writer *writer, const char *origin
     return TALLY_E_MALFORMED;
 }
 
-/* ---- a file of before, with the members of today --------------------------------------- */
+/* ---- updating an existing file for the current members --------------------------------- */
 
 struct updating {
     const struct trust_update *update;
@@ -190,7 +190,7 @@ bool trust_is_member(const struct trust *trust, const struct vkey *key)
     return strncmp(key->name, origin, size) == 0 && key->name[size] == '/';
 }
 
-/* The number of this key among the witnesses; their count: it is none of them. */
+/* Return the key's index among the witnesses, or their count if it is absent. */
 static uint32_t find_witness(const struct trust *trust, const struct vkey *key)
 {
     uint32_t i = 0;
@@ -210,7 +210,7 @@ static bool has_log(const struct trust *trust, const struct vkey *key)
     return false;
 }
 
-/* Is witness number `i` of the old file a member who votes no more? */
+/* Is witness `i` of the old file a member that is not a current voter? */
 static bool has_left(const struct updating *updating, uint32_t i)
 {
     const struct vkey *key = &updating->old->witnesses[i].key;
@@ -219,8 +219,8 @@ static bool has_left(const struct updating *updating, uint32_t i)
            find_witness(updating->now, key) == updating->now->witnesses_count;
 }
 
-/* What the new file calls voter number `i` of today: as the old one did, else by its name,
- * else, when that stands for something else there, by the name of its key. */
+/* Choose the name of current voter `i` in the new file: its name in the old file, or else its
+ * member name, or, if that is taken, the name of its key. */
 static const char *voter_name(const struct updating *updating, uint32_t i)
 {
     const struct trust *old = updating->old;
@@ -275,7 +275,7 @@ static int threshold_now(const struct updating *updating, int k, int n)
     return sum < 0 ? 1 : sum / 2 + 1;
 }
 
-/* The words behind the members of a group: a comment. */
+/* Return the comment that follows the members of a group. */
 static struct bytes behind_members(const struct trust_group *group, struct bytes line)
 {
     size_t at = 0;
@@ -317,7 +317,8 @@ static enum tally_err put_voters_group(const struct updating *updating,
     return TALLY_OK;
 }
 
-/* Somebody's own group goes on without who left, unless it would ask for less. */
+/* Write a user-defined group without the members that have left. Fails if the remaining members
+ * cannot reach its threshold. */
 static enum tally_err put_own_group(const struct updating *updating,
                                     const struct trust_group *group, uint32_t left)
 {
@@ -386,7 +387,7 @@ static bool is_rule(struct bytes line)
     return false;
 }
 
-/* The lines behind which the new ones come. */
+/* The lines after which new ones are inserted. */
 struct last_lines {
     uint32_t log, voter;
 };
@@ -401,7 +402,7 @@ static struct last_lines find_last(const struct trust *old)
     return last;
 }
 
-/* Does this line name a member who is gone? */
+/* Does this line name a member that has left? */
 static bool names_former_member(const struct updating *updating, uint32_t number)
 {
     const struct trust *old = updating->old;

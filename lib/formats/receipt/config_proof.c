@@ -5,7 +5,7 @@
 #include "formats/record/proof_extra.h"
 #include "formats/record/record.h"
 
-/* The record that a proof file has and proves under this checkpoint. */
+/* Extract the record from a proof file, and verify its inclusion under this checkpoint. */
 static enum tally_err take_record(const struct tlogproof *proof,
                                   const struct checkpoint *checkpoint, struct arena *arena,
                                   struct record *ret_record, struct tally_diag *diag)

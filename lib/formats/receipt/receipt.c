@@ -22,17 +22,17 @@ struct receipt_judge {
     struct trust trust;
     struct trust_checkpoint found; /* of the newest note ... */
     struct buffer *note;           /* ... that was verified, or NULL */
-    /* Key, message and signature that verified last, hashed; for each signer of an event. */
+    /* For each signer of an event, the hash of the last verified key, message and signature. */
     struct tally_hash signatures[LIMIT_GENESIS_SIGNERS];
 };
 
-/* The receipt and all that it borrows. The receipt comes first: a pointer to it is one to the
- * whole. */
+/* A receipt and the data that it borrows. The receipt is the first member, so a pointer to it
+ * is also a pointer to this struct. */
 struct checked {
     struct tally_receipt receipt;
     struct arena *arena;
     struct receipt_judge *judge;
-    struct receipt_judge *own_judge; /* to close with it, or NULL */
+    struct receipt_judge *own_judge; /* closed with the receipt; may be NULL */
     struct tlogproof proof;
     struct proof_extra extra;
     struct tally_hash leaf;
@@ -72,13 +72,13 @@ enum tally_err receipt_path_root(const struct tally_hash *leaf, uint64_t index, 
     return TALLY_OK;
 }
 
-/* Limits are a matter of form to whoever reads a file. */
+/* Report a file that exceeds a limit as malformed. */
 static enum tally_err unreadable(enum tally_err err)
 {
     return err == TALLY_E_TOO_LARGE || err == TALLY_E_INVALID ? TALLY_E_MALFORMED : err;
 }
 
-/* A trust file must say which ledger it is about, and its origin must agree. */
+/* A trust file must name its ledger, and its origin must agree. */
 static enum tally_err check_trust(const struct trust *trust, struct tally_diag *diag)
 {
     char hex[2 * TALLY_HASH_BYTES + 1];
@@ -99,7 +99,7 @@ static enum tally_err check_trust(const struct trust *trust, struct tally_diag *
     return TALLY_OK;
 }
 
-/* Replace a file, as somebody saved it, by a tidy copy; one over its limit is refused later. */
+/* Replace a file's text with a normalised copy. A file over its limit is rejected later. */
 static enum tally_err tidy(struct arena *arena, size_t size_max, bool close, struct bytes *file,
                            struct tally_diag *diag)
 {
@@ -131,7 +131,7 @@ static enum tally_err read_proof(struct checked *checked, struct bytes proof,
                                  struct tally_diag *diag)
 {
     struct tally_diag detail = {""};
-    /* Its lines have a known length or are signed: none can be cut off unnoticed. */
+    /* Its lines have a known length or are signed, so truncation is always detected. */
     enum tally_err err = tidy(checked->arena, LIMIT_PROOF_FILE_SIZE, true, &proof, &detail);
 
     if (err != TALLY_OK)
@@ -219,7 +219,7 @@ static bool is_genesis(const struct checked *checked)
     return checked->event.type == EVENT_LEDGER_GENESIS;
 }
 
-/* The genesis event cannot name its ledger: the ledger is named after its leaf. */
+/* The genesis event cannot name its ledger, because the ledger id is derived from its leaf. */
 static enum tally_err check_ledger(struct checked *checked, struct tally_diag *diag)
 {
     const struct tally_hash *found =
@@ -258,7 +258,7 @@ static bool verified(struct tally_hash *last, const uint8_t public_key[SIGN_PUBL
     return true;
 }
 
-/* One signature of the event over the batch that it was signed in. */
+/* Verify one of the event's signatures, which covers the event's batch. */
 static enum tally_err check_signer(struct checked *checked, uint32_t number,
                                    struct tally_diag *diag)
 {
@@ -318,7 +318,7 @@ static enum tally_err check_event(struct checked *checked, struct tally_diag *di
     return check_signers(checked, diag);
 }
 
-/* ---- telling ------------------------------------------------------------------------- */
+/* ---- filling in the result ----------------------------------------------------------- */
 
 static void tell_checkpoint(struct checked *checked)
 {

@@ -70,7 +70,7 @@ enum tally_err batch_split(struct bytes bytes, struct arena *arena,
     struct bytes *events;
     enum tally_err err;
 
-    /* With its framing: a batch is never divided, so one that fits no block has no place. */
+    /* A batch is never split, so it must fit one block together with its framing. */
     if (block_batch_size(bytes.size) > LIMIT_BLOCK_SIZE) {
         tally_diag_set(diag, "the batch has %zu bytes and does not fit in a block of %d bytes",
                        bytes.size, (int)LIMIT_BLOCK_SIZE);

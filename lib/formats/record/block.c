@@ -190,7 +190,7 @@ enum tally_err block_body_split(struct bytes body, struct arena *arena,
     size_t length = 0;
     uint32_t count = 0, filled = 0;
 
-    /* Twice over the same bytes: to count, then to fill. */
+    /* Make two passes: one to count, and one to fill. */
     while (!bytes_reader_done(&reader)) {
         if (bytes_get_u8(&reader) != BATCHES_TAG || !get_length(&reader, &length) ||
             length == 0 || bytes_get(&reader, length) == NULL || ++count > LIMIT_BLOCK_EVENTS) {

@@ -4,7 +4,7 @@
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 
-/* The parts, with their events as bytes. */
+/* Split the body into parts, without decoding their events. */
 static enum tally_err split(struct bytes bytes, body_find *find, void *context,
                             struct arena *arena, struct body *body, struct tally_diag *diag)
 {
@@ -38,7 +38,7 @@ static bool is_decoded(const struct body_part *part)
     return part->batch.events != NULL;
 }
 
-/* The hashes of the events that are still to be decoded, in their order. NULL: no memory. */
+/* Hash the events that are not yet decoded, in order. Returns NULL if out of memory. */
 static struct tally_hash *hash_events(const struct body *body, struct arena *arena)
 {
     struct tally_hash *hashes = arena_alloc(arena, body->events_count * sizeof *hashes);

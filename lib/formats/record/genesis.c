@@ -162,7 +162,7 @@ enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
     payload.principals = encode_principals(spec, arena);
     if (payload.root_keys == NULL || payload.principals == NULL) return TALLY_E_NO_MEMORY;
 
-    /* Nothing random: the same words give the same genesis. */
+    /* No randomness: the same input gives the same genesis. */
     event_id_make(spec->time_ms, (const uint8_t[10]){0}, id);
     event.schema = 1;
     event.ledger_id = canon_data(no_ledger.bytes, 32);
@@ -182,7 +182,7 @@ enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
     return err;
 }
 
-/* Keys ascending and each once, so that nobody counts twice. */
+/* Keys must be ascending and unique, so that none counts twice. */
 static enum tally_err check_keys(const struct event_genesis *facts, struct tally_diag *diag)
 {
     for (uint32_t i = 1; i < facts->root_keys_count; i++) {
@@ -209,8 +209,8 @@ static enum tally_err check_keys(const struct event_genesis *facts, struct tally
     return TALLY_OK;
 }
 
-/* The required signers are the root keys, as authors: else nobody could check the record. Both
- * lists hold each key once and are equally long. */
+/* The required signers must be the root keys, as authors, or the record could not be verified.
+ * Both lists hold each key once and are equally long. */
 static enum tally_err check_required(const struct event *event, struct tally_diag *diag)
 {
     for (uint32_t i = 0; i < event->genesis.root_keys_count; i++) {
@@ -231,8 +231,8 @@ static enum tally_err check_required(const struct event *event, struct tally_dia
     return TALLY_OK;
 }
 
-/* What the envelope says must agree with the payload and the file: root keys sign the event
- * only. */
+/* The envelope must agree with the payload and the file, because the root keys sign only the
+ * event. */
 static enum tally_err check_envelope(const struct genesis *genesis, struct tally_diag *diag)
 {
     const struct event *event = &genesis->event;
@@ -303,7 +303,7 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
     return TALLY_OK;
 }
 
-/* Every node that knows the ledger's level must be able to apply its first policy. */
+/* Every node that supports the ledger's level must be able to apply its first policy. */
 static enum tally_err check_policy(const struct event_genesis *genesis, struct arena *arena,
                                    struct tally_diag *diag)
 {

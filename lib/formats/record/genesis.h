@@ -21,7 +21,7 @@
 
 enum { GENESIS_ORIGIN_SIZE = LIMIT_NAME_SIZE + 1 + 32 + 1 };
 
-/* What goes into a new genesis. Keys are copied; texts are borrowed for the call. */
+/* The input for a new genesis. Keys are copied; texts are borrowed for the call. */
 struct genesis_spec {
     const char *name;
     uint64_t time_ms;

@@ -18,7 +18,8 @@ static bool same_name(struct bytes a, struct bytes b)
            memcmp(a.data + 1, b.data + 1, NAME_SIZE) == 0;
 }
 
-/* The key without its name, or with another one; data is NULL without memory. */
+/* Copy the key, replacing the `skip` bytes after its type byte with `name`. `data` is NULL if
+ * out of memory. */
 static struct bytes key_with(struct bytes key, struct bytes name, size_t skip,
                              struct arena *arena)
 {
@@ -129,12 +130,13 @@ static enum tally_err take_shown(const Tally__ProofExtra *message, struct arena 
         if (from->absent) continue;
         shown[i].part = canon_bytes(from->value);
         if (shown[i].part.data == NULL)
-            shown[i].part.data = (const uint8_t *)""; /* it is there */
+            shown[i].part.data = (const uint8_t *)""; /* the entry exists */
     }
     return TALLY_OK;
 }
 
-/* There is one form of the entries: in order, no name twice, and no value of what is absent. */
+/* Require the canonical form of the entries: sorted, without a repeated name, and without a
+ * value for an absent entry. */
 static enum tally_err check_form(const struct proof_extra *extra, struct bytes bytes,
                                  struct arena *arena, struct tally_diag *diag)
 {

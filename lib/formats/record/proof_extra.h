@@ -15,7 +15,7 @@
 #include "crypto/sign.h"
 
 enum {
-    /* Room for the largest record, all keys, the longest path, and their framing. */
+    /* Enough for the largest record, all keys, the longest path, and their framing. */
     PROOF_EXTRA_SIZE_MAX = LIMIT_RECORD_SIZE + 8 * 1024,
     PROOF_EXTRA_PATH_MAX = 12, /* a batch has at most 4096 events */
     PROOF_EXTRA_SHOWN_MAX = 2048,

@@ -29,13 +29,13 @@ const char *record_kind_name(enum record_kind kind)
 }
 
 /* ---- the record of an event ----
- *
- * Each event of the ledger is written here, on every member. So it is written from its end to
- * its beginning: the length of a message is known when its fields stand. protobuf-c measures
- * each message several times first. Numbers are those of proto/ledger.proto. */
+ * Every member encodes every event of the ledger here, so speed matters. The record is written
+ * backwards, which makes a message's length known once its fields are written. protobuf-c would
+ * first measure each message several times. The field numbers are those of
+ * proto/ledger.proto. */
 
 struct backward {
-    uint8_t *begin, *at; /* the room, and what is written: from `at` to its end */
+    uint8_t *begin, *at; /* the buffer; the output runs from `at` to its end */
 };
 
 static void put(struct backward *to, const void *data, size_t size)
@@ -62,7 +62,7 @@ static void put_number(struct backward *to, uint32_t field, uint64_t value)
     put_varint(to, field << 3);
 }
 
-/* Make what stands before `end` the value of a field. */
+/* Prefix the bytes written before `end` with their length and the field's tag. */
 static void put_length(struct backward *to, uint32_t field, const uint8_t *end)
 {
     put_varint(to, (uint64_t)(end - to->at));

@@ -11,7 +11,7 @@
 #include "formats/record/record.h"
 #include "ledger.pb-c.h"
 
-/* What readers want beside an event record's fields. */
+/* Add the derived values that readers need beside an event record's fields. */
 static enum tally_err add_event_facts(json_t *json, const struct record *record,
                                       const char *(*rule_name)(uint16_t number),
                                       struct arena *arena, struct tally_diag *diag)

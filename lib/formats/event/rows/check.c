@@ -13,7 +13,7 @@
 
 enum { DEPTH_MAX = 6, KEY_PATH_SIZE = 128 }; /* payloads nest less deep */
 
-/* Where in the event we are: "evaluation_recorded.metrics.name". */
+/* A key path in the event, for error messages: "evaluation_recorded.metrics.name". */
 struct key_path {
     const struct key_path *above;
     const char *name;
@@ -100,7 +100,7 @@ static enum tally_err check_enum(const struct event_field *row,
     const ProtobufCEnumDescriptor *values = field->descriptor;
     char text[128];
 
-    if (value != 0 || row->optional) return TALLY_OK; /* canon.c: it is registered */
+    if (value != 0 || row->optional) return TALLY_OK; /* canon.c checked that it is defined */
     (void)snprintf(text, sizeof text, "is missing; give a value of %s, such as %s",
                    values->short_name, values->values[1].name);
     return wrong(key_path, text);
@@ -114,7 +114,7 @@ static enum tally_err check_number(const struct event_field *row,
     uint64_t value;
 
     if (field->type == PROTOBUF_C_TYPE_SINT32 || field->type == PROTOBUF_C_TYPE_SINT64) {
-        return TALLY_OK; /* digits and exponents of a Decimal: all of them */
+        return TALLY_OK; /* a Decimal's digits and exponent may have any value */
     }
     value = canon_value_size(field) == 4 ? *(const uint32_t *)at : *(const uint64_t *)at;
     if (value == 0 && row->optional) return TALLY_OK;
@@ -188,7 +188,7 @@ static enum tally_err check_list(const struct event_field *row,
     const size_t size = canon_value_size(field);
     struct event_field element = *row;
 
-    element.optional = false; /* a list may be empty; what is in it may not */
+    element.optional = false; /* a list may be empty, but its elements may not */
     if (count == 0 && !row->optional) return wrong(key_path, "is missing");
     if (count > LIMIT_REPEATED) return wrong(key_path, "has more than 256 elements");
     for (size_t i = 0; i < count; i++) {
@@ -202,7 +202,7 @@ static enum tally_err check_list(const struct event_field *row,
     return TALLY_OK;
 }
 
-/* Rows nest as payloads do: a few levels, and never in a circle. */
+/* The recursion is bounded: payloads nest a few levels and have no cycles. */
 static enum tally_err check_message(const ProtobufCMessage *message,
                                     const struct event_message *rows,
                                     const struct key_path *key_path)

@@ -111,7 +111,7 @@ static const char *check_genesis(const Tally__Event *event)
     }
     return NULL;
 }
-/* What the rows of its fields do not say. */
+/* Fill in the parts of the view that the field rows cannot express. */
 static bool view_genesis(const Tally__Event *event, struct arena *arena, struct event *to)
 {
     const Tally__LedgerGenesis *from = event->ledger_genesis;
@@ -250,7 +250,8 @@ static const char *check_root(const Tally__Event *event)
     if (root->root_threshold > root->n_root_keys) {
         return "root_rotated.root_threshold must be between 1 and the number of root keys";
     }
-    /* So its record is never cut, and always shows the new keys that signed it. */
+    /* This ensures that its record is never truncated, and always shows the new keys that
+     * signed it. */
     if (event->n_artifacts > 0 || event->n_refs > 0 || event->n_commitments > 0) {
         return "artifacts, refs and commitments must be absent from root.rotated";
     }

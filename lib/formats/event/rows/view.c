@@ -59,7 +59,8 @@ static void put_value(const struct event_field *row, const ProtobufCFieldDescrip
     UNREACHABLE("enum field_form");
 }
 
-/* Words as bits, hashes and keys as an array of their own. False without memory. */
+/* Store enums as a bit set, and hashes and keys as a new array. Returns false if out of
+ * memory. */
 static bool put_list(const struct event_field *row, const ProtobufCFieldDescriptor *field,
                      const ProtobufCMessage *message, struct arena *arena, struct event *event)
 {
