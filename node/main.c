@@ -98,7 +98,7 @@ static int keygen(const struct options *options)
     return 0;
 }
 
-/* Read a configuration; the faults go to stderr. */
+/* Read a configuration file, and print its errors to stderr. */
 static enum tally_err read_config(const char *path, struct config **ret_config,
                                   struct node_config *ret_node, struct tally_diag *diag)
 {
@@ -112,7 +112,7 @@ static enum tally_err read_config(const char *path, struct config **ret_config,
     return err;
 }
 
-/* What the first start would do. */
+/* Create the data directory from the configuration, as the first start would. */
 static int init_as_configured(const struct options *options)
 {
     struct config *config = NULL;
@@ -162,7 +162,7 @@ static const char *text_or_null(struct config_text text)
     return text.text;
 }
 
-/* The signals of a node are waited for by the main thread alone. */
+/* Only the main thread waits for the node's signals. */
 static void wait_for_end(struct run *run, const sigset_t *signals)
 {
     int got = 0;
@@ -218,7 +218,7 @@ static int run_node(const struct node_config *node)
     sigaddset(&signals, SIGHUP);
     sigaddset(&signals, SIGUSR1);
     sigaddset(&signals, SIGUSR2);
-    pthread_sigmask(SIG_BLOCK, &signals, NULL); /* before any thread: all inherit it */
+    pthread_sigmask(SIG_BLOCK, &signals, NULL); /* before any thread, so all inherit it */
     err = run_open(&config, &run, &diag);
     if (err == TALLY_OK) wait_for_end(run, &signals);
     run_close(run);
@@ -226,7 +226,8 @@ static int run_node(const struct node_config *node)
     return err == TALLY_OK ? 0 : fail(err, &diag);
 }
 
-/* What was made, and what comes next; the line itself is all of the standard output. */
+/* Describe the new files and the next steps on stderr. Only the member line goes to
+ * stdout. */
 static void explain_setup(const char *path, const struct node_config *node, bool made)
 {
     if (!made) return;
@@ -301,7 +302,7 @@ static int run_or_print(const struct options *options, bool print)
 }
 
 struct checking {
-    bool shown; /* progress is for people: only on a terminal */
+    bool shown; /* progress is shown only on a terminal */
     const char *what;
 };
 

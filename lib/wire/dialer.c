@@ -21,11 +21,11 @@
 enum { REST_MS_MIN = 20, REST_MS_MAX = 250, DOORS = 2 };
 
 enum phase {
-    RESTS,  /* until the next attempt */
-    DIALS,  /* until that is given up, as in the next */
-    BEGINS, /* there is a link, which is not up */
-    UP,     /* as long as that lasts */
-    ENDS,   /* a link is on its way down */
+    RESTS,  /* waiting for the next attempt */
+    DIALS,  /* connecting; times out, as does the next phase */
+    BEGINS, /* a link exists and is in its handshake */
+    UP,     /* the link is established */
+    ENDS,   /* the link is closing */
 };
 
 struct dialer {
@@ -33,18 +33,18 @@ struct dialer {
     nng_stream_dialer *doors[DOORS];
     nng_aio *dialing, *timer;
 
-    pthread_mutex_t lock; /* of all below */
+    pthread_mutex_t lock; /* guards all fields below */
     pthread_cond_t quiet; /* for dialer_close */
     struct identity *identity;
-    size_t door; /* of the next attempt */
+    size_t door; /* the NNG dialer for the next attempt */
     enum phase phase;
     struct link *link; /* BEGINS, UP, ENDS */
-    uint64_t until_ms; /* the phase lasts */
-    uint64_t wakes_ms; /* the timer will, when `sleeps` */
+    uint64_t until_ms; /* when the phase ends */
+    uint64_t wakes_ms; /* when the timer fires, if `sleeps` */
     uint32_t rest_ms, patience_ms;
-    bool sleeps, dials; /* the aios that are at work */
+    bool sleeps, dials; /* which aios are in progress */
     bool closing;
-    char why[WIRE_REASON_SIZE]; /* there is no link */
+    char why[WIRE_REASON_SIZE]; /* why there is no link */
 };
 
 /* ---- phases, under the lock -------------------------------------------------------------- */
@@ -56,7 +56,7 @@ static void set_phase(struct dialer *dialer, enum phase phase, uint64_t ms)
     dialer->phase = phase;
     dialer->until_ms = now_ms + ms;
     if (dialer->sleeps) {
-        /* It sleeps on when it wakes too early. */
+        /* A timer that fires too early just restarts, so only a late one is aborted. */
         if (dialer->wakes_ms > dialer->until_ms) nng_aio_abort(dialer->timer, NNG_ECANCELED);
         return;
     }
@@ -72,7 +72,7 @@ static void rest(struct dialer *dialer, const char *why)
     dialer->rest_ms = 2 * dialer->rest_ms < REST_MS_MAX ? 2 * dialer->rest_ms : REST_MS_MAX;
 }
 
-/* The next attempt may take longer. */
+/* Abort the attempt, and double the timeout of the next one. */
 static void give_up(struct dialer *dialer)
 {
     const uint32_t max_ms = dialer->config.patience_ms_max;
@@ -109,7 +109,7 @@ static void on_timer(void *context)
     } else if (phase == RESTS && over) {
         dial(dialer);
     } else if ((phase == DIALS || phase == BEGINS) && over) {
-        give_up(dialer); /* which ends the phase in a moment */
+        give_up(dialer); /* the phase ends asynchronously */
     } else if (phase == RESTS || phase == DIALS || phase == BEGINS) {
         set_phase(dialer, phase, dialer->until_ms - now_ms);
     }
@@ -159,7 +159,7 @@ static void on_down(void *context, struct link *link, const char *why)
 
 static const struct link_events events = {on_up, on_message, NULL, on_down};
 
-/* Under the lock: begin a link on a stream that was dialed. NULL: there is none. */
+/* Under the lock: create a link on the connected stream. Returns NULL if that fails. */
 static struct link *begin(struct dialer *dialer, int rv)
 {
     const struct link_config config = {.dialed = true,
@@ -269,7 +269,7 @@ void dialer_close(struct dialer *dialer)
 
 /* ---- the link --------------------------------------------------------------------------- */
 
-/* NULL: none is up. */
+/* Return a new reference to the link, or NULL if none is up. */
 static struct link *hold_link(struct dialer *dialer)
 {
     pthread_mutex_lock(&dialer->lock);
@@ -309,7 +309,7 @@ void dialer_again(struct dialer *dialer)
 void dialer_trouble(struct dialer *dialer, char ret_text[DIALER_TROUBLE_SIZE])
 {
     pthread_mutex_lock(&dialer->lock);
-    /* What TLS says begins with whom it was about. */
+    /* A TLS error starts with "to ADDRESS", which continues the sentence. */
     (void)snprintf(ret_text, DIALER_TROUBLE_SIZE, "no connection%s%s",
                    dialer->why[0] == '\0'                ? ""
                    : strncmp(dialer->why, "to ", 3) == 0 ? " "

@@ -19,7 +19,7 @@ enum { FILES = 3 };
 struct identity {
     bool server;
     struct wire_tls tls;         /* copies */
-    struct timespec read[FILES]; /* times of its files when they were read */
+    struct timespec read[FILES]; /* the files' modification times when last read */
     struct tls_config *config;   /* NULL: tcp:// */
 };
 
@@ -42,13 +42,14 @@ static bool is_text(const char *pem)
     return strncmp(pem, "-----", 5) == 0;
 }
 
-/* For messages. */
+/* Return the name of a PEM source for error messages. */
 static const char *name_of(const char *pem)
 {
     return is_text(pem) ? "the ledger's keys" : pem;
 }
 
-/* The tidy text of a PEM file, with a NUL; the caller wipes and frees it. */
+/* Read and normalise a PEM file into a NUL-terminated string, which the caller wipes and
+ * frees. */
 static enum tally_err pem_read(const char *path, char **ret_text, struct tally_diag *diag)
 {
     if (is_text(path)) {
@@ -88,7 +89,7 @@ out:
     return err;
 }
 
-/* In the place of a trust file: the keys for TLS that it names, as PEM. */
+/* If *text is a trust file, replace it with its TLS keys in PEM. */
 static enum tally_err take_keys(const char *path, char **text, struct tally_diag *diag)
 {
     struct trust *trust = NULL;
@@ -127,7 +128,8 @@ static enum tally_err take_keys(const char *path, char **text, struct tally_diag
     return err;
 }
 
-/* Do the files fit the URL and the side? A client that checks nothing is never wanted. */
+/* Check that the files suit the URL's scheme and the side. A TLS client must always specify
+ * a `ca`. */
 static enum tally_err files_check(const char *url, const struct wire_tls *tls, bool server,
                                   struct tally_diag *diag)
 {
@@ -155,7 +157,7 @@ static enum tally_err files_check(const char *url, const struct wire_tls *tls, b
     return TALLY_OK;
 }
 
-/* ---- a configuration from them ---------------------------------------------------------- */
+/* ---- building a configuration --------------------------------------------------------- */
 
 static void file_times(const struct wire_tls *tls, struct timespec ret_times[FILES])
 {
@@ -268,5 +270,5 @@ void identity_trust(struct identity *identity, char *ca)
     free((char *)(uintptr_t)identity->tls.ca);
     identity->tls.ca = ca;
     if (identity->config != NULL && !reconfigure(identity))
-        identity->read[0].tv_nsec = -1; /* no file's time: identity_renew tries again */
+        identity->read[0].tv_nsec = -1; /* matches no file, so identity_renew() retries */
 }

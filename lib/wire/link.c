@@ -14,7 +14,7 @@
 #include "base/os/clock.h"
 #include "wire/link_internal.h"
 
-enum { READS_MAX = 64 }; /* in a row; others wait for the thread */
+enum { READS_MAX = 64 }; /* consecutive reads before other links get the thread */
 
 static atomic_uint_fast64_t up_ms;
 static atomic_uint apart_count;
@@ -26,8 +26,8 @@ uint64_t link_up_ms(void)
 
 /* ---- under the lock ------------------------------------------------------------------ */
 
-/* What the kernel takes or gives without waiting: the operation is cancelled as soon as it has
- * begun. Returns an error of NNG; NNG_EAGAIN: nothing. */
+/* Send or receive without blocking, by cancelling the operation as soon as it has started.
+ * Returns an NNG error, which is NNG_EAGAIN if nothing was transferred. */
 static int try(struct link *link, void (*operation)(nng_stream *, nng_aio *), uint8_t *data,
                size_t size, size_t *ret_done)
 {
@@ -60,7 +60,7 @@ void link_flush(struct link *link)
         }
         if (link->left == link->leaving.size) {
             byte_buffer_clear(
-                &link->leaving); /* also when nothing follows: a link may rest long */
+                &link->leaving); /* even if nothing follows: the link may stay idle */
             link->left = 0;
             if (link->waiting.size == 0) return;
             const struct byte_buffer empty = link->leaving;
@@ -86,7 +86,7 @@ void link_flush(struct link *link)
 
 /* ---- flows ----------------------------------------------------------- */
 
-/* A flow has ended. */
+/* End a flow. The last one to end on a closed link reports `down`. */
 static void flow_ends(struct link *link)
 {
     pthread_mutex_lock(&link->lock);
@@ -111,7 +111,7 @@ static void tell(struct link *link, enum link_event event, uint32_t number,
     events->up(link->config.context, link);
 }
 
-/* Tell all that is in the bytes received. */
+/* Deliver all events in the received bytes. */
 static void tell_all(struct link *link)
 {
     enum link_event event;
@@ -128,7 +128,7 @@ static void tell_all(struct link *link)
     } while (event != LINK_NOTHING);
 }
 
-/* Go on with bytes that are there already (READ), else wait for them. */
+/* The result of a receive: bytes were read, the read is pending, or the link is closed. */
 enum next { READ, AWAITED, OVER };
 
 static enum next receive_more(struct link *link, bool try_first)
@@ -157,7 +157,8 @@ static enum next receive_more(struct link *link, bool try_first)
 
 static void *receive_apart(void *context);
 
-/* May the rest be left to a thread of the link's own? */
+/* Move receiving to a dedicated thread if that is configured and possible. Returns true if
+ * it was moved. */
 static bool part(struct link *link)
 {
     pthread_t thread;
@@ -175,7 +176,7 @@ static bool part(struct link *link)
     return false;
 }
 
-/* Something has come, or the end. Returns OVER or AWAITED. */
+/* Handle a completed receive, which has data or an error. Returns OVER or AWAITED. */
 static enum next go_on(struct link *link, nng_aio *receiving)
 {
     const int rv = nng_aio_result(receiving);
@@ -233,7 +234,7 @@ static void on_sent(void *context)
     flow_ends(link);
 }
 
-/* ---- for its holders ------------------------------------------------------------------- */
+/* ---- public functions ----------------------------------------------------------------- */
 
 static void name_peer(nng_stream *stream, char *text, size_t size)
 {
@@ -301,7 +302,8 @@ void link_release(struct link *link)
 {
     if (link == NULL || atomic_fetch_sub_explicit(&link->holders, 1, memory_order_acq_rel) != 1)
         return;
-    /* This may be the thread of one of them: NNG frees them when it has returned. */
+    /* This may run in the callback of one of these aios, so NNG frees them after it
+     * returns. */
     if (link->receiving != NULL) nng_aio_reap(link->receiving);
     if (link->sending != NULL) nng_aio_reap(link->sending);
     if (link->trying != NULL) nng_aio_reap(link->trying);

@@ -5,12 +5,12 @@
 
 enum {
     GREETING_SIZE = 8,
-    SIZE_SIZE = 8, /* of a message's size; the number follows, and counts in it */
+    SIZE_SIZE = 8, /* the length prefix; the length includes the number */
     HEAD_SIZE = LINK_HEAD_SIZE,
-    RECORD_SIZE = 16 * 1024, /* the largest of TLS */
+    RECORD_SIZE = 16 * 1024, /* the largest TLS record */
 };
 
-/* Is set in a number: no other one follows before the message. */
+/* This bit marks the last request number before the message body. */
 #define NUMBER_BIT UINT32_C(0x80000000)
 
 static void put(struct link *link, const uint8_t *data, size_t size)
@@ -37,7 +37,7 @@ bool link_shake(struct link *link)
         const enum tls_progress progress = tls_session_shake(link->tls);
 
         if (progress == TLS_OVER) {
-            link_flush(link); /* the other side hears why */
+            link_flush(link); /* send the alert to the other side */
             link_is_over(link, tls_session_why(link->tls));
         }
         if (progress != TLS_GOES_ON) return false;
@@ -48,7 +48,7 @@ bool link_shake(struct link *link)
     return true;
 }
 
-/* The next bytes of the other side, as many as are there. */
+/* Copy up to `size` received bytes to `to`, and return how many were copied. */
 static size_t take(struct link *link, uint8_t *to, size_t size)
 {
     size_t done = 0;
@@ -72,7 +72,7 @@ static size_t take(struct link *link, uint8_t *to, size_t size)
     return done;
 }
 
-/* Are `size` bytes of the head there? */
+/* Return true once `size` bytes of the header have arrived. */
 static bool take_head(struct link *link, size_t size)
 {
     if (link->head_size < size)
@@ -80,7 +80,7 @@ static bool take_head(struct link *link, size_t size)
     return link->head_size >= size;
 }
 
-/* Is a message begun? */
+/* Parse the header and allocate the message. Returns true once the body can be read. */
 static bool begin_message(struct link *link)
 {
     struct bytes_reader reader = bytes_reader(link->head, sizeof link->head);
@@ -139,7 +139,7 @@ void link_take(struct link *link, size_t size)
 
 void link_put_message(struct link *link, uint32_t number, struct bytes message)
 {
-    uint8_t first[RECORD_SIZE]; /* the head does not take a record of its own */
+    uint8_t first[RECORD_SIZE]; /* the header shares a TLS record with the body */
     struct bytes_writer writer = bytes_writer(first, sizeof first);
     const size_t room = sizeof first - HEAD_SIZE;
     const size_t part = message.size < room ? message.size : room;

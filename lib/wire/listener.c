@@ -17,16 +17,16 @@
 #include "wire/identity.h"
 
 enum {
-    LOOK_MS = 1000, /* at certificates, and at who is late */
+    LOOK_MS = 1000, /* interval of the certificate and timeout checks */
     TURN_MS = 1,
     ACCEPT_AGAIN_MS = 20, /* after an error */
 };
 
 enum stage {
-    WAITS,  /* has a stream */
-    BEGINS, /* has a link, as in all that follow */
+    WAITS,  /* has a stream and waits for a handshake slot */
+    BEGINS, /* in its handshake; has a link from this stage on */
     UP,
-    LEAVES, /* was hung up on before he was up */
+    LEAVES, /* closed before its link was up */
     STAGES,
 };
 
@@ -51,14 +51,14 @@ struct listener {
     nng_aio *accepting, *looking, *turning;
     uint16_t port;
 
-    pthread_mutex_t lock; /* of all below */
-    pthread_cond_t quiet; /* a guest has gone, or an aio rests */
+    pthread_mutex_t lock; /* guards all fields below */
+    pthread_cond_t quiet; /* signalled when a guest is freed or an aio finishes */
     struct identity *identity;
     struct guests guests[STAGES];
     size_t guests_count;
-    unsigned busy;      /* aios that are at work */
-    uint64_t turned_ms; /* when somebody's turn came last */
-    bool turns;         /* `turning` is one of them */
+    unsigned busy;      /* aios in progress */
+    uint64_t turned_ms; /* when the last handshake started */
+    bool turns;         /* `turning` is in progress */
     bool pauses;        /* `accepting` sleeps after an error */
     bool stopping;
 };
@@ -93,7 +93,7 @@ static void leave(struct guest *guest)
     guests->count--;
 }
 
-/* He has left. */
+/* Free a guest that is in no list. */
 static void guest_free(struct guest *guest)
 {
     struct listener *listener = guest->listener;
@@ -110,10 +110,10 @@ static void hang_up(struct guest *guest)
 {
     link_end(guest->link, "the other side did not complete the handshake in time");
     leave(guest);
-    enter(guest, LEAVES); /* until his link is down */
+    enter(guest, LEAVES); /* until its link is down */
 }
 
-/* Hang up on who is longest in coming up. False: nobody is. */
+/* Close the oldest connection that is not up yet. Returns false if there is none. */
 static bool make_room(struct listener *listener)
 {
     if (listener->guests[BEGINS].first != NULL) {
@@ -170,15 +170,15 @@ static void on_down(void *context, struct link *link, const char *why)
     pthread_mutex_lock(&listener->lock);
     leave(guest);
     pthread_mutex_unlock(&listener->lock);
-    take_turns(listener); /* there is one handshake less */
+    take_turns(listener); /* a handshake slot may be free */
     pthread_mutex_lock(&listener->lock);
-    guest_free(guest); /* nobody waits for the listener any more, perhaps */
+    guest_free(guest); /* listener_stop() may return after this */
     pthread_mutex_unlock(&listener->lock);
 }
 
 static const struct link_events events = {on_up, on_message, on_sent, on_down};
 
-/* Wake up for the next turn. */
+/* Schedule another attempt to start a handshake. */
 static void await_turn(struct listener *listener)
 {
     if (listener->turns) return;
@@ -187,7 +187,8 @@ static void await_turn(struct listener *listener)
     nng_sleep_aio(TURN_MS, listener->turning);
 }
 
-/* Whose turn it is begins. NULL: nobody's, but there may be one later. */
+/* Create the link of the oldest waiting guest. Returns NULL if no handshake can start
+ * now. */
 static struct link *next_turn(struct listener *listener)
 {
     const uint64_t now_ms = clock_monotonic_ms();
@@ -208,7 +209,7 @@ static struct link *next_turn(struct listener *listener)
     leave(guest);
     guest->link = link_new(guest->stream, &config);
     guest->stream = NULL;
-    if (guest->link == NULL) { /* no memory: better luck to the next one */
+    if (guest->link == NULL) { /* out of memory; try the next guest later */
         guest_free(guest);
         await_turn(listener);
         return NULL;
@@ -230,7 +231,7 @@ static void take_turns(struct listener *listener)
     } while (link != NULL);
 }
 
-/* ---- at work, on NNG's threads ---------------------------------------------------------- */
+/* ---- callbacks, on NNG's threads ------------------------------------------------------ */
 
 /* Under the lock. */
 static void rest(struct listener *listener)
@@ -272,7 +273,7 @@ static void on_look(void *context)
     pthread_mutex_unlock(&listener->lock);
 }
 
-/* Let somebody in, if there is a place for him. */
+/* Accept a connection if there is capacity for it. */
 static void welcome(struct listener *listener, nng_stream *stream)
 {
     const bool full = atomic_fetch_add(&connections, 1) >= atomic_load(&connections_max);
@@ -284,7 +285,8 @@ static void welcome(struct listener *listener, nng_stream *stream)
     if (!room && listener->config.crowded != NULL)
         room = listener->config.crowded(listener->config.context);
     pthread_mutex_lock(&listener->lock);
-    /* listener_stop has hung up on all that it saw: nobody would on one more. */
+    /* Refuse it while stopping, because listener_stop() closes only the guests that it
+     * saw. */
     room = room && guest != NULL && !listener->stopping;
     if (room) {
         guest->listener = listener;

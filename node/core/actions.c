@@ -10,7 +10,7 @@ struct node_action *node_action_add(struct node_actions *actions, enum node_acti
         const size_t capacity = actions->capacity == 0 ? 32 : actions->capacity * 2;
         struct node_action *items = realloc(actions->items, capacity * sizeof *items);
 
-        ASSERT(items != NULL); /* out of memory: stop, nothing is half done */
+        ASSERT(items != NULL); /* abort on out of memory, so no step is half done */
         actions->items = items;
         actions->capacity = capacity;
     }
@@ -74,7 +74,7 @@ void node_action_release(struct node_action *action)
         free(action->halt.evidence);
         break;
     }
-    action->type = NODE_LOG; /* holds nothing: a second release does nothing */
+    action->type = NODE_LOG; /* makes a second release harmless */
 }
 
 void node_actions_clear(struct node_actions *actions)

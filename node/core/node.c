@@ -10,11 +10,11 @@
 #include "formats/record/block.h"
 
 enum {
-    BACKLOG_BLOCKS_MAX = 512,    /* blocks that wait for our disk or our checks */
-    BACKLOG_BLOCKS_MAX_LOW = 32, /* the same when these may soon be the last that fit */
+    BACKLOG_BLOCKS_MAX = 512,    /* blocks not yet written or verified */
+    BACKLOG_BLOCKS_MAX_LOW = 32, /* the limit when disk space is low */
 };
 
-/* What the core needs to know of the blocks of a message. */
+/* The metadata that Raft needs for the blocks of a message. */
 struct described {
     uint32_t count;
     struct raft_entry entries[RAFT_BATCH_MAX];
@@ -27,8 +27,9 @@ static uint32_t from_of(const struct node_message *message)
     return message->raft.from;
 }
 
-/* A Config is taken over when it is in our log already, or when it is the one that an event
- * authorised which we applied ourselves. False: not now. */
+/* Decode the membership if the block is an uncommitted Config. A Config is accepted if it is
+ * already in our log or node_members_expect() allows it. Returns false if it cannot be accepted
+ * yet. */
 static bool config_describe(struct node *node, const struct block_header *header,
                             struct bytes block, struct raft_members *ret_members,
                             const struct raft_members **ret_pointer)
@@ -47,8 +48,8 @@ static bool config_describe(struct node *node, const struct block_header *header
     return true;
 }
 
-/* Do the blocks of an AppendEntries decode, follow each other and their predecessor, and lie
- * not in the future? Fills what the core needs to know of them. */
+/* Check that the blocks of an AppendEntries decode, are chained by hash and have no
+ * timestamp too far in the future, and fill in their metadata for Raft. */
 static bool blocks_describe(struct node *node, const struct node_message *message,
                             struct described *ret_blocks, const char **ret_why)
 {
@@ -57,7 +58,8 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
     uint64_t latest_ms = node->wall_ms + node->config.future_ms;
     struct tally_hash previous = raft->prev_hash;
 
-    /* Where clocks were put back, the time of the log stands still until they are there. */
+    /* If the clocks were set back, block timestamps stay constant until the clocks catch
+     * up. */
     if (before != NULL && before->time_ms > latest_ms) latest_ms = before->time_ms;
 
     ret_blocks->count = raft->entries_count;
@@ -78,7 +80,8 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
         }
         if (!config_describe(node, &header, buffer_bytes(message->blocks[i]),
                              &ret_blocks->members[i], &ret_blocks->pointers[i])) {
-            /* Not before its event is applied here: the blocks before it may come already. */
+            /* The Config must wait until its authorising event is applied here. Accept the
+             * blocks before it. */
             node_log(node->out, "config_not_expected", from_of(message), header.index);
             ret_blocks->count = i;
             return true;
@@ -93,8 +96,8 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
     return true;
 }
 
-/* Do our disk or our checks lag so far that more blocks would only fill memory? The leader
- * sends them again. */
+/* Return true if writes or verification lag so far that more blocks would only fill memory.
+ * The leader resends dropped blocks. */
 static bool backlog(const struct node *node)
 {
     const uint64_t done = node->durable < node->checked ? node->durable : node->checked;
@@ -106,12 +109,12 @@ static bool backlog(const struct node *node)
 static void on_raft_message(struct node *node, uint32_t from,
                             const struct node_message *message)
 {
-    static struct described blocks; /* large; the loop's alone */
+    static struct described blocks; /* large; used only by the event loop */
     struct raft_event event = {.type = RAFT_EVENT_MESSAGE};
     const char *why = "";
 
     if (message->raft.from != from || message->raft.to != node->config.publish->self) return;
-    /* A lost message, in Raft's terms, until there is space again. */
+    /* Drop blocks while the disk is full. Raft treats the message as lost. */
     if (message->raft.entries_count > 0 && node->space == SPACE_FULL) return;
     if (message->raft.entries_count > 0 && backlog(node)) {
         node_log(node->out, "blocks_dropped_backlog", raft_last_index(node->raft),
@@ -125,7 +128,7 @@ static void on_raft_message(struct node *node, uint32_t from,
     if (message->raft.type == RAFT_APPEND) {
         if (message->raft.entries_count > RAFT_BATCH_MAX) return;
         if (!blocks_describe(node, message, &blocks, &why)) {
-            /* A lost message, in Raft's terms: the election timer runs on. */
+            /* Raft treats the message as lost, so the election timer keeps running. */
             node_log(node->out, why, from, message->raft.prev_index + 1);
             return;
         }
@@ -152,7 +155,8 @@ static void on_message(struct node *node, const struct node_event *event)
     case NODE_MESSAGE_COSIGNATURE:
         if (message->cosignature.member != event->message.from) return;
         node_published(node, publish_add(node->publish, &message->cosignature));
-        /* The policy may need members who got the block after it was committed. */
+        /* Announce the commit again: the publication policy may need members that received
+         * the block after it was committed. */
         if (node_lead_publishes(node)) node->boundary_told = 0;
         return;
     }
@@ -166,7 +170,7 @@ static void on_written(struct node *node)
 
     ASSERT(node->write.in_flight);
     node->write.in_flight = false;
-    /* Blocks that were truncated while they were written are not ours any more. */
+    /* Blocks that were truncated during the write do not count as durable. */
     if (node->write.truncate_from > 0 && reached >= node->write.truncate_from) {
         reached = node->write.truncate_from - 1;
     }
@@ -210,11 +214,11 @@ static void on_tick(struct node *node, const struct node_event *event)
     node_members_tick(node);
     node_memory_tick(node);
     node_client_expire(node);
-    node_sign_begin(node); /* the newest boundary of before a restart */
+    node_sign_begin(node); /* the newest boundary may predate a restart */
     node_repeat_cosignature(node);
 }
 
-/* Nothing but answers: no vote, no acknowledgement, nothing applied or signed. */
+/* A read-only node only answers clients. It does not vote, acknowledge, apply or sign. */
 static void step_read_only(struct node *node, const struct node_event *event)
 {
     if (event->type == NODE_TICK) node_client_expire(node);
@@ -222,8 +226,9 @@ static void step_read_only(struct node *node, const struct node_event *event)
     if (event->type == NODE_WAIT) node_client_wait(node, event);
 }
 
-/* Ticks come several times in a heartbeat. Between two steps further apart the process got no
- * processor: in that time nobody was silent and no disk was slow, we only did not look. */
+/* Ticks arrive several times per heartbeat, so a longer gap between steps means that the
+ * process was not scheduled. That time is excluded from now_ms, so that it is not mistaken for
+ * a silent peer or a slow disk. */
 static void pass_time(struct node *node, uint64_t now_ms)
 {
     const uint64_t passed_ms = now_ms - node->paused_ms - node->now_ms;

@@ -9,10 +9,10 @@
 #include "core/node_internal.h"
 #include "formats/record/block.h"
 
-/* The handle of a request that has its answer and only keeps its place. */
+/* The handle of a request that was answered but must stay in its list. */
 enum { ANSWERED = 0 };
 
-/* Other threads set deadlines: by a clock that does not leave out pauses. */
+/* Other threads set deadlines with a clock that includes pauses. */
 static bool late(const struct node *node, uint64_t deadline_ms)
 {
     return deadline_ms <= node->now_ms + node->paused_ms;
@@ -34,7 +34,8 @@ static void list_remove(struct pending_list *list, size_t at)
     list->count--;
 }
 
-/* A node that does not lead knows of another one, or may be the reason why there is none. */
+/* Return the error for a request to a non-leader. It is E_BUSY if there is no leader and
+ * this node is out of disk space, which may be the cause. */
 static enum tally_err not_leading(const struct node *node)
 {
     return raft_leader(node->raft) == RAFT_NOBODY && node_no_space(node) ? TALLY_E_BUSY
@@ -49,7 +50,8 @@ static const char *busy_why(const struct node *node)
                : "the node has too many requests in progress; try again";
 }
 
-/* Answer with a code, or with the results when it is OK; takes what `pending` holds. */
+/* Answer with an error code, or with the results if `code` is OK. Takes over the resources
+ * of `pending`. */
 static void answer(struct node *node, struct pending *pending, enum tally_err code,
                    const struct buffer *checkpoint)
 {
@@ -103,8 +105,8 @@ void node_client_append(struct node *node, const struct node_event *event)
     } else if (node_no_space(node)) {
         answer(node, &pending, TALLY_E_BUSY, NULL);
     } else if (event->append.refused != TALLY_OK) {
-        /* A key or an event that we do not know may stand in a block that we have not applied
-         * yet: only a leader that applied all of the terms before its own can say no. */
+        /* An unknown key or event may be in a block that is not applied yet. The leader can
+         * refuse definitively only after it has applied all earlier terms. */
         const bool sure =
             node->applied >= node->term_block && node->lead_term == raft_term(node->raft);
 
@@ -174,7 +176,8 @@ void node_answer_fill(struct node_answer_event *to, const struct ledger_event_re
         to->failed_rules[i] = from->failed_rules[i];
 }
 
-/* Give `pending` its results, `events_count` of them from `events` on; the code to answer. */
+/* Copy the request's results, which start at `events`, into `pending`. Returns the response
+ * code. */
 static enum tally_err take_results(struct pending *pending,
                                    const struct ledger_event_result *events)
 {
@@ -198,7 +201,8 @@ void node_client_applied(struct node *node, const struct ledger_block_result *re
         struct pending pending = node->proposed.items[0];
 
         list_remove(&node->proposed, 0);
-        /* Another leader's block took this place, or it is so old that nobody knows. */
+        /* The outcome is unknown if another leader's block replaced ours or the slot was
+         * reused. */
         if (pending.block != result->block || slot == NULL || slot->term != pending.term ||
             at + pending.events_count > result->events_count) {
             answer(node, &pending, TALLY_E_TIMEOUT, NULL);
@@ -215,7 +219,7 @@ void node_client_applied(struct node *node, const struct ledger_block_result *re
     }
 }
 
-/* Is what this request waits for here? */
+/* Return true if the condition that this request waits for is met. */
 static bool waiting_done(const struct node *node, const struct waiting *waiting,
                          const struct buffer **ret_checkpoint)
 {
@@ -248,7 +252,7 @@ static void answer_wait(struct node *node, const struct waiting *waiting, enum t
     }
 }
 
-/* Ask the core for a round that begins now. False: we do not lead. */
+/* Ask Raft for a new read round. Returns false if this node is not the leader. */
 static bool read_begin(struct node *node, struct waiting *waiting)
 {
     struct raft_event event = {.type = RAFT_EVENT_READ};
@@ -285,14 +289,15 @@ void node_client_wait(struct node *node, const struct node_event *event)
         .cosignatures_min = event->wait.cosignatures_min,
         .deadline_ms = event->wait.deadline_ms,
     };
-    /* A minute long, and asked for by anybody: they do not take the places of all others. */
+    /* Any client can start a proof or record wait, which can last a minute. Their lower
+     * limit keeps capacity free for reads. */
     const size_t waits_max =
         waiting.kind == NODE_WAIT_READ ? NODE_WAITS_MAX : NODE_WAITS_LONG_MAX;
     const struct buffer *checkpoint;
 
     if (node->boundary.time_ms < event->wait.since_ms && raft_role(node->raft) == RAFT_LEADER) {
         node->boundary_wanted = true;
-        if (waiting.index < node->size) waiting.index = node->size; /* what it covers */
+        if (waiting.index < node->size) waiting.index = node->size; /* in the new checkpoint */
     }
     if (waiting.kind == NODE_WAIT_READ && !read_begin(node, &waiting)) {
         answer_wait(node, &waiting, not_leading(node), NULL);
@@ -362,7 +367,8 @@ static void expire_list(struct node *node, struct pending_list *list)
 void node_client_expire(struct node *node)
 {
     expire_list(node, &node->queue);
-    /* A proposed append keeps its place: results are matched by counting events. */
+    /* A proposed append stays in the list, because results are matched by counting
+     * events. */
     for (size_t i = 0; i < node->proposed.count; i++) {
         struct pending *pending = &node->proposed.items[i];
 

@@ -18,7 +18,7 @@ static struct node_message *message_new(enum node_message_kind kind)
     return message;
 }
 
-/* Send a message of the core; blocks that are not in memory any more are read from the disk. */
+/* Send a Raft message. Blocks that were evicted from memory are read from disk. */
 static void send_raft(struct node *node, const struct raft_message *raft, uint64_t write)
 {
     struct node_message *message = message_new(NODE_MESSAGE_RAFT);
@@ -60,7 +60,7 @@ static void send_cosignature(struct node *node, uint32_t to)
     action->send.message->cosignature = node->signature;
 }
 
-/* To the leader first: its clients wait. */
+/* Send to the leader first, because its clients are waiting. */
 void node_send_cosignature(struct node *node)
 {
     const uint32_t self = node->config.publish->self, leader = raft_leader(node->raft);
@@ -72,9 +72,9 @@ void node_send_cosignature(struct node *node)
             send_cosignature(node, node->peers[i].id);
 }
 
-/* ---- what the core wants done ---- */
+/* ---- Raft effects ---- */
 
-/* Whose signature the block's header has to have. */
+/* Look up the key of the leader that must have signed the block's header. */
 static void fill_leader(const struct node *node, const struct slot *slot,
                         struct node_action *action)
 {
@@ -125,8 +125,8 @@ static void backfill_begin(struct node *node, const struct raft_backfill *backfi
     };
 }
 
-/* Keep the bytes of the blocks that the core took over; our own were kept when they were made.
- */
+/* Cache the received blocks that Raft appended. Our own blocks are cached when they are
+ * proposed. */
 static void take_blocks(struct node *node, const struct raft_effects *fx)
 {
     if (node->incoming == NULL || fx->append_last == 0) return;
@@ -165,7 +165,7 @@ static void perform(struct node *node, const struct raft_effects *fx)
         node_log(node->out, raft_note_name(fx->notes[i].code), fx->notes[i].a, fx->notes[i].b);
     }
     if (fx->members_changed) {
-        node->told = 0; /* it goes by places in the Config */
+        node->told = 0; /* the bitmap is indexed by position in the Config */
         node_members_follow(node);
     }
     if (fx->rounds_released > 0) node_client_released(node, fx->rounds_released);
@@ -185,7 +185,6 @@ void node_feed(struct node *node, struct raft_event *event)
     node_write_begin(node); /* now, so that later messages of this step are held for it */
 }
 
-/* Tell the core, in order, of every block whose check is done. */
 void node_checks_advance(struct node *node)
 {
     struct slot *slot;

@@ -7,18 +7,19 @@
 #include "core/node_internal.h"
 
 enum {
-    SLOW_MS = 10000,        /* group commits may be slow for so long, ... */
-    SLOW_APART_MS = 1000,   /* ... one right after the other: an idle disk is not slow */
-    SLOW_AGAIN_MS = 60000,  /* a member that does not lead says it so often */
-    UNPUBLISHED_MS = 5000,  /* a boundary may wait for its checkpoint for so long */
-    CLOCK_FRESH_MS = 5000,  /* what a member's clock said counts for so long */
-    HAND_OVER_AGAIN = 10,   /* election time-outs between two tries to hand over */
-    FUTURE_FRESH_MS = 5000, /* a refused block is trouble for so long */
+    SLOW_MS = 10000,        /* how long consecutive group commits may be slow */
+    SLOW_APART_MS = 1000,   /* a longer gap between slow writes restarts that period */
+    SLOW_AGAIN_MS = 60000,  /* interval between a non-leader's disk_slow messages */
+    UNPUBLISHED_MS = 5000,  /* how long a boundary may stay unpublished */
+    CLOCK_FRESH_MS = 5000,  /* how long a member's clock reading is valid */
+    HAND_OVER_AGAIN = 10,   /* election timeouts between transfer attempts */
+    FUTURE_FRESH_MS = 5000, /* how long a future-dated block is reported as trouble */
 };
 
-/* Is our newest block, which may not be committed, from a clock far ahead of ours? No honest
- * member takes it from us before its time comes: another must lead, whose log is without it.
- * One that only repeats the time of a committed block says that clocks were put back. */
+/* Return true if our newest block is uncommitted and dated far ahead of our clock. No honest
+ * member accepts it before that time, so a node without the block must lead. A block that only
+ * repeats the committed block's timestamp is exempt, because it means that the clocks were set
+ * back. */
 static bool ahead_of_clock(const struct node *node)
 {
     const uint64_t index = raft_last_index(node->raft), commit = raft_commit(node->raft);
@@ -72,7 +73,7 @@ void node_fit_space(struct node *node, enum space_state space)
     if (space != SPACE_GOOD) node_client_no_space(node);
 }
 
-/* A write took so long, or takes that long already. */
+/* Handle a slow write, finished or still in flight, that has taken `took_ms`. */
 static void look_at_write(struct node *node, uint64_t took_ms)
 {
     const uint64_t election_ms = node->config.election_ms;
@@ -107,11 +108,11 @@ void node_fit_clock(struct node *node, uint32_t from, uint64_t wall_ms)
 
     if (wall_ms == 0 || wall_ms > INT64_MAX || !raft_is_voter(node->raft, from)) return;
     while (at < LIMIT_MEMBERS && node->clocks[at].id != from) at++;
-    if (at == LIMIT_MEMBERS) { /* the place of who is no voter any more, if any was */
+    if (at == LIMIT_MEMBERS) { /* reuse a slot that belongs to no current voter */
         at = 0;
         while (at < LIMIT_MEMBERS && raft_is_voter(node->raft, node->clocks[at].id)) at++;
     }
-    if (at == LIMIT_MEMBERS) return; /* there are no more voters */
+    if (at == LIMIT_MEMBERS) return; /* every slot belongs to a voter */
     node->clocks[at].id = from;
     node->clocks[at].heard_ms = node->now_ms;
     node->clocks[at].off_ms = (int64_t)wall_ms - (int64_t)node->wall_ms;
@@ -135,13 +136,14 @@ static int64_t median_off(const struct node *node)
         if (node->now_ms - node->clocks[i].heard_ms > CLOCK_FRESH_MS) continue;
         off_ms[count++] = node->clocks[i].off_ms;
     }
-    if (count < 3) return 0; /* of two nobody can say which one is wrong */
+    if (count < 3) return 0; /* two clocks cannot show which is wrong */
     qsort(off_ms, count, sizeof off_ms[0], by_value);
     return -off_ms[count / 2];
 }
 
-/* A member whose clock is wrong is named before it leads: once, until it is right again. When
- * our own one jumps, what the others said before misleads for a moment. */
+/* Log a member whose clock is wrong, so that it can be fixed before that member leads. It is
+ * logged once until it is correct again, and only after a delay, because earlier readings are
+ * misleading just after our own clock jumps. */
 static void look_at_clocks(struct node *node)
 {
     const int64_t most_ms = (int64_t)node->config.future_ms;
@@ -171,7 +173,8 @@ static void look_at_clock(struct node *node)
     bool wrong;
 
     if (raft_role(node->raft) != RAFT_LEADER) {
-        /* Nobody tells a follower the time: it may try again after a while. */
+        /* A follower receives no clock readings, so it becomes eligible again after a
+         * delay. */
         if (node->clock_wrong && node->now_ms >= node->hand_over_at_ms) {
             node->clock_wrong = false;
         }

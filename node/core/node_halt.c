@@ -19,7 +19,8 @@ static void halt(struct node *node, const char *why, char *evidence)
     action->halt.evidence = evidence;
 }
 
-/* The header is signed and names the body: it is all that it takes to convict its leader. */
+/* Format the evidence. The header is signed and includes the body's hash, so it is enough to
+ * prove which leader produced the block. */
 static char *blocks_text(struct node *node, const struct block_header *header,
                          struct bytes other, uint32_t from)
 {
@@ -40,8 +41,8 @@ static char *blocks_text(struct node *node, const struct block_header *header,
     return text;
 }
 
-/* If the leader that the message's block names signed it, somebody signed two. If not, the
- * message was only noise. */
+/* If the leader named in the received block signed it, two conflicting blocks were signed.
+ * Otherwise the message proves nothing and is ignored. */
 void node_halt_blocks(struct node *node, uint64_t index)
 {
     const struct node_message *message = node->incoming;

@@ -101,8 +101,8 @@ struct node {
     size_t held_count, held_capacity;
     uint64_t checked;        /* every block up to here was verified or found bad */
     uint64_t applied;        /* blocks */
-    uint64_t apply_to;       /* asked for; == applied when no APPLY is on its way */
-    uint64_t apply_since_ms; /* blocks wait to be applied; 0: none do */
+    uint64_t apply_to;       /* requested; == applied when no APPLY is in flight */
+    uint64_t apply_since_ms; /* when applying was first deferred; 0: it is not */
     uint64_t unchecked_to;   /* blocks up to here predate startup; apply verifies them */
     uint64_t size;           /* records applied */
 
@@ -122,8 +122,8 @@ struct node {
     uint64_t pending_index; /* that event's record */
     uint64_t let_go_at_ms;  /* when the old members' cosignatures stop being required */
     uint32_t level;         /* feature level of the next record */
-    uint64_t log_key_for; /* the Config of this version may be followed by one that names ... */
-    uint8_t log_key[32];  /* ... this log key, which a majority holds; 0: none */
+    uint64_t log_key_for;   /* version of the Config to which `log_key` may be added; 0: none */
+    uint8_t log_key[32];    /* a log key that a quorum holds */
 
     /* the rollback check at startup */
     bool asking;
@@ -136,15 +136,15 @@ struct node {
     enum space_state space;
     bool clock_wrong;
     uint64_t slow_since_ms;        /* group commits are slow since then; 0: they are not */
-    uint64_t slow_at_ms;           /* the last of them was over */
-    uint64_t slow_told_ms;         /* as a follower */
+    uint64_t slow_at_ms;           /* when the last slow one ended */
+    uint64_t slow_told_ms;         /* when a non-leader last logged disk_slow */
     uint64_t unpublished_since_ms; /* a boundary of ours waits to be published; 0: none */
     uint64_t hand_over_at_ms;      /* earliest time of the next transfer attempt */
     struct {
         uint32_t id; /* 0: free */
         int64_t off_ms;
         uint64_t heard_ms;
-        uint64_t wrong_since_ms; /* 0: it is right */
+        uint64_t wrong_since_ms; /* 0: the clock is correct */
         bool wrong_told;
     } clocks[LIMIT_MEMBERS]; /* the voters' clocks against ours */
     int64_t clock_off_ms;
@@ -156,8 +156,8 @@ struct node {
     uint64_t boundary_block; /* newest boundary that we proposed in this term */
     uint64_t boundary_size;  /* its checkpoint's size once applied; 0: not yet */
     uint64_t boundary_told;  /* newest boundary whose commit was announced */
-    uint64_t proposed_ms;    /* the newest block */
-    uint64_t boundary_ms;    /* the newest boundary */
+    uint64_t proposed_ms;    /* when the newest block was proposed */
+    uint64_t boundary_ms;    /* when the newest boundary was proposed */
     bool boundary_wanted;    /* even if there are no new records */
 
     /* clients */

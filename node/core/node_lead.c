@@ -8,10 +8,10 @@
 #include "formats/record/block.h"
 
 enum {
-    CHECKPOINT_MS = 100,     /* between two, while nobody waits for a proof */
-    GATHER_MS = 20,          /* so long, and ... */
-    GATHER_SIZE = 32 * 1024, /* ... up to so many bytes, appends wait for the block before */
-    GATHER_SIZE_MAX = LIMIT_BLOCK_SIZE / 2, /* so many wait for nothing */
+    CHECKPOINT_MS = 100,                    /* interval when no client waits for a proof */
+    GATHER_MS = 20,                         /* longest wait of appends for the previous block */
+    GATHER_SIZE = 32 * 1024,                /* this many queued bytes end that wait */
+    GATHER_SIZE_MAX = LIMIT_BLOCK_SIZE / 2, /* this many also end the wait for the disk */
 };
 
 /* Put a new block at the end of our log. Its events were verified at ingress. */
@@ -79,27 +79,27 @@ bool node_lead_publishes(const struct node *node)
            (node->boundary_size == 0 || publish_size(node->publish) < node->boundary_size);
 }
 
-/* Does a boundary of ours keep the next one waiting? It does until it is published. Where
- * members are far from each other that takes long: then until it is committed. */
+/* Return true if our last boundary delays the next one. It does so until it is published or,
+ * because that is slow between distant members, until it is committed and GATHER_MS old. */
 static bool boundary_open(const struct node *node)
 {
     return node_lead_publishes(node) && (raft_commit(node->raft) < node->boundary_block ||
                                          node->now_ms < node->boundary_ms + GATHER_MS);
 }
 
-/* Is a checkpoint due that covers our newest block? Each costs all members more than a block of
- * few events does: so one follows the other, or the last event, after a while, unless somebody
- * waits for it. */
+/* Return true if a checkpoint of our newest block is due. A checkpoint costs every member
+ * more than a small block does, so it comes CHECKPOINT_MS after `since_ms` (the last boundary
+ * or block) unless a client is waiting for it. */
 static bool boundary_due(const struct node *node, uint64_t since_ms)
 {
     return node->boundary_wanted || node->now_ms >= since_ms + CHECKPOINT_MS ||
            node_client_wants_proof(node);
 }
 
-/* Group commit: while the disk works, appends gather for the next block. Small ones gather,
- * too, until the block before is committed and applied: the busier all are, the more of
- * them share what a block costs. Where the majority is far, blocks follow each other on the
- * way. One that begins a checkpoint waits for the disk alone. */
+/* Group commit: return true if queued appends should wait for more. They wait while a write
+ * is in flight. Small ones also wait until the previous block is applied, so more appends share
+ * a block as load rises. That wait ends after GATHER_MS, so blocks are pipelined if the quorum
+ * is far away. A boundary waits only for the disk. */
 static bool gather(const struct node *node, bool boundary)
 {
     const size_t size = node_client_queued_size(node);
@@ -109,8 +109,8 @@ static bool gather(const struct node *node, bool boundary)
            node->now_ms < node->proposed_ms + GATHER_MS;
 }
 
-/* Members cosign a boundary when they know that it is committed. The next block says so, or
- * else a heartbeat, now. */
+/* Members cosign a boundary once they learn that it is committed. If no new block carries
+ * the commit index to them, send a heartbeat now. */
 static void tell_boundary(struct node *node, bool proposed)
 {
     struct raft_event event = {.type = RAFT_EVENT_TELL, .tell_index = node->boundary_block};
@@ -128,15 +128,15 @@ void node_lead(struct node *node)
 
     if (node->halted || raft_role(node->raft) != RAFT_LEADER) return;
     if (node->lead_term != raft_term(node->raft)) {
-        /* The first block of a term commits what came before it (Ongaro 3.6.2), and asks for a
-         * checkpoint: what the last leader had under way is unknown. */
+        /* The first block of a term commits all earlier blocks (Ongaro 3.6.2). It is a
+         * boundary, because the previous leader may have left a checkpoint unfinished. */
         node->lead_term = raft_term(node->raft);
         node->term_block = raft_last_index(node->raft) + 1;
         propose_empty(node, BLOCK_TERM_START, true);
     }
     if (node_members_due(node)) propose(node, BLOCK_CONFIG, true, node->pending);
     if (node_log_key_due(node)) {
-        /* An event that changes the members may wait to be applied: it goes first. */
+        /* An unapplied block may contain a membership change, which takes priority. */
         if (node->applied < raft_last_index(node->raft)) return;
         struct buffer *config = node_log_key_config(node);
 

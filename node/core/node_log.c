@@ -9,8 +9,8 @@
 
 enum {
     APPLY_BLOCKS_MAX = 64, /* blocks in one APPLY job */
-    APPLY_GATHER_MS = 20,  /* so long, and ... */
-    APPLY_GATHER = 4, /* ... up to so many, they gather; a proof may have to wait for them */
+    APPLY_GATHER_MS = 20,  /* longest time that a follower defers applying */
+    APPLY_GATHER = 4,      /* most blocks deferred; they may delay a proof */
 };
 
 struct slot *node_slot(struct node *node, uint64_t index)
@@ -56,8 +56,8 @@ void node_slots_truncate(struct node *node, uint64_t from)
     if (node->checked >= from) node->checked = from - 1;
 }
 
-/* Forget the bytes of the oldest blocks that are on our disk; the last block stays, since the
- * next one continues its time. */
+/* Evict the oldest blocks that are durable and verified. The last block stays, because the
+ * next block's timestamp depends on it. */
 void node_slots_evict(struct node *node)
 {
     const uint64_t last = raft_last_index(node->raft);
@@ -128,7 +128,7 @@ void node_write_begin(struct node *node)
     if (node->write.in_flight || node->halted) return;
     if (!write_collected(node)) return;
     action = node_action_add(node->out, NODE_WRITE);
-    action->write.hard_state_set = true; /* the commit index as of every write */
+    action->write.hard_state_set = true; /* every write records the commit index */
     action->write.hard_state = hard_state;
     node->write.hard_term = hard_state.term;
     action->write.truncate_from = node->write.truncate_from;
@@ -195,8 +195,9 @@ void node_held_release(struct node *node)
     node->held_count = kept;
 }
 
-/* Clients wait for the leader to apply a block. Where a member follows, several go together,
- * until one of them begins a checkpoint: each job costs more than a small block does. */
+/* Return true to defer applying. The leader never defers, because clients wait for it. A
+ * follower batches blocks until one is a boundary, because a job costs more than a small block
+ * does. */
 static bool gather_to_apply(struct node *node, uint64_t to)
 {
     if (node->apply_since_ms == 0) node->apply_since_ms = node->now_ms;
@@ -211,8 +212,8 @@ static bool gather_to_apply(struct node *node, uint64_t to)
     return true;
 }
 
-/* Ask apply for what is committed, on our disk, and verified or found bad. A block that is bad
- * though committed goes alone, to be marked Void. */
+/* Start an APPLY job for blocks that are committed, durable and checked. Committed blocks
+ * that failed verification get a separate job, which marks them Void. */
 void node_apply_begin(struct node *node)
 {
     const uint64_t commit = raft_commit(node->raft);

@@ -9,7 +9,7 @@
 #include "formats/event/ledger_config.h"
 #include "formats/event/level.h"
 
-/* Does the Config in force name none, where it should? */
+/* Return true if the current Config needs a log key and has none. */
 static bool is_due(const struct node *node)
 {
     return node->level >= LEVEL_STATUS_PROOFS &&
@@ -31,7 +31,8 @@ void node_log_key_held(struct node *node, const struct sign_key *key, bool share
     memcpy(node->log_key, key->public_key, sizeof node->log_key);
 }
 
-/* The Config that names `log_key`, or whether `next` names any; by the Config in force. */
+/* If `log_key` is given, return the current Config with that key added. Otherwise set
+ * *ret_names to whether `next` is the current Config with a log key added. */
 static struct buffer *config_naming(const struct node *node, const uint8_t *log_key,
                                     struct bytes next, bool *ret_names)
 {

@@ -18,8 +18,9 @@ static const struct publish_member *known_find(const struct node *node, uint32_t
     return NULL;
 }
 
-/* Remember a member for good: blocks that it signed are checked long after it left. Ids are
- * never used again; another key under one is of a Config that was taken back. */
+/* Remember a member permanently, because its blocks are verified long after it has left. Ids
+ * are never reused, so a different key for the same id can only come from a Config that was
+ * truncated. */
 static void know(struct node *node, const struct publish_member *member)
 {
     for (uint32_t i = 0; i < node->known_count; i++) {
@@ -74,7 +75,7 @@ const struct publish_member *node_member(const struct node *node, uint32_t id)
     return known_find(node, id);
 }
 
-/* ---- whom to talk to ---- */
+/* ---- peers ---- */
 
 static bool listed(const uint32_t *ids, uint32_t count, uint32_t id)
 {
@@ -84,8 +85,7 @@ static bool listed(const uint32_t *ids, uint32_t count, uint32_t id)
     return false;
 }
 
-/* Tell the network who is to be talked to: the members in force, and for a while those who
- * left. */
+/* Give the network the list of peers: the current members and recently removed ones. */
 static void connect(struct node *node)
 {
     struct node_action *action = node_action_add(node->out, NODE_MEMBERS);
@@ -103,7 +103,8 @@ static void connect(struct node *node)
     action->members.count = count;
 }
 
-/* The peers follow the members in force; who left stays a while. True: something changed. */
+/* Update the peers from the current membership, keeping removed members for a while. Returns
+ * true if the list changed. */
 static bool peers_follow(struct node *node)
 {
     const struct raft_members *members = raft_members(node->raft);
@@ -150,7 +151,8 @@ void node_members_tick(struct node *node)
     if (node->now_ms >= node->let_go_at_ms) node_published(node, publish_let_go(node->publish));
 }
 
-/* From the Config in force on, or from our start: for so long others may need to follow. */
+/* Start the period, after a new Config or a restart, in which other members may still need
+ * to catch up with the change. */
 static void begin_to_settle(struct node *node)
 {
     node->let_go_at_ms =
@@ -168,14 +170,14 @@ enum tally_err node_members_start(struct node *node, const struct node_start *st
 
     node->level = start->level;
     begin_to_settle(node);
-    /* A leader whose removal is applied may have signed blocks that are not. */
+    /* A leader whose removal is applied may have signed blocks that are not applied yet. */
     if (start->former.size > 0 && !node_members_decode(node, start->former, &former)) {
         tally_diag_set(diag, "the previous cluster configuration cannot be decoded");
         return TALLY_E_CORRUPT;
     }
     for (uint32_t i = 0; i < node->config.publish->members_count; i++)
         know(node, &node->config.publish->members[i]);
-    ret_configs[0].index = 1; /* in force when the applied part of the log ends */
+    ret_configs[0].index = 1; /* the Config at the end of the applied log */
     members_of(node->config.publish, &ret_configs[0].members);
     for (uint32_t i = 0; i < start->configs_count; i++) {
         const struct node_config_block *block = &start->configs[i];
@@ -240,14 +242,15 @@ void node_members_applied(struct node *node, const struct ledger_block_result *r
     }
 }
 
-/* Learners are told of the Config in force before the next one may make them voters: one that
- * starts again asks the voters that it knows of what they remember, and they may be gone. */
+/* Return true once all learners have the current Config. They need it before the next one
+ * can promote them, because a restarting node runs the rollback check against the voters in its
+ * own Config, which may be gone. */
 static bool learners_know(const struct node *node)
 {
     const struct raft_members *members = raft_members(node->raft);
     uint64_t match = 0, heard_ms = 0;
 
-    if (node->now_ms >= node->let_go_at_ms) return true; /* one may be down for good */
+    if (node->now_ms >= node->let_go_at_ms) return true; /* a learner may be down permanently */
     for (uint32_t i = 0; i < members->count; i++) {
         if (members->voters[i]) continue;
         raft_peer(node->raft, members->ids[i], &match, &heard_ms);
@@ -260,7 +263,8 @@ bool node_members_due(const struct node *node)
 {
     if (node->pending == NULL || !raft_may_change(node->raft) || !learners_know(node))
         return false;
-    /* The last Config is carried out, also in the eyes of who trusts the members before it. */
+    /* The last Config must be applied, and published for clients that trust the previous
+     * members. */
     if (raft_members_index(node->raft) > node->applied || !publish_settled(node->publish)) {
         return false;
     }

@@ -9,7 +9,7 @@
 
 enum {
     ASK_HEARTBEATS = 4,
-    WAIT_HEARTBEATS = 32, /* when some suffice, the others have so long to answer, too */
+    WAIT_HEARTBEATS = 32, /* how long to wait for the rest after a quorum has replied */
 };
 
 static void send(struct node *node, uint32_t to, const struct peer_memory *memory)
@@ -17,7 +17,7 @@ static void send(struct node *node, uint32_t to, const struct peer_memory *memor
     struct node_message *message = calloc(1, sizeof *message);
     struct node_action *action;
 
-    ASSERT(message != NULL); /* out of memory: stop, nothing is half done */
+    ASSERT(message != NULL); /* abort on out of memory, so no step is half done */
     message->kind = NODE_MESSAGE_MEMORY;
     message->memory = *memory;
     action = node_action_add(node->out, NODE_SEND);
@@ -42,8 +42,9 @@ static void answer(struct node *node, uint32_t to)
     send(node, to, &memory);
 }
 
-/* Does a member remember more than we hold, or know that we lost? What exactly that was nobody
- * can say: at most all that this member has. */
+/* Detect a rollback: the member recorded a later acknowledgement or cosignature than we have
+ * or know to be lost. The exact loss is unknown, so the end of that member's log is returned as
+ * an upper bound. Index 0 means no rollback. */
 static struct raft_lost beyond(struct node *node, const struct peer_memory *memory)
 {
     const uint64_t signed_size =
@@ -62,7 +63,8 @@ static struct raft_lost beyond(struct node *node, const struct peer_memory *memo
     return lost;
 }
 
-/* Did all others answer; or so many, a while ago, that they could elect a leader with us? */
+/* Return true if all other voters have replied, or if enough to form a quorum with us
+ * replied WAIT_HEARTBEATS ago. */
 static bool enough(struct node *node)
 {
     const struct raft_members *members = raft_members(node->raft);

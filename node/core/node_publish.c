@@ -8,9 +8,9 @@
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 
-enum { REPEAT_HEARTBEATS = 10 }; /* a published cosignature is repeated so rarely */
+enum { REPEAT_HEARTBEATS = 10 }; /* resend interval once a cosignature is published */
 
-/* Takes over the note. */
+/* Takes ownership of `note`. */
 static void publish_note(struct node *node, uint64_t size, struct buffer *note)
 {
     struct node_action *action = node_action_add(node->out, NODE_PUBLISH);
@@ -39,7 +39,7 @@ void node_published(struct node *node, enum publish_result result)
         struct buffer *newest =
             buffer_hold((struct buffer *)publish_find(node->publish, size - 1, 0));
 
-        /* The next one may be on its way already. */
+        /* Restart the timer here, because the next boundary may already be pending. */
         if (result == PUBLISH_NEW) node->unpublished_since_ms = 0;
         if (change != NULL && change != newest)
             publish_note(node, change_size, change);
@@ -52,15 +52,15 @@ void node_published(struct node *node, enum publish_result result)
     }
 }
 
-/* Sign the newest boundary that we applied; older ones that nobody signed need no signature. */
+/* Cosign the newest applied boundary. Older unsigned ones are skipped. */
 void node_sign_begin(struct node *node)
 {
     struct node_action *action;
 
     if (node->halted || node->sign_asked != node->signed_size) return;
     if (node->boundary.size <= node->signed_size) return;
-    if (raft_lost(node->raft).index > 0) return; /* we do not hold what we once vouched for */
-    /* Applied again after a crash: what was signed then may lie ahead of us. */
+    if (raft_lost(node->raft).index > 0) return; /* our log was rolled back */
+    /* When blocks are applied again after a crash, a larger tree may be cosigned already. */
     if (node->boundary.size < node->signed_before) return;
     action = node_action_add(node->out, NODE_SIGN);
     action->sign.size = node->boundary.size;
@@ -80,7 +80,8 @@ void node_signed(struct node *node, const struct publish_cosignature *signature)
     node_sign_begin(node);
 }
 
-/* Messages get lost: our newest cosignature is repeated, often until it is published. */
+/* Messages can be lost, so resend our newest cosignature, more often while it is
+ * unpublished. */
 void node_repeat_cosignature(struct node *node)
 {
     const bool published = publish_size(node->publish) >= node->signature.size;
@@ -117,7 +118,6 @@ void node_applied(struct node *node, const struct node_event *event)
     ASSERT(node->applied == node->apply_to);
     node->level = event->applied.level;
     node_published(node, publish_retry(node->publish));
-    node_client_published(
-        node); /* a known result may be covered already; records may be waited for */
+    node_client_published(node); /* waits for proofs or records may be done */
     node_sign_begin(node);
 }

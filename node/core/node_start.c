@@ -7,7 +7,7 @@
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 
-/* The blocks that the disk had: into the cache, and what the core needs to know of them. */
+/* Put the stored blocks in the cache, and fill `entries` with their metadata for Raft. */
 static enum tally_err take_start(struct node *node, const struct node_start *start,
                                  struct raft_entry *entries, struct tally_diag *diag)
 {
@@ -38,7 +38,7 @@ static enum tally_err take_start(struct node *node, const struct node_start *sta
     return TALLY_OK;
 }
 
-/* Are there others that could remember something of us? */
+/* Return true if there is another voter to ask in the rollback check. */
 static bool asks(const struct raft_members *members, uint32_t self)
 {
     for (uint32_t i = 0; i < members->count; i++) {
@@ -69,7 +69,7 @@ static enum tally_err start_raft(struct node *node, const struct node_start *sta
     enum tally_err err;
 
     if (entries == NULL) return TALLY_E_NO_MEMORY;
-    if (commit > last) commit = last; /* committed, but not on this disk when it stopped */
+    if (commit > last) commit = last; /* committed, but not yet on this disk at shutdown */
     core.configs = configs;
     err = node_members_start(node, start, commit, configs, &core.configs_count, diag);
     core.ask_peers =

@@ -19,7 +19,7 @@ static enum tally_err signer_add(struct publish *publish, const struct publish_c
     char name[sizeof config->origin + 1 + LIMIT_NAME_SIZE];
 
     ASSERT(publish->signers_count < SIGNERS_MAX);
-    strcpy(name, config->origin); /* both fit: the room is the sum of their limits */
+    strcpy(name, config->origin); /* the buffer is the sum of both limits */
     strcat(name, "/");
     strcat(name, member->name);
     signer->id = member->id;
@@ -28,7 +28,7 @@ static enum tally_err signer_add(struct publish *publish, const struct publish_c
     return vkey_make(name, VKEY_COSIGNATURE, member->cosign_key, &signer->vkey);
 }
 
-/* The policy of a Config whose members are signers already. */
+/* Build the publication policy of a Config whose members are already in `signers`. */
 static enum tally_err policy_make(const struct publish *publish,
                                   const struct publish_config *config,
                                   struct policy *ret_policy, struct tally_diag *diag)
@@ -81,7 +81,7 @@ enum tally_err publish_open(const struct publish_config *config, struct publish 
     return TALLY_OK;
 }
 
-/* Shares and policy of `old` in the places that its signers have now. */
+/* Copy the cosignatures and policy of `old` to its signers' new positions. */
 static void take_over(const struct publish *old, struct publish *publish)
 {
     for (uint32_t i = 0; i < old->signers_count; i++) {
@@ -180,13 +180,13 @@ enum publish_result publish_boundary(struct publish *publish, uint64_t size,
         publish->divergent = (struct publish_cosignature){.size = size, .root = known->root};
         return PUBLISH_DIVERGENT;
     }
-    if (size <= publish->applied_size) return PUBLISH_NOTHING; /* again after a restart */
+    if (size <= publish->applied_size) return PUBLISH_NOTHING; /* repeated after a restart */
     publish->applied_size = size;
     if (known == NULL) candidate_new(publish, size, root);
     return PUBLISH_NOTHING;
 }
 
-/* Is this policy content with who cosigned? */
+/* Return true if the candidate's cosignatures satisfy this policy. */
 static bool satisfied(const struct publish *publish, const struct policy *policy,
                       const struct candidate *candidate)
 {
@@ -253,11 +253,11 @@ static struct buffer *note_assemble(const struct publish *publish, struct candid
         put_log_line(&writer, &ledger, &publish->ledger_key, text, &candidate->logs[1]);
     ASSERT(!writer.bad);
     struct buffer *buffer = buffer_copy(bytes_of(note, writer.at));
-    ASSERT(buffer != NULL); /* out of memory: stop, nothing is half done */
+    ASSERT(buffer != NULL); /* abort on out of memory, so no step is half done */
     return buffer;
 }
 
-/* `candidate` has a new share: publish it, or renew its note. */
+/* After a new cosignature, publish the candidate if possible, or rebuild its note. */
 static enum publish_result candidate_publish(struct publish *publish,
                                              struct candidate *candidate)
 {
@@ -279,8 +279,8 @@ static enum publish_result candidate_publish(struct publish *publish,
     return PUBLISH_NEW;
 }
 
-/* The members before the last change are not asked any more: what waited for them alone may be
- * published now. */
+/* Publish the newest candidate that qualifies, once the previous members' cosignatures have
+ * stopped being required. */
 static enum publish_result publish_newest(struct publish *publish)
 {
     struct candidate *newest = NULL;
@@ -346,7 +346,7 @@ enum publish_result publish_add(struct publish *publish,
 
     if (cosignature->size == 0 || cosignature->size > INT64_MAX) return PUBLISH_REFUSED;
     if (position == publish->signers_count)
-        return PUBLISH_NOTHING; /* no member that we applied */
+        return PUBLISH_NOTHING; /* not in an applied Config */
     if (!counts(publish, position))
         return PUBLISH_NOTHING; /* learners' cosignatures do not count */
     candidate = candidate_find(publish, cosignature->size);
@@ -388,7 +388,8 @@ enum publish_result publish_retry(struct publish *publish)
     return result;
 }
 
-/* Take the members' cosignatures out of a note, so that later ones can join them. */
+/* Extract the members' cosignatures from a note, so that later ones can be merged with
+ * them. */
 static void take_shares(struct publish *publish, const struct note *note,
                         struct candidate *candidate)
 {

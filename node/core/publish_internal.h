@@ -57,7 +57,7 @@ struct publish {
     struct publish_config config; /* in force */
     struct policy now, before;    /* `before`: of the Config before, while `changing` */
     bool changing;                /* no published checkpoint covers the Config in force yet */
-    uint64_t changed_size;        /* records up to and with that Config */
+    uint64_t changed_size;        /* tree size including that Config */
     struct signer signers[SIGNERS_MAX];
     uint32_t signers_count;
     struct vkey log_vkey;

@@ -31,7 +31,7 @@ static struct edwards_table base;
 
 /* ---- numbers modulo 2^255 - 19 --------------------------------------------------------- */
 
-/* Loops are unrolled: gcc would take vector registers for them, and wait for memory. */
+/* Loops are unrolled, because gcc would otherwise vectorise them and stall on memory. */
 static inline field plus(field a, field b)
 {
 #pragma GCC unroll 5
@@ -78,7 +78,7 @@ static inline field times(field x, field y)
                    a * m[4] + b * m[3] + c * m[2] + d * m[1] + e * m[0]);
 }
 
-/* x^(2^times) */
+/* x^(2^count) */
 static inline field squared(field x, int count)
 {
     for (; count > 0; count--) {
@@ -111,7 +111,7 @@ static field long_power(field x, field *ret_11)
     return times(squared(ones200, 50), ones50);
 }
 
-/* 1 / x = x^(2^255 - 21); 0 has 0. */
+/* 1 / x = x^(2^255 - 21). The result for 0 is 0. */
 static field inverse(field x)
 {
     field x11;
@@ -128,7 +128,7 @@ static field root_power(field x)
     return times(squared(long_power(x, &x11), 2), x);
 }
 
-/* 1 / x for `count` numbers, none of them 0, by one inverse. */
+/* Invert `count` non-zero numbers with a single inversion. */
 static void inverses(const field *x, size_t count, field *ret_inverses)
 {
     field all = one;
@@ -163,7 +163,7 @@ static void carry_once(field *x)
     }
 }
 
-/* The one encoding below the modulus. */
+/* Write the canonical encoding, which is below the modulus. */
 static void field_write(field x, uint8_t ret_bytes[32])
 {
     uint64_t over;
@@ -173,7 +173,7 @@ static void field_write(field x, uint8_t ret_bytes[32])
         x.limb[0] += 19 * (x.limb[4] >> LIMB_BITS);
         x.limb[4] &= LIMB_MASK;
     }
-    /* Now below twice the modulus: is it the modulus, or more? */
+    /* x is below twice the modulus. Subtract the modulus if x is at least as large. */
     over = 19;
     for (int i = 0; i < LIMBS; i++) over = (x.limb[i] + over) >> LIMB_BITS;
     x.limb[0] += 19 * over;
@@ -210,7 +210,7 @@ static inline struct point point_of(field e, field f, field g, field h)
     return (struct point){times(e, f), times(g, h), times(f, g), times(e, h)};
 }
 
-/* p + q, or p - q: the negative of a point has sum and difference the other way round. */
+/* p + q, or p - q. Negating a point swaps its sum and difference. */
 static inline struct point with(struct point p, const struct edwards_ready *q, bool negative)
 {
     const field a = times(minus(p.y, p.x), *(negative ? &q->sum : &q->difference));
@@ -247,7 +247,8 @@ static bool point_read(const uint8_t from[32], struct point *ret_point)
     return true;
 }
 
-/* Points of a row, made ready at `place` of each digit. */
+/* Convert one point per digit to precomputed form, and store it at
+ * multiple[digit][position]. */
 static void make_ready(const struct point points[EDWARDS_DIGITS], size_t position,
                        struct edwards_table *ret_table)
 {
@@ -312,7 +313,8 @@ struct terms {
     size_t count;
 };
 
-/* Those of scalar * P, or of its negative: one for each digit from -63 to 64 that is not 0. */
+/* Add the terms of scalar * P, or of its negative: one for each non-zero digit (-63 to
+ * 64). */
 static void add_terms(struct terms *terms, const uint8_t scalar[32],
                       const struct edwards_table *table, bool negative)
 {
@@ -347,7 +349,7 @@ static __attribute__((flatten)) struct point add_up(const struct terms *terms)
 }
 
 #ifdef __x86_64__
-/* The same, by a multiplication whose product may go to any registers. */
+/* The same with BMI2, whose multiplication can write its product to any registers. */
 static __attribute__((flatten, target("bmi2"))) struct point
 add_up_bmi2(const struct terms *terms)
 {

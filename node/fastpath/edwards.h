@@ -20,7 +20,7 @@ struct edwards_field {
     uint64_t limb[5];
 };
 
-/* A point, made ready to be added: y + x, y - x, 2dxy. */
+/* A point in precomputed form for addition: y + x, y - x, 2dxy. */
 struct edwards_ready {
     struct edwards_field sum, difference, product;
 };

@@ -66,7 +66,7 @@ static void take_next(struct work *work, size_t position)
     for (size_t i = 0; i < STATE; i++) work->state[i][position] = start[i];
 }
 
-/* The lane's next block: in the data, or made in `room`. */
+/* Return the lane's next block, either directly from the data or assembled in `buffer`. */
 static const uint8_t *block_of(const struct lane *lane, uint8_t room[BLOCK])
 {
     const size_t from = lane->at * BLOCK, size = lane->data->size;

@@ -7,7 +7,7 @@
 
 struct known {
     uint8_t public_key[32];
-    struct edwards_table *table; /* NULL: not met often enough, or there was no memory */
+    struct edwards_table *table; /* NULL: not used often enough, or out of memory */
     uint64_t last;               /* when it was looked up, in lookups */
     unsigned met, users;         /* an entry with users is not evicted */
 };

@@ -11,7 +11,7 @@
 
 struct client_request {
     struct client_net *net;
-    struct link *link; /* it came on */
+    struct link *link; /* the link on which it arrived */
     uint32_t number;
     struct buffer *bytes;
 };
@@ -26,7 +26,7 @@ struct client_net {
 
 /* ---- links, on their threads ------------------------------------------------------------ */
 
-/* What the table gave back. */
+/* Close and release a link that the connection table evicted, if any. */
 static void hang_up(struct link *victim)
 {
     if (victim != NULL) link_end(victim, "closed to free resources for other clients");
@@ -40,8 +40,8 @@ static void on_up(void *context, struct link *link)
     hang_up(connections_add(net->connections, link_hold(link)));
 }
 
-/* May it ask? Its last answers may have left already, and be read, while the threads that gave
- * them have not come to tell so. */
+/* Return true if the link may send another request. The client may already have read its
+ * last responses before the sending threads recorded them as sent. */
 static bool may_ask(const struct client_net *net, struct link *link)
 {
     if (connections_request(net->connections, link)) return true;

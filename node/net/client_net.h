@@ -48,8 +48,8 @@ size_t client_request_held_size(const struct client_request *request);
 /* Requests that are not answered. Thread-safe, before client_net_close. */
 size_t client_net_held(const struct client_net *net);
 
-/* Answer with `response` (at most LIMIT_RESPONSE_SIZE, copied). The request is gone afterwards.
- * Thread-safe, never blocks; a client that has gone away is not an error. */
+/* Answer with `response` (at most LIMIT_RESPONSE_SIZE, copied) and free the request.
+ * Thread-safe; never blocks. A disconnected client is not an error. */
 void client_net_reply(struct client_request *request, struct bytes response);
 
 /* The port that is listened on. Thread-safe. */

@@ -7,18 +7,17 @@
 
 struct connection {
     uint32_t requests; /* not answered */
-    uint32_t answers;  /* that did not leave yet */
-    uint64_t used;     /* turn of its last request or answer */
+    uint32_t answers;  /* not sent yet */
+    uint64_t used;     /* `turn` at its last request or response */
     size_t waiting;    /* bytes of those answers */
-    size_t left;       /* bytes of the last ones that left; they may be unread */
+    size_t left;       /* bytes of the last ones sent; they may be unread */
 };
 
 struct connections {
-    pthread_mutex_t lock; /* of all below */
-    uint64_t turn;        /* grows with each use: older is smaller */
-    size_t unread;        /* the sum of waiting and left */
-    struct link
-        *links[CONNECTIONS_MAX]; /* NULL: free; apart from the rest, to be searched fast */
+    pthread_mutex_t lock;                /* guards all fields below */
+    uint64_t turn;                       /* grows with each use: older is smaller */
+    size_t unread;                       /* the sum of waiting and left */
+    struct link *links[CONNECTIONS_MAX]; /* NULL: free; a separate array, for fast search */
     struct connection all[CONNECTIONS_MAX];
 };
 
@@ -39,7 +38,7 @@ void connections_free(struct connections *connections)
     free(connections);
 }
 
-/* Under the lock; NULL finds a free place. */
+/* Under the lock. A NULL `link` finds a free slot. */
 static struct connection *find(struct connections *connections, const struct link *link)
 {
     for (size_t i = 0; i < CONNECTIONS_MAX; i++)
@@ -47,7 +46,8 @@ static struct connection *find(struct connections *connections, const struct lin
     return NULL;
 }
 
-/* Under the lock: the connection that was silent for longest, of those with `unread_min`. */
+/* Under the lock: return the longest idle connection with at least `unread_min` unread
+ * bytes. */
 static struct connection *oldest(struct connections *connections, size_t unread_min)
 {
     struct connection *oldest = NULL;
@@ -61,7 +61,7 @@ static struct connection *oldest(struct connections *connections, size_t unread_
     return oldest;
 }
 
-/* Under the lock: give it back. */
+/* Under the lock: remove the connection and return its link. */
 static struct link *forget(struct connections *connections, struct connection *connection)
 {
     struct link **slot = &connections->links[connection - connections->all];
@@ -147,7 +147,7 @@ struct link *connections_crowded(struct connections *connections)
 
     pthread_mutex_lock(&connections->lock);
     if (connections->unread > CONNECTIONS_UNREAD_SIZE_MAX) {
-        /* There is one: small ones cannot sum up to so much. */
+        /* One must exist, because small responses cannot add up to the limit. */
         struct connection *connection = oldest(connections, CONNECTIONS_UNREAD_SIZE_SMALL);
         ASSERT(connection != NULL);
         victim = forget(connections, connection);

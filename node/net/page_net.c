@@ -32,7 +32,7 @@ static enum MHD_Result answer(struct MHD_Connection *connection, unsigned status
     return result;
 }
 
-/* Called when the head of a request is there; the answer does not wait for a body. */
+/* Called when the request's headers have arrived. The response does not wait for a body. */
 static enum MHD_Result on_request(void *context, struct MHD_Connection *connection,
                                   const char *path, const char *method, const char *version,
                                   const char *body, size_t *body_size, void **state)
@@ -77,7 +77,7 @@ enum tally_err page_net_open(const char *address, page_net_page *page, void *con
         fd, MHD_OPTION_CONNECTION_LIMIT, (unsigned)PAGE_NET_CONNECTIONS,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)PAGE_NET_REQUEST_SIZE,
         MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)PAGE_NET_SILENT_S, MHD_OPTION_END);
-    if (net->daemon == NULL) { /* which closed the socket */
+    if (net->daemon == NULL) { /* libmicrohttpd has closed the socket */
         free(net);
         return TALLY_E_NO_MEMORY;
     }

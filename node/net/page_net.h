@@ -22,8 +22,8 @@ enum {
     PAGE_NET_PAGE_SIZE = 64 * 1024,
 };
 
-/* Write the page of `path` and return its HTTP status. On the thread of the page_net, one at a
- * time. */
+/* Write the page for `path` and return its HTTP status. Calls run one at a time on the
+ * server's thread. */
 typedef unsigned page_net_page(void *context, const char *path, struct text *page);
 
 /* Listen on `address` (base/text/address.h). Errors: TALLY_E_INVALID (a malformed address),

@@ -17,7 +17,7 @@ _Static_assert((int)RAFT_APPEND_REPLY == (int)TALLY__RAFT_TYPE__RAFT_TYPE_APPEND
 _Static_assert((int)RAFT_HEARTBEAT == (int)TALLY__RAFT_TYPE__RAFT_TYPE_HEARTBEAT, "type");
 _Static_assert((int)RAFT_TIMEOUT_NOW == (int)TALLY__RAFT_TYPE__RAFT_TYPE_TIMEOUT_NOW, "type");
 
-/* A message while it is packed. */
+/* The protobuf structs of a message that is being encoded. */
 struct wire {
     Tally__PeerMessage message;
     Tally__RaftMessage raft;
@@ -160,7 +160,7 @@ static void fill(const struct peer_message *from, struct wire *wire)
         wire->introduction.incarnation = from->introduction.incarnation;
         wire->introduction.peer_key =
             data_of(from->introduction.public_key, sizeof from->introduction.public_key);
-        if (sign_key_given(from->introduction.tls_key)) /* which an older tallyd would refuse */
+        if (sign_key_given(from->introduction.tls_key)) /* older tallyd versions reject it */
             wire->introduction.tls_key =
                 data_of(from->introduction.tls_key, sizeof from->introduction.tls_key);
         wire->introduction.url = (char *)(uintptr_t)from->introduction.url;
@@ -362,7 +362,8 @@ enum tally_err peer_message_decode(struct bytes bytes, uint32_t from, uint32_t s
 
     if (err == TALLY_OK) err = take(decoded, &message, diag);
     if (err != TALLY_OK) return err;
-    /* A field that is not of its type was passed over: then our encoding is shorter. */
+    /* Fields that are invalid for the message type were ignored, so they make our encoding
+     * shorter. */
     fill(&message, &wire);
     if (protobuf_c_message_get_packed_size(&wire.message.base) != bytes.size)
         return refuse(diag, "the message contains a field that is not valid for its type");

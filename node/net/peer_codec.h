@@ -87,16 +87,15 @@ struct peer_message {
 /* The channel a message travels on: blocks are bulk, all else is control. */
 enum peer_channel peer_message_channel(const struct peer_message *message);
 
-/* Encode. `raft.from`, `to` and `after_persist` are not sent; neither is a member that is not
- * named for the type in raft.h. Errors: TALLY_E_TOO_LARGE (over what peer_net_send takes),
+/* Encode a message. `raft.from`, `to` and `after_persist` are not sent, nor are fields that
+ * raft.h does not list for the type. Errors: TALLY_E_TOO_LARGE (above PEER_NET_MESSAGE_MAX),
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err peer_message_encode(const struct peer_message *message,
                                                    struct buffer **ret_bytes,
                                                    struct tally_diag *diag);
-/* Decode what came from member `from` in a session with `self`; these two become raft.from and
- * raft.to. Everything borrowed lives in `arena`. Errors: TALLY_E_TOO_LARGE, TALLY_E_MALFORMED
- * (not canonical, a wrong size or count, a field that is not of its type), TALLY_E_NO_MEMORY.
- */
+/* Decode a message from member `from` to `self`, which become raft.from and raft.to.
+ * Borrowed data lives in `arena`. Errors: TALLY_E_TOO_LARGE, TALLY_E_MALFORMED (not canonical,
+ * a wrong size or count, or a field that is invalid for the type), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err peer_message_decode(struct bytes bytes, uint32_t from,
                                                    uint32_t self, struct arena *arena,
                                                    struct peer_message *ret_message,

@@ -30,11 +30,11 @@ void peer_net_wake(void *context)
 static void on_up(void *context, struct link *link)
 {
     (void)link;
-    peer_net_wake(context); /* a Knock can leave now */
+    peer_net_wake(context); /* a Knock can be sent now */
 }
 
-/* Which channel it is on is the sender's claim until the envelope is opened; a lie only moves
- * the frame. */
+/* The frame's channel is not authenticated yet. A false one only puts the frame in the other
+ * inbox. */
 static void on_message(void *context, struct link *link, uint32_t number, struct buffer *frame)
 {
     struct peer_net *net = context;
@@ -127,7 +127,7 @@ static void inbox_free(struct inbox *inbox)
 void peer_net_close(struct peer_net *net)
 {
     if (net == NULL) return;
-    atomic_store(&net->wake_pending, true); /* nobody is woken any more */
+    atomic_store(&net->wake_pending, true); /* suppresses further calls of `wake` */
     peer_net_free_peers(net);
     listener_close(net->listener);
     for (size_t channel = 0; channel < PEER_CHANNELS; channel++)
@@ -148,8 +148,8 @@ static void send_handshake(struct peer_net *net, struct peer *peer, const uint8_
         net->counters.send_dropped++;
 }
 
-/* Under the lock. The order matters: a counter that is taken but not sent would be harmless,
- * sealing what is dropped anyway is wasted work. */
+/* Under the lock. Readiness is checked first to avoid sealing a frame that would be dropped.
+ * Skipping a counter value would be harmless. */
 static bool seal_and_send(struct peer *peer, enum peer_channel channel, struct bytes message)
 {
     const size_t size = message.size + PEER_FRAME_OVERHEAD;
@@ -204,10 +204,11 @@ static void receive_frame(struct peer_net *net, uint64_t now_ms, struct bytes fr
     peer_session_receive(&peer->session, now_ms, random, frame, &received);
     secret_wipe(random, sizeof random);
     if (received.drop != PEER_DROP_NONE) net->counters.refused[received.drop]++;
-    /* A Knock is no sign of a good connection: perhaps the peer knocks because ours is dead. */
+    /* A Knock does not prove that the connection works: the peer may send it because our
+     * outgoing one is dead. */
     if (received.message || received.established) peer->heard_ms = now_ms;
     if (received.reply_size > 0) send_handshake(net, peer, received.reply, received.reply_size);
-    received.message = received.message && received.payload.size > 0; /* else: a sign of life */
+    received.message = received.message && received.payload.size > 0; /* empty: a keepalive */
     if (received.message) {
         net->counters.received++;
         net->counters.received_size += received.payload.size;
@@ -221,8 +222,8 @@ static void receive_frame(struct peer_net *net, uint64_t now_ms, struct bytes fr
                                received.payload);
 }
 
-/* Under the lock. Members who have nothing to say to each other (two followers) say nothing now
- * and then: silence is how a dead connection shows. */
+/* Under the lock. Send periodic empty keepalives, because a dead connection is detected by
+ * silence and some peers, such as two followers, have nothing else to send. */
 static void tick_established(struct peer *peer, uint64_t now_ms)
 {
     if (now_ms < peer->idle_ms + PEER_NET_IDLE_MS) return;
@@ -236,7 +237,7 @@ static void tick_knocking(struct peer_net *net, struct peer *peer, uint64_t now_
     uint8_t random[PEER_RANDOM_SIZE];
     uint8_t knock[PEER_KNOCK_SIZE];
 
-    /* A Knock into a closed connection would only delay the next one. */
+    /* A Knock sent on a closed connection would only delay the next one. */
     if (!dialer_ready(peer->dialers[PEER_CONTROL], LIMIT_INFLIGHT_SIZE)) return;
     secret_random(random, sizeof random);
     const size_t size = peer_session_tick(&peer->session, now_ms, random, knock);
@@ -244,7 +245,7 @@ static void tick_knocking(struct peer_net *net, struct peer *peer, uint64_t now_
     secret_wipe(random, sizeof random);
 }
 
-/* Under the lock. Its connections may be dead without anybody knowing. */
+/* Under the lock. Reconnect, because the peer's connections may have failed silently. */
 static void dial_again(struct peer *peer, uint64_t now_ms)
 {
     for (size_t channel = 0; channel < PEER_CHANNELS; channel++)
@@ -293,7 +294,7 @@ uint64_t peer_net_poll(struct peer_net *net, uint64_t now_ms)
 {
     struct buffer *frame = NULL;
 
-    /* Cleared first: a frame that comes from here on wakes again. */
+    /* Clear this first, so that any later frame calls `wake` again. */
     atomic_store(&net->wake_pending, false);
     /* Bounded, so that a flood cannot keep the loop here. */
     for (size_t i = 0; i < PEER_NET_POLL_FRAMES && (frame = inbox_pop(net)) != NULL; i++) {

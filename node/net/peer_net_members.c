@@ -39,7 +39,7 @@ char *peer_net_trusted(const struct peer_net *net, const struct peer *only)
     return text;
 }
 
-/* Somebody came or went. */
+/* Update the listener's trusted keys after a peer was added or removed. */
 static void trust_peer(struct peer_net *net)
 {
     char *text =
@@ -50,7 +50,7 @@ static void trust_peer(struct peer_net *net)
 
 /* ---- one member ---- */
 
-enum { PATIENCE_MS = 3000, PATIENCE_MS_MAX = 12000 }; /* with an attempt to connect */
+enum { PATIENCE_MS = 3000, PATIENCE_MS_MAX = 12000 }; /* connection attempt timeouts */
 
 static enum tally_err peer_open(struct peer_net *net, struct peer *peer,
                                 const struct peer_net_peer *config, struct tally_diag *diag)
@@ -130,7 +130,7 @@ enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *co
             if (atomic_exchange(&peer->removed, false)) trust_peer(net);
             return TALLY_OK;
         }
-        atomic_store(&peer->removed, true); /* a Config that was taken back had another one */
+        atomic_store(&peer->removed, true); /* it came from a Config that was truncated */
     }
     if (net->peers_count == PEER_NET_PEERS_MAX) {
         tally_diag_set(
@@ -144,7 +144,7 @@ enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *co
         peer_close(peer);
         return err;
     }
-    net->peers[net->peers_count] = peer; /* before the count: other threads look */
+    net->peers[net->peers_count] = peer; /* before the count, for concurrent readers */
     atomic_fetch_add(&net->peers_count, 1);
     trust_peer(net);
     return TALLY_OK;

@@ -60,8 +60,8 @@ enum peer_channel peer_frame_channel(struct bytes frame)
                                                                            : PEER_BULK;
 }
 
-/* The nonce that the peer is to repeat. It stays the same until a session uses it up, so that
- * a Knock and an answer that crossed on the way still meet. */
+/* Create the nonce that the peer must echo. It stays the same until a session consumes it,
+ * so that a Knock and a Hello that cross in transit still match. */
 static void attempt_ensure(struct peer_session *session, const uint8_t *random)
 {
     if (session->attempt.used) return;
@@ -84,8 +84,8 @@ static size_t put_knock(struct peer_session *session, uint64_t now_ms, const uin
     return PEER_KNOCK_SIZE;
 }
 
-/* Our Hello of `attempt` as an answer to `peer_nonce`. The same arguments give the same bytes,
- * so a lost Hello is simply made again. */
+/* Write our Hello for `attempt` in reply to `peer_nonce`. The result is deterministic, so a
+ * lost Hello can be generated again. */
 static size_t put_hello(const struct peer_session *session, const struct peer_attempt *attempt,
                         const uint8_t *peer_nonce, uint8_t *ret_hello)
 {
@@ -121,7 +121,7 @@ size_t peer_session_tick(struct peer_session *session, uint64_t now_ms, const ui
     return put_knock(session, now_ms, random, ret_knock);
 }
 
-/* A Knock is not signed: it may cost us a Hello, never a session that stands. */
+/* A Knock is unsigned, so it can trigger a Hello but never ends an established session. */
 static enum peer_drop receive_knock(struct peer_session *session, uint64_t now_ms,
                                     const uint8_t *random, struct bytes_reader *reader,
                                     struct peer_received *received)
@@ -135,7 +135,8 @@ static enum peer_drop receive_knock(struct peer_session *session, uint64_t now_m
     if (now_ms < session->hello_at_ms) return PEER_DROP_RATE;
     session->hello_at_ms = now_ms + PEER_HELLO_MS;
 
-    /* The nonce of the session that stands: our Hello was lost, and the peer still waits. */
+    /* If this is the current session's nonce, our Hello was lost and the peer is still
+     * waiting. */
     const bool again =
         session->established && memcmp(nonce, session->peer_nonce, SESSION_NONCE_BYTES) == 0;
     if (!again) attempt_ensure(session, random);
@@ -144,7 +145,7 @@ static enum peer_drop receive_knock(struct peer_session *session, uint64_t now_m
     return PEER_DROP_NONE;
 }
 
-/* Replace whatever stood by the session of our attempt and the peer's Hello. */
+/* Replace any current session with the one derived from our attempt and the peer's Hello. */
 static bool establish(struct peer_session *session, uint64_t now_ms,
                       const struct session_hello *hello)
 {
@@ -192,16 +193,17 @@ static enum peer_drop receive_hello(struct peer_session *session, uint64_t now_m
     if (hello.incarnation != session->config.peer_incarnation) return PEER_DROP_INCARNATION;
     if (!establish(session, now_ms, &hello)) return PEER_DROP_SIGNATURE;
 
-    /* The peer may not have our Hello for its nonce yet; if it has, this one is stale there. */
+    /* The peer may not have our Hello for its nonce yet. If it has, it drops this one as
+     * stale. */
     received->reply_size =
         put_hello(session, &session->mine, session->peer_nonce, received->reply);
     received->established = true;
     return PEER_DROP_NONE;
 }
 
-/* A frame of a session that we do not hold. One of us may have missed the other's last Hello;
- * but frames of the session before are on their way for a while after each new one, so only
- * silence on the current one is a reason to knock. */
+/* Handle a frame of an unknown session. One side may have missed the other's last Hello.
+ * Frames of the previous session also keep arriving for a while, so send a Knock only if the
+ * current session is silent. */
 static enum peer_drop receive_stray(struct peer_session *session, uint64_t now_ms,
                                     const uint8_t *random, struct peer_received *received)
 {

@@ -31,8 +31,8 @@ void raft_hard_state_changed(struct raft *raft)
     raft->fx->persist_hard_state = true;
 }
 
-/* A vote is told when it is on the disk. Where that takes longer than an election waits, none
- * would ever end: after two in vain each waits twice as long as the one before. */
+/* A vote is sent only once it is durable. If that outlasts the election timeout, no election
+ * can finish, so after two failed elections each timeout doubles, up to 16 times. */
 void raft_campaign_later(struct raft *raft)
 {
     const uint32_t vain = raft->elections < 3 ? 0 : raft->elections - 2;
@@ -133,7 +133,7 @@ void raft_close(struct raft *raft)
     free(raft);
 }
 
-/* Too few voters were heard for a whole election time-out: someone else may lead already. */
+/* Step down if no quorum replied for an election timeout: another node may lead already. */
 static void check_quorum(struct raft *raft)
 {
     uint32_t heard = 0;
@@ -172,8 +172,9 @@ static void on_tick(struct raft *raft)
     }
 }
 
-/* Does the sender's term change ours? Pre-votes promise nothing, so theirs never does; and a
- * vote is not even considered while a leader is alive (4.2.3). */
+/* Adopt the sender's term if it is newer. Returns false if the message must be dropped. A
+ * pre-vote never changes the term, and a vote request is ignored while a leader is alive
+ * (4.2.3). */
 static bool take_term(struct raft *raft, const struct raft_message *m)
 {
     const bool tentative =
@@ -195,12 +196,13 @@ static void on_message(struct raft *raft, const struct raft_event *event)
 {
     const struct raft_message *m = &event->message;
 
-    /* Who is no member by our log may be one by the sender's (4.1): all are heard. */
+    /* Accept messages from non-members, which may be members in a newer Config (4.1). */
     if (m->to != raft->config.self || m->from == raft->config.self) return;
     if (m->from == RAFT_NOBODY) return;
     if (!take_term(raft, m)) return;
     if (m->term < raft->term && (m->type == RAFT_APPEND || m->type == RAFT_HEARTBEAT)) {
-        /* Tell a leader of the past; pre-vote and check-quorum would wait for each other. */
+        /* Send our term to a stale leader; otherwise pre-vote and check-quorum could
+         * deadlock. */
         raft_message_add(raft, RAFT_APPEND_REPLY, m->from)->rejected = true;
         return;
     }
@@ -228,7 +230,7 @@ static void on_message(struct raft *raft, const struct raft_event *event)
         raft_on_timeout_now(raft, m);
         return;
     }
-    /* A type of a newer version: as if it were lost. */
+    /* A message type from a newer version is treated as lost. */
 }
 
 bool raft_may_propose(const struct raft *raft, uint32_t size)
@@ -252,7 +254,7 @@ static void on_propose(struct raft *raft, const struct raft_event *event)
                     event->propose.members);
 }
 
-/* More of our log is durable or verified: what follows from that. */
+/* React when more of our log has become durable or verified. */
 static void own_match_moved(struct raft *raft)
 {
     if (raft->role == RAFT_LEADER) {
@@ -270,17 +272,17 @@ static void on_persisted(struct raft *raft, uint64_t index, uint64_t term, uint6
     if (term > hard_term) hard_term = term;
     if (hard_term > raft->hard_term) raft->hard_term = hard_term;
     raft->disk_moved_ms = raft->now_ms;
-    /* A write of blocks that were truncated meanwhile says nothing about those in their place.
-     */
+    /* If the written blocks were truncated meanwhile, their replacements are not yet
+     * durable. */
     if (index == 0 || entry == NULL || entry->term != term || index <= raft->durable) return;
     raft->durable = index;
     raft->durable_term = term;
     own_match_moved(raft);
 }
 
-/* A block with a signature that does not verify, in our log and not committed as far as we
- * know: nobody was told that we have it, so it may go. If the leader's log holds it too, it
- * leads us no longer. */
+/* Remove a block that has an invalid signature and is not known to be committed. This is
+ * safe because we never acknowledged it. If the leader's log contains the block too, stop
+ * following that leader. */
 static void refuse(struct raft *raft, uint64_t index)
 {
     const bool of_leader = raft->role == RAFT_FOLLOWER && raft->leader != RAFT_NOBODY &&
@@ -289,7 +291,7 @@ static void refuse(struct raft *raft, uint64_t index)
     ASSERT(index > raft->acked);
     raft_note(raft, RAFT_NOTE_BLOCK_REFUSED, index, raft_term_at(raft, index));
     if (of_leader) raft->distrusted_term = raft->term;
-    /* Whoever voted for us meant the log with that block. */
+    /* Any votes for us were cast for a log that included this block. */
     if (of_leader || raft->role != RAFT_FOLLOWER) raft_step_down(raft, 2);
     raft_log_truncate(raft, index);
 }
@@ -304,12 +306,12 @@ static void on_verified(struct raft *raft, const struct raft_event *event)
         refuse(raft, index);
         return;
     }
-    /* A bad block that is committed all the same counts as checked: apply marks it Void. */
+    /* An invalid block that is already committed counts as verified; apply marks it Void. */
     raft->verified = index;
     own_match_moved(raft);
 }
 
-/* Blocks that were not asked for yet. */
+/* Request verification of the blocks for which it was not requested yet. */
 static void ask_verification(struct raft *raft)
 {
     if (raft->verify_asked >= raft->last) return;
@@ -318,10 +320,9 @@ static void ask_verification(struct raft *raft)
     raft->verify_asked = raft->last;
 }
 
-/* Do we hold again what we once acknowledged? Either the very block, which chains all before
- * it; or everything up to there as a leader of now has it committed; or a block of a newer
- * term: its leader had all that was committed in terms before (Leader Completeness), and with
- * the block we hold that leader's log up to it. */
+/* Clear `lost` once the log again has all that we acknowledged: it has the lost block, whose
+ * hash covers all earlier ones; or it is committed up to that index; or it has a block of a
+ * newer term, whose leader had all blocks committed before (Leader Completeness). */
 static void check_lost(struct raft *raft)
 {
     const struct raft_lost lost = raft->lost;
@@ -340,7 +341,7 @@ static void check_lost(struct raft *raft)
     raft_acknowledge_more(raft);
 }
 
-/* Peers recorded more than we have if our whole disk was rolled back. */
+/* Handle a rollback check result. A peer has recorded more if our disk was rolled back. */
 static void on_remembered(struct raft *raft, const struct raft_lost *lost)
 {
     if (lost->index == 0) raft->mute = false;
@@ -406,7 +407,7 @@ static void dispatch(struct raft *raft, const struct raft_event *event)
     }
 }
 
-/* What a leader does after every event. */
+/* Do the leader's work that follows every event. */
 static void lead_on(struct raft *raft)
 {
     raft_transfer_advance(raft);

@@ -124,8 +124,9 @@ struct raft_message {
     uint32_t entries_count;
     uint64_t commit; /* APPEND, HEARTBEAT: a commit index the receiver may adopt */
 
-    uint64_t round;     /* HEARTBEAT: counts rounds of reads, or RAFT_ROUND_NONE; APPEND_REPLY:
-                           of the heartbeat that it answers, or 0 */
+    /* HEARTBEAT: the read round, or RAFT_ROUND_NONE. APPEND_REPLY: the round of the heartbeat
+     * that it answers, or 0. */
+    uint64_t round;
     uint32_t successor; /* HEARTBEAT: the sender hands leadership to this member, or 0 */
     uint64_t wall_ms;   /* APPEND_REPLY: the sender's clock; for node/core, not for Raft */
 
@@ -207,17 +208,16 @@ enum raft_note_code {
     RAFT_NOTE_VOTE_GRANTED,     /* term, to */
     RAFT_NOTE_VOTE_DENIED,      /* term, to */
     RAFT_NOTE_ELECTED,          /* term, last index */
-    RAFT_NOTE_STEPPED_DOWN,     /* term, reason: 0 newer term, 1 no quorum, 2 a bad block of
-                                   ours, 3 our disk hangs, 4 we are no voter any more,
-                                   5 our log was longer once, 6 unfit and nobody took
-                                   over */
+    /* term, reason: 0 newer term, 1 no quorum, 2 invalid block, 3 disk stalled, 4 not a voter,
+     * 5 log rolled back, 6 unfit and the transfer failed */
+    RAFT_NOTE_STEPPED_DOWN,
     RAFT_NOTE_LEADER_KNOWN,     /* term, leader */
     RAFT_NOTE_TRUNCATED,        /* from, leader */
     RAFT_NOTE_BLOCK_REFUSED,    /* index, term: a signature does not verify */
     RAFT_NOTE_TERM_ABSURD,      /* term, from */
     RAFT_NOTE_SECOND_LEADER,    /* term, from: two leaders claim one term */
     RAFT_NOTE_EVIDENCE,         /* index, from: its block there contradicts ours */
-    RAFT_NOTE_HASH_DIFFERS,     /* index, from: names another hash there; asked for the block */
+    RAFT_NOTE_HASH_DIFFERS,     /* index, from: its hash differs; block requested */
     RAFT_NOTE_NO_ROOM,          /* last, settled: blocks of the leader were dropped */
     RAFT_NOTE_PEER_BEHIND,      /* peer, next: served from disk */
     RAFT_NOTE_MEMBERS_CHANGED,  /* index of the Config, voters: in force from now on */
@@ -242,17 +242,18 @@ struct raft_backfill {
 
 /* The effects of one step. See "Contract" above for their order. */
 struct raft_effects {
-    bool persist;            /* anything of the next four is set */
+    bool persist;            /* at least one of the next four is set */
     bool persist_hard_state; /* raft_term(), raft_vote(), raft_commit() */
     uint64_t truncate_from;  /* drop blocks from here on, before appending; 0: none */
     uint64_t append_first, append_last; /* write these; last < first or 0: none */
     uint64_t verify_first, verify_last; /* check the signatures in these, our own included */
     bool became_leader;                 /* the next PROPOSE must be the term's first block */
     bool stepped_down;
-    bool members_changed;     /* raft_members() has changed */
-    uint64_t read_round;      /* READ: released with this round; 0: we do not lead */
-    uint64_t rounds_released; /* reads of this round and those before may be served once the
-                                 commit index of now is applied; 0: none */
+    bool members_changed; /* raft_members() has changed */
+    uint64_t read_round;  /* READ: released with this round; 0: we do not lead */
+    /* Reads up to this round may be served once the current commit index is applied; 0:
+     * none. */
+    uint64_t rounds_released;
     /* The message's block at `halt_index` contradicts ours: it has a different hash for the
      * same (index, term), or differs from a committed block. Nothing was accepted, and the
      * sender is distrusted for the rest of the term. If the block is signed by the leader that
@@ -295,8 +296,9 @@ struct raft_start {
 
 struct raft;
 
-/* Start a core. Its first step asks to verify the blocks above the commit index again.
- * Errors: TALLY_E_INVALID (config, or entries outside the ranges above), TALLY_E_NO_MEMORY. */
+/* Create the state machine. Its first step asks to verify the blocks above the commit index
+ * again. Errors: TALLY_E_INVALID (config, or entries outside the ranges above),
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err raft_open(const struct raft_config *config,
                                          const struct raft_start *start,
                                          struct raft **ret_raft);

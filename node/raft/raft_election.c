@@ -1,4 +1,5 @@
-/* Elections: Ongaro 3.4 and 3.6, pre-vote 9.6. Logs are compared by what is durable. */
+/* Elections (Ongaro 3.4 and 3.6) and pre-vote (9.6). Only the durable parts of logs are
+ * compared. */
 #include "base/assert.h"
 #include "raft/raft_internal.h"
 
@@ -14,7 +15,7 @@ static bool up_to_date(const struct raft *raft, const struct raft_message *m)
 {
     uint64_t term = raft->durable_term, index = raft->durable;
 
-    /* What we once acknowledged counts as ours, though our disk lost it. */
+    /* Count blocks that we acknowledged even if a rollback removed them from our disk. */
     if (raft->lost.term > term || (raft->lost.term == term && raft->lost.index > index)) {
         term = raft->lost.term;
         index = raft->lost.index;
@@ -27,13 +28,14 @@ bool raft_may_campaign(const struct raft *raft)
 {
     if (raft->mute || raft->unfit || raft->lost.index > 0) return false;
     if (raft->last - raft->settled >= RAFT_UNSETTLED_MAX) {
-        return false; /* no room for the block that would open our term */
+        return false; /* no capacity for the first block of our term */
     }
-    /* Until the Config without us is committed nobody else may have the votes (4.2.2). */
+    /* Until the Config that removes us is committed, we may be the only electable node
+     * (4.2.2). */
     return raft_is_voter(raft, raft->config.self) || raft_was_voter(raft);
 }
 
-/* Our own vote, if it counts. */
+/* Return the bit for our own vote, or 0 if we are not a voter. */
 static uint32_t granted_by_self(const struct raft *raft)
 {
     const uint32_t self = raft->config.self;
@@ -59,11 +61,11 @@ static void ask_votes(struct raft *raft, enum raft_message_type type, uint64_t t
         m->term = term;
         m->last_index = raft->durable;
         m->last_term = raft->durable_term;
-        m->after_persist = type == RAFT_VOTE; /* our own vote first */
+        m->after_persist = type == RAFT_VOTE; /* persist our own vote first */
     }
 }
 
-/* A majority would elect us: a new term, our own vote, and the question in earnest. */
+/* Start the real election: increment the term, vote for ourselves and request votes. */
 static void campaign_in_earnest(struct raft *raft)
 {
     raft->role = RAFT_CANDIDATE;
@@ -87,7 +89,7 @@ void raft_campaign_handover(struct raft *raft)
 
 void raft_campaign(struct raft *raft)
 {
-    raft->leader = RAFT_NOBODY; /* also for who may not campaign: it would be named for ever */
+    raft->leader = RAFT_NOBODY; /* forget it even if we may not campaign */
     if (!raft_may_campaign(raft)) {
         raft_campaign_later(raft);
         return;
@@ -101,9 +103,9 @@ void raft_campaign(struct raft *raft)
     if (granted_count(raft) >= raft_majority(raft)) campaign_in_earnest(raft);
 }
 
-/* Somebody will campaign: whoever does so beside it may split the votes, and then all wait once
- * more. So we give it the time of two heartbeats. Of two who asked each other the one with the
- * smaller id goes on. */
+/* Another node is about to campaign. A second candidate could split the vote, so delay our
+ * own campaign by two heartbeats. If two pre-candidates ask each other, the one with the
+ * smaller id continues. */
 static void let_campaign(struct raft *raft, uint32_t other)
 {
     const uint64_t later_ms = raft->now_ms + 2 * (uint64_t)raft->config.heartbeat_ms;
@@ -142,14 +144,14 @@ void raft_on_vote(struct raft *raft, const struct raft_message *m)
         raft_hard_state_changed(raft);
     }
     if (granted) {
-        raft->role = RAFT_FOLLOWER; /* our own pre-vote, if any, is off */
+        raft->role = RAFT_FOLLOWER; /* cancel our own pre-vote, if any */
         raft_campaign_later(raft);
     }
     raft_note(raft, granted ? RAFT_NOTE_VOTE_GRANTED : RAFT_NOTE_VOTE_DENIED, raft->term,
               m->from);
     reply = raft_message_add(raft, RAFT_VOTE_REPLY, m->from);
     reply->granted = granted;
-    reply->after_persist = true; /* the vote is durable before it is told */
+    reply->after_persist = true; /* persist the vote before sending it */
 }
 
 void raft_on_vote_reply(struct raft *raft, const struct raft_message *m)

@@ -3,7 +3,7 @@
 
 #include "raft/raft_internal.h"
 
-enum { EARLY_SIZE = 256 * 1024 }; /* of a follower's blocks that wait for its disk */
+enum { EARLY_SIZE = 256 * 1024 }; /* unsettled bytes that trigger an early reply */
 
 static bool hash_same(const struct tally_hash *a, const struct tally_hash *b)
 {
@@ -14,7 +14,7 @@ static uint64_t matched_own(const struct raft *raft)
 {
     const uint64_t own = raft_own_match(raft);
 
-    if (raft->lost.index > 0) return 0; /* what we say must be all that we ever said */
+    if (raft->lost.index > 0) return 0; /* acknowledge nothing until recovered */
     return own < raft->matched ? own : raft->matched;
 }
 
@@ -58,7 +58,7 @@ static bool follow(struct raft *raft, const struct raft_message *m)
     }
     if (raft->matched_term != raft->term) {
         raft->matched_term = raft->term;
-        raft->matched = raft->commit; /* Leader Completeness: so far our logs are the same */
+        raft->matched = raft->commit; /* the logs match up to here (Leader Completeness) */
         raft->told = 0;
     }
     raft->role = RAFT_FOLLOWER;
@@ -72,7 +72,8 @@ static void match_to(struct raft *raft, uint64_t index)
     if (index > raft->matched) raft->matched = index;
 }
 
-/* Only as far as our log is known to be the leader's (fig. 3.1: "index of last new entry"). */
+/* Advance the commit index, but only as far as our log is known to match the leader's
+ * (figure 3.1: "index of last new entry"). */
 static void commit_to(struct raft *raft, uint64_t leader_commit)
 {
     const uint64_t to = leader_commit < raft->matched ? leader_commit : raft->matched;
@@ -113,8 +114,9 @@ static void reject(struct raft *raft, const struct raft_message *m, uint64_t hin
     reply->hint_term = hint_term;
 }
 
-/* Does our log hold the block that the message's own blocks follow? If not, say where to look
- * next. Only for prev_index at or above the commit index. */
+/* Return true if our log has the block that precedes the message's blocks. Otherwise reject
+ * the message with a hint for the next probe. prev_index must be at or above the commit
+ * index. */
 static bool check_previous(struct raft *raft, const struct raft_message *m)
 {
     const struct raft_entry *own = raft_entry(raft, m->prev_index);
@@ -128,15 +130,15 @@ static bool check_previous(struct raft *raft, const struct raft_message *m)
         reject(raft, m, m->prev_index - 1, m->prev_term);
         return false;
     }
-    /* Skip our whole run of terms above the leader's there; never below what is committed. */
+    /* Skip all our entries with a term above prev_term, but stop at the commit index. */
     while (hint > raft->commit && raft_term_at(raft, hint) > m->prev_term) hint--;
     reject(raft, m, hint, raft_term_at(raft, hint));
     return false;
 }
 
-/* Take over what is new in the message, whose blocks follow prev_index. What is there already
- * stays untouched, so an old or doubled message removes nothing (3.5). False: to be treated
- * as lost, since one contradicts ours, or there is no room for any. */
+/* Append the message's new entries. Entries that we already have are left alone, so a stale
+ * or duplicate message removes nothing (3.5). Returns false if the message must be treated as
+ * lost, because an entry contradicts ours or there is no capacity for any. */
 static bool take_entries(struct raft *raft, const struct raft_message *m,
                          const struct raft_entry *entries,
                          const struct raft_members *const *members)
@@ -147,7 +149,7 @@ static bool take_entries(struct raft *raft, const struct raft_message *m,
         const uint64_t index = m->prev_index + 1 + same;
         const struct raft_entry *own = raft_entry(raft, index);
 
-        if (index < raft->first) continue; /* committed and out of sight */
+        if (index < raft->first) continue; /* committed, and older than the ring */
         if (own == NULL) break;
         if (own->term == entries[same].term && hash_same(&own->hash, &entries[same].hash))
             continue;
@@ -186,11 +188,12 @@ void raft_on_append(struct raft *raft, const struct raft_message *m,
         if (entries[i].term < before || entries[i].term > m->term) return;
     }
     if (!follow(raft, m)) return;
-    /* Below our commit index the logs are the same: only what lies above has to fit. */
+    /* The logs are identical below our commit index, so only later entries are checked. */
     if (m->prev_index >= raft->commit && !check_previous(raft, m)) return;
     if (!take_entries(raft, m, entries, members)) return;
-    /* What is new is acknowledged when it is verified and durable, in a moment. That it arrived
-     * is said before to who sends much, and by who lost blocks and acknowledges none. */
+    /* New entries are acknowledged later, once they are verified and durable. Report their
+     * arrival now if many bytes are unsettled, or if our log was rolled back and we acknowledge
+     * nothing. */
     if (raft->fx->append_last == 0 || raft->unsettled_size >= EARLY_SIZE ||
         raft->lost.index > 0)
         (void)raft_acknowledge(raft);

@@ -75,7 +75,7 @@ bool raft_may_change(const struct raft *raft)
            raft_may_propose(raft, LIMIT_BLOCK_SIZE);
 }
 
-/* ---- what a leader keeps of each ---- */
+/* ---- the leader's progress records ---- */
 
 struct raft_progress *raft_peer_find(struct raft *raft, uint32_t id)
 {
@@ -111,7 +111,8 @@ static void peer_forget(struct raft *raft, uint32_t at)
     raft->peers[at] = raft->peers[--raft->peers_count];
 }
 
-/* Keep room for every member: too many removed ones, and the first to leave goes. */
+/* If there are too many removed members, drop the oldest, so that current members always
+ * fit. */
 static void leaving_limit(struct raft *raft)
 {
     uint32_t count = 0, oldest = 0;
@@ -126,8 +127,8 @@ static void leaving_limit(struct raft *raft)
     if (count > RAFT_LEAVING_MAX) peer_forget(raft, oldest);
 }
 
-/* The peers are those of the Config in force. A removed one is served for a while: it should
- * learn that it is removed, and cosign the checkpoint that says so. */
+/* Update the peers from the current Config. A removed member is served for a while longer,
+ * so that it can learn of its removal and cosign the checkpoint that records it. */
 static void peers_follow(struct raft *raft)
 {
     const uint64_t leave_at_ms =

@@ -62,6 +62,6 @@ void raft_note(struct raft *raft, enum raft_note_code code, uint64_t a, uint64_t
     struct raft_effects *fx = raft->fx;
 
     if (fx->notes_count == RAFT_NOTES_MAX)
-        return; /* notes are for people: the first ones tell */
+        return; /* diagnostics only; the first ones suffice */
     fx->notes[fx->notes_count++] = (struct raft_note){.code = code, .a = a, .b = b};
 }

@@ -18,7 +18,7 @@ void raft_read_begin(struct raft *raft)
         begin_round(raft);
         raft->fx->read_round = raft->round_sent;
     } else {
-        /* Answers to the round under way may be older than this read. */
+        /* Replies to the current round may predate this read. */
         raft->round_wanted = true;
         raft->fx->read_round = raft->round_sent + 1;
     }
@@ -29,8 +29,8 @@ void raft_read_advance(struct raft *raft)
     uint32_t answered = 0;
 
     if (raft->round_sent == raft->round_confirmed) return;
-    /* Until a block of our own term is committed, others may be committed that we do not know
-     * to be (6.4, step 1). */
+    /* The commit index may be stale until a block of our own term is committed (6.4, step
+     * 1). */
     if (raft_term_at(raft, raft->commit) != raft->term) return;
     for (uint32_t i = 0; i < raft->peers_count; i++) {
         const struct raft_progress *peer = &raft->peers[i];

@@ -33,7 +33,7 @@ static uint64_t probe_position(const struct raft *raft, const struct raft_progre
 {
     if (next <= peer->match) next = peer->match + 1;
     if (next > raft->last + 1) next = raft->last + 1;
-    return next < 2 ? 2 : next; /* block 1 is genesis, everywhere */
+    return next < 2 ? 2 : next; /* block 1 is the genesis block on every node */
 }
 
 static void probe(struct raft *raft, struct raft_progress *peer, uint64_t next)
@@ -57,18 +57,17 @@ void raft_lead(struct raft *raft)
     raft->disk_moved_ms = raft->now_ms;
     raft->successor = RAFT_NOBODY;
     raft->transfer_until_ms = 0;
-    raft->round_confirmed = raft->round_sent; /* reads of an earlier term were given up */
+    raft->round_confirmed = raft->round_sent; /* reads of earlier terms were abandoned */
     raft->round_wanted = false;
     raft_peers_open(raft);
-    raft->heartbeat_at_ms = raft->now_ms; /* tell everyone at once */
+    raft->heartbeat_at_ms = raft->now_ms; /* announce the new leader immediately */
     raft->quorum_check_at_ms = raft->now_ms + raft->config.election_ms;
     raft->fx->became_leader = true;
     raft_note(raft, RAFT_NOTE_ELECTED, raft->term, raft->last);
 }
 
-/* Entries from `peer->next` on that fit one message: the first always does, and packing stops
- * at the first that does not. A probe that is repeated carries none: perhaps nobody is there.
- */
+/* Send as many entries from `peer->next` on as fit in one message; the first always fits. A
+ * repeated probe carries no entries, because the peer may be down. */
 static void send_append(struct raft *raft, struct raft_progress *peer)
 {
     const struct raft_entry *prev = raft_entry(raft, peer->next - 1);
@@ -96,8 +95,8 @@ static void send_append(struct raft *raft, struct raft_progress *peer)
     }
 }
 
-/* The peer's next block is older than the ring: have it read from the disk. One range at a
- * time; only committed blocks. */
+/* Request a read from disk for a peer whose next block is older than the ring. Only
+ * committed blocks are read, one range at a time. */
 static void backfill(struct raft *raft, struct raft_progress *peer)
 {
     if (peer->feed == RAFT_FEED_BACKFILL) return;
@@ -108,7 +107,8 @@ static void backfill(struct raft *raft, struct raft_progress *peer)
     raft_note(raft, RAFT_NOTE_PEER_BEHIND, peer->id, peer->next);
 }
 
-/* After a probe one message tries whether the follower has room; then the window is filled. */
+/* After a probe, one message tests whether the follower has capacity. The window is filled
+ * only once the follower accepts it. */
 static bool window_open(const struct raft_progress *peer)
 {
     const uint32_t count_max = peer->flows ? LIMIT_INFLIGHT_BLOCKS : 1;
@@ -132,7 +132,7 @@ static void feed(struct raft *raft, struct raft_progress *peer)
             break;
         }
         if (peer->feed == RAFT_FEED_PROBE && peer->next - 1 < raft->first && !peer->below) {
-            /* Is anybody there? The disk is read only for who answers. */
+            /* Probe first, so that the disk is read only for a peer that replies. */
             peer->next = raft->first + 1;
             peer->probe_again = true;
         }
@@ -153,7 +153,8 @@ static void heartbeat(struct raft *raft, const struct raft_progress *peer, uint6
 {
     struct raft_message *m = raft_message_add(raft, RAFT_HEARTBEAT, peer->id);
 
-    /* Who lost blocks acknowledges none, and must learn of the commit index all the same. */
+    /* Limit by `received`, not `match`: a rolled-back follower acknowledges nothing but
+     * still needs the commit index. */
     m->commit = raft->commit < peer->received ? raft->commit : peer->received;
     m->round = round;
     m->successor = raft->transfer_until_ms > 0 ? raft->successor : RAFT_NOBODY;
@@ -180,7 +181,7 @@ void raft_heartbeats(struct raft *raft)
             peer->probe_sent = false;
             peer->probe_again = true;
         }
-        /* What was sent long ago and never arrived is sent again. */
+        /* Probe again if the messages in flight made no progress for an election timeout. */
         if (peer->feed == RAFT_FEED_STREAM && peer->sent_count > 0 &&
             raft->now_ms - peer->progress_ms >= raft->config.election_ms) {
             probe(raft, peer, peer->received + 1);
@@ -217,35 +218,37 @@ void raft_commit_advance(struct raft *raft)
     raft->commit = majority;
     if (raft_is_voter(raft, raft->config.self) || raft_members_index(raft) > raft->commit)
         return;
-    /* The Config without us is committed: our work is done (4.2.2). */
+    /* The Config that removes us is committed, so step down (4.2.2). */
     raft_heartbeats(raft);
     raft_step_down(raft, 4);
 }
 
-/* The follower's log differs at prev_index. Go back to where its hint says, skipping all of our
- * entries of terms above its own there. */
+/* The follower's log differs at prev_index. Go back to its hint, skipping all our entries
+ * whose term is above the follower's term there. */
 static void on_rejection(struct raft *raft, struct raft_progress *peer,
                          const struct raft_message *m)
 {
     uint64_t next = m->hint_index < m->prev_index ? m->hint_index + 1 : m->prev_index;
 
-    if (m->prev_index <= peer->match) return; /* an old message's echo */
+    if (m->prev_index <= peer->match) return; /* a reply to a stale message */
     if (peer->feed == RAFT_FEED_PROBE && m->prev_index != peer->next - 1) return;
     if (peer->feed == RAFT_FEED_BACKFILL) return;
     while (next - 1 > peer->match && next - 1 >= raft->first && next - 1 <= raft->last &&
            raft_term_at(raft, next - 1) > m->hint_term) {
         next--;
     }
-    /* Below the ring there are no terms to compare: go to where it is sure of itself. */
+    /* Terms older than the ring cannot be compared, so resume from the follower's
+     * `received`. */
     if (next - 1 < raft->first && m->received < next) next = m->received + 1;
     next = probe_position(raft, peer, next);
-    /* Every round must lead further back, or the next heartbeat asks again. */
+    /* Each probe must move further back. Otherwise leave the retry to the next heartbeat. */
     if (peer->feed == RAFT_FEED_PROBE && next >= peer->next) return;
     probe(raft, peer, next);
     peer->below = next - 1 < raft->first;
 }
 
-/* What the follower has; `received` falls when it restarted and lost what was not durable. */
+/* Record the follower's progress. Its `received` decreases if it restarted and lost blocks
+ * that were not durable. */
 static void on_acceptance(struct raft *raft, struct raft_progress *peer,
                           const struct raft_message *m)
 {
@@ -275,9 +278,10 @@ void raft_on_append_reply(struct raft *raft, const struct raft_message *m)
     if (raft->role != RAFT_LEADER || m->term != raft->term || peer == NULL) return;
     peer->heard_ms = raft->now_ms;
     if (m->round > peer->round && m->round <= raft->round_sent) peer->round = m->round;
-    if (m->match > raft->last || m->received > raft->last) return; /* nobody can have that */
+    if (m->match > raft->last || m->received > raft->last) return; /* beyond our log */
     if (m->lost && peer->match > 0) {
-        /* What was committed with its help stays so; from now on it counts for nothing. */
+        /* Blocks that its acknowledgements helped to commit stay committed, but its match
+         * index is reset. */
         peer->match = 0;
         if (peer->feed != RAFT_FEED_BACKFILL) probe(raft, peer, m->received + 1);
         return;
@@ -311,6 +315,6 @@ void raft_peer_reset(struct raft *raft, uint32_t id)
     struct raft_progress *peer = raft_peer_find(raft, id);
 
     if (raft->role != RAFT_LEADER || peer == NULL) return;
-    if (peer->feed == RAFT_FEED_BACKFILL) return; /* its answer is on the way */
+    if (peer->feed == RAFT_FEED_BACKFILL) return; /* RANGE_SENT is pending */
     probe(raft, peer, peer->received + 1);
 }

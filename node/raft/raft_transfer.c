@@ -10,14 +10,15 @@ bool raft_transfer_allows(const struct raft *raft, const struct raft_message *m)
            m->term == raft->term + 1;
 }
 
-/* A voter that answers. */
+/* Return true if the peer is another voter that has replied recently. */
 static bool suits(const struct raft *raft, const struct raft_progress *peer)
 {
     return peer->id != raft->config.self && raft_is_voter(raft, peer->id) &&
            peer->heard_ms > 0 && raft->now_ms - peer->heard_ms < raft->config.election_ms;
 }
 
-/* Who did not take over the last time is asked again only when there is nobody else. */
+/* Choose the most up-to-date voter. The target of the last failed transfer is chosen only if
+ * there is no other. */
 static uint32_t furthest(const struct raft *raft)
 {
     const struct raft_progress *best = NULL;
@@ -58,7 +59,7 @@ void raft_transfer_begin(struct raft *raft, uint32_t to)
     raft->transfer_until_ms =
         raft->now_ms + (uint64_t)raft->config.election_ms * RAFT_TRANSFER_ELECTIONS;
     raft->transfer_sent = false;
-    raft->heartbeat_at_ms = raft->now_ms; /* tell everyone whom to vote for */
+    raft->heartbeat_at_ms = raft->now_ms; /* announce the successor immediately */
     raft_note(raft, RAFT_NOTE_TRANSFER_BEGUN, to, raft->last);
 }
 
@@ -75,7 +76,7 @@ void raft_transfer_advance(struct raft *raft)
         raft->transfer_until_ms = 0;
         raft->heartbeat_at_ms = raft->now_ms;
         if (raft->unfit && others_suffice(raft))
-            raft_step_down(raft, 6); /* somebody else must, brought up to date or not */
+            raft_step_down(raft, 6); /* force an election without a successor */
         return;
     }
     if (raft->transfer_sent || !raft->term_started || peer->match < raft->last) return;

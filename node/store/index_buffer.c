@@ -7,7 +7,8 @@
 #include "base/assert.h"
 #include "store/store_internal.h"
 
-/* The key of a heap is this and its number, u64; its value is entries. */
+/* A heap's key is this prefix and the heap's number (u64). Its value is an array of
+ * entries. */
 static const char heap_name[] = "heap";
 enum { HEAP_NAME_SIZE = sizeof heap_name - 1, HEAP_KEY_SIZE = HEAP_NAME_SIZE + 8 };
 
@@ -17,18 +18,18 @@ struct entry {
 
 struct bin {
     struct entry *entries;
-    uint32_t *tags; /* of each key: all that a search has to touch */
+    uint32_t *tags; /* part of each key, so a search touches less memory */
     size_t count, room;
-    uint64_t heap; /* its keys are of this one and later ones */
+    uint64_t heap; /* the oldest heap that may contain its keys */
 };
 
 struct index_buffer {
-    pthread_mutex_t writing; /* is held while the bins have more than the disk */
-    pthread_mutex_t lock;    /* to change bins, and for other threads to read them */
+    pthread_mutex_t writing; /* held while the bins are ahead of the disk */
+    pthread_mutex_t lock;    /* held to change bins, or to read them from other threads */
     struct bin bins[INDEX_BUFFER_BINS];
-    /* The rest is the writer's. */
+    /* Only the writer uses the fields below. */
     size_t turn;          /* the bin that is written next */
-    size_t come;          /* keys since the last one was */
+    size_t come;          /* keys added since a bin was last written */
     uint64_t first, next; /* heaps on the disk */
     struct arena *arena;  /* for one put */
 };
@@ -92,7 +93,7 @@ static struct bin *bin_after(struct index_buffer *index_buffer, size_t turns)
     return &index_buffer->bins[(index_buffer->turn + turns) % INDEX_BUFFER_BINS];
 }
 
-/* So many whose turn it is. */
+/* Empty the next `count` bins in the rotation. */
 static void empty_bins(struct index_buffer *index_buffer, size_t count)
 {
     (void)pthread_mutex_lock(&index_buffer->lock);
@@ -133,14 +134,15 @@ bool index_buffer_get(struct index_buffer *index_buffer, struct bytes key,
     }
     (void)pthread_mutex_unlock(&index_buffer->lock);
     if (value == NULL) return false;
-    /* Who has seen one key of a put sees all others. */
+    /* Wait for a put in progress, so that a reader that sees one of its keys sees all of
+     * them. */
     (void)pthread_mutex_lock(&index_buffer->writing);
     (void)pthread_mutex_unlock(&index_buffer->writing);
     *ret_value = (struct store_value){value, STORE_INDEX_BUFFER_VALUE_SIZE, value};
     return true;
 }
 
-/* ---- a start ---- */
+/* ---- startup ---- */
 
 static bool take_heap(void *context, struct bytes key, struct bytes heap)
 {
@@ -165,7 +167,7 @@ void index_buffer_load(struct index_buffer *index_buffer, struct store *store)
     if (err != TALLY_OK) store->lacks = "the index of the newest events cannot be read";
 }
 
-/* ---- a put ---- */
+/* ---- puts ---- */
 
 static bool is_buffered_index_key(const struct store_put *put)
 {
@@ -196,7 +198,7 @@ static struct bytes make_heap(struct index_buffer *index_buffer, const struct st
     return bytes_of(writer.data, writer.at);
 }
 
-/* An empty one is erased. */
+/* Return the put that writes a heap, or erases it if `heap` is empty. */
 static struct store_put put_heap(struct index_buffer *index_buffer, uint64_t number,
                                  struct bytes heap)
 {
@@ -228,7 +230,8 @@ static size_t put_bin(const struct bin *bin, struct store_put *ret_puts)
     return bin->count;
 }
 
-/* How many bins are written now that so many keys come. After a start a few more are. */
+/* Return how many bins to write for `keys` new keys. After startup, a few extra ones are
+ * written to catch up. */
 static size_t take_turns(struct index_buffer *index_buffer, size_t keys)
 {
     size_t turns = (index_buffer->come + keys) / INDEX_BUFFER_STEP;

@@ -9,12 +9,13 @@
 #include "base/os/file.h"
 #include "crypto/hash.h"
 
-/* The pages of the two copies take turns: a short entry is one short write. */
+/* The pages of the two copies are interleaved, so that a short entry needs one short
+ * write. */
 enum { PAGE = 4096, PAIR_SIZE = 2 * JOURNAL_COPY_SIZE };
 
 static const char tag[] = "tally/journal/v1";
 
-/* Returns how much of the place it takes. */
+/* Returns the number of bytes of the slot that are used. */
 static size_t encode_slot(struct bytes entry, uint8_t ret_slot[PAIR_SIZE])
 {
     uint8_t copy[JOURNAL_COPY_SIZE];
@@ -34,8 +35,8 @@ static size_t encode_slot(struct bytes entry, uint8_t ret_slot[PAIR_SIZE])
     return 2 * pages * PAGE;
 }
 
-/* The entry of the copy whose first page is at `from`, in `room`. Data NULL: it is not
- * whole. */
+/* Decode into `buffer` the copy whose first page is at `from`. The result's data is NULL if
+ * the copy is damaged. */
 static struct bytes decode_copy(const uint8_t *from, uint8_t room[JOURNAL_COPY_SIZE])
 {
     struct tally_hash hash, stored;

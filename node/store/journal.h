@@ -1,6 +1,6 @@
 /* journal - A fixed-size file of slots, each holding an entry that one write makes durable.
  *
- * The file size never changes, so a sync writes only the entry. Each slot ("place") holds two
+ * The file size never changes, so a sync writes only the entry. Each slot holds two
  * copies with checksums: a torn write never yields a partial entry, and one damaged copy leaves
  * the other. safety_file.c defines the entries, and docs/internals/storage.md describes the
  * format. Not thread-safe. */
@@ -31,8 +31,8 @@ struct journal_entries {
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err journal_create(const char *path, struct bytes entry,
                                               struct tally_diag *diag);
-/* The entries live in `arena`. Errors: TALLY_E_CORRUPT (the file is missing, has another size,
- * or no whole copy), TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* The entries live in `arena`. Errors: TALLY_E_CORRUPT (the file is missing, has the wrong
+ * size, or has no intact copy), TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err journal_read(const char *path, struct arena *arena,
                                             struct journal_entries *ret_entries,
                                             struct tally_diag *diag);

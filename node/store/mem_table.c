@@ -39,8 +39,8 @@ static bool before(const struct mem_item *item, struct bytes key, bool after)
     return order < 0 || (after && order == 0);
 }
 
-/* The place of the first item that is not before `key`; behind the last item of the last leaf
- * when there is none. */
+/* Return the position of the first item that is not before `key`. If there is none, return
+ * the position after the last item of the last leaf. */
 static struct position find(const struct mem_table *table, struct bytes key, bool after)
 {
     struct position position = {0, 0};
@@ -103,7 +103,7 @@ struct mem_item *mem_table_last(const struct mem_table *table)
     return leaf == NULL ? NULL : leaf->items[leaf->count - 1];
 }
 
-/* A new, empty leaf at `at` of the directory. */
+/* Insert an empty leaf at index `at` of the directory. */
 static struct mem_leaf *add_leaf(struct mem_table *table, size_t at)
 {
     struct mem_leaf *leaf = malloc(sizeof *leaf);
@@ -121,8 +121,8 @@ static struct mem_leaf *add_leaf(struct mem_table *table, size_t at)
     return leaf;
 }
 
-/* Make room at `place` in a full leaf. At the end of the table a leaf stays full: keys that
- * come in order fill their leaves. */
+/* Split a full leaf to insert at `position`. At the end of the table the old leaf stays
+ * full, so that keys inserted in order fill their leaves. */
 static struct position split(struct mem_table *table, struct position position)
 {
     const size_t half = MEM_TABLE_LEAF / 2;

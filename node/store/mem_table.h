@@ -43,7 +43,7 @@ struct mem_item *mem_table_last(const struct mem_table *table);
  * ownership of `item`. Returns the old item, which the caller must free(), or NULL. */
 struct mem_item *mem_table_set(struct mem_table *table, struct bytes key,
                                struct mem_item *item);
-/* Free all items, and be empty again. */
+/* Free all items and leave the table empty. */
 void mem_table_clear(struct mem_table *table);
 
 #endif

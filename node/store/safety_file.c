@@ -13,12 +13,12 @@
 
 struct safety_file {
     int fd;
-    /* Of the newest promise. One in the journal adds 2: the newer of the two places is always
-     * place sequence % 2. */
+    /* The sequence number of the newest update. An update in the journal adds 2, so that the
+     * newer of the two areas is always sequence % 2. */
     uint64_t sequence;
-    unsigned repaired; /* copies, when it was opened */
+    unsigned repaired; /* copies repaired when it was opened */
     struct safety_file_data data;
-    int journal_fd;      /* -1: none is written */
+    int journal_fd;      /* -1: the journal is not in use */
     size_t journal_slot; /* the next; JOURNAL_SLOTS: the log has to be synced first */
     struct arena *arena;
     struct safety_file_blocks carried; /* in the arena */
@@ -78,7 +78,7 @@ bool safety_file_decode(const uint8_t slot[SAFETY_FILE_SLOT_SIZE],
     return true;
 }
 
-/* Both copies of the place that this sequence belongs to. */
+/* Encode both copies of the area for this sequence number. */
 static void encode_slot(const struct safety_file_data *data, uint64_t sequence,
                         uint8_t ret_slot[SAFETY_FILE_PAIR_SIZE])
 {
@@ -96,7 +96,8 @@ enum tally_err safety_file_create(const char *path, const struct safety_file_dat
     return file_create(path, bytes_of(file, sizeof file), 0600, diag);
 }
 
-/* Only the bad copy is written: whatever happens meanwhile, the good one beside it stays. */
+/* Write only the damaged copy, so that its intact duplicate survives a crash during the
+ * repair. */
 static enum tally_err repair(struct safety_file *safety_file,
                              const struct safety_file_content *content, struct tally_diag *diag)
 {
@@ -238,7 +239,8 @@ enum tally_err safety_file_use_journal(struct safety_file *safety_file,
     if (safety_file->sequence < HAS_JOURNAL)
         err = journal_create(path, bytes_of(slot, PROMISE_SIZE), diag);
     if (err != TALLY_OK) return err;
-    /* Says that there is one. And the newest promise may have had one whole copy only. */
+    /* Record that a journal exists. This also rewrites the newest state, which may have had
+     * only one intact copy. */
     safety_file->sequence |= HAS_JOURNAL;
     err = write_next(safety_file, &safety_file->data, diag);
     return err == TALLY_OK ? safety_file_open_fd(path, O_WRONLY, &safety_file->journal_fd, diag)

@@ -7,7 +7,7 @@
  * database. Each update is synced (fdatasync) before it returns, and so before the node sends
  * the vote, acknowledgement or cosignature.
  *
- * Updates alternate between two areas ("places"). Each holds two identical copies of one file
+ * Updates alternate between two areas. Each holds two identical copies of one file
  * system block each, which are written together. After a torn write the other area is still
  * valid, and the node had not yet acted on the update. The second copy distinguishes damage
  * from a torn write: without it, one flipped bit in the newer area would make the node trust
@@ -41,7 +41,7 @@ struct safety_file_log {
     uint64_t term; /* Raft's hard state: see struct store_hard_state */
     uint32_t vote;
     uint64_t last_index, last_term;
-    struct tally_hash last_hash; /* the block hash of the last block: it chains all before */
+    struct tally_hash last_hash; /* the last block's hash, which covers all before it */
 };
 
 struct safety_file_data {

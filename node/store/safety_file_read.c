@@ -15,8 +15,8 @@ enum tally_err safety_file_refuse(const char *doing, struct tally_diag *diag)
     return TALLY_E_IO;
 }
 
-/* A file of another size is damaged, even when a copy in it is whole: no write of ours changes
- * the size, and what is gone may have been newer. */
+/* A file of the wrong size is damaged even if it has an intact copy, because no update
+ * changes the size and the missing part may have been newer. */
 static enum tally_err read_file(int fd, const char *path, uint8_t file[SAFETY_FILE_SIZE],
                                 struct tally_diag *diag)
 {
@@ -46,7 +46,7 @@ static void read_slot(struct safety_file_content *content, unsigned slot)
                                       &sequences[i]);
         if (whole[i] && sequences[i] % 2 != slot) whole[i] = false;
     }
-    if (!whole[0] && !whole[1]) return; /* torn: the other place counts */
+    if (!whole[0] && !whole[1]) return; /* torn write: the other area is used */
     best = whole[1] && (!whole[0] || sequences[1] > sequences[0]) ? 1 : 0;
     content->differs[2 * slot + 1 - best] =
         !whole[1 - best] || sequences[1 - best] != sequences[best];
@@ -66,7 +66,7 @@ void safety_file_journal_path(const char *path, char ret_path[PATH_MAX])
                    slash == NULL ? 0 : (int)(slash + 1 - path), path);
 }
 
-/* Count the blocks of an entry, and add them where there are items. */
+/* Count the blocks of an entry, and also store them if blocks->items is set. */
 static void read_blocks(struct bytes entry, struct safety_file_blocks *blocks)
 {
     struct bytes_reader reader = bytes_reader(entry.data, entry.size);
@@ -81,7 +81,8 @@ static void read_blocks(struct bytes entry, struct safety_file_blocks *blocks)
     }
 }
 
-/* False: the entry has no promise of this node. */
+/* Adopt the entry's state if it is newer. Returns false if the entry has no valid state of
+ * this node. */
 static bool read_promise(struct bytes entry, struct safety_file_content *content)
 {
     uint8_t slot[SAFETY_FILE_SLOT_SIZE] = {0};
@@ -98,7 +99,8 @@ static bool read_promise(struct bytes entry, struct safety_file_content *content
     return true;
 }
 
-/* An entry begins with a version, and its sequence in big-endian. */
+/* Entries sort by age, because each starts with a version and a big-endian sequence
+ * number. */
 static int oldest_first(const void *a, const void *b)
 {
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);

@@ -101,7 +101,7 @@ enum tally_err store_collect_add(struct store_collect *collect, struct bytes fra
     return TALLY_OK;
 }
 
-/* The one allocation of store_read. */
+/* Copy the blocks into the single allocation that store_read() returns. */
 static enum tally_err collect_give(const struct store_collect *collect,
                                    struct store_block **ret_blocks, size_t *ret_count)
 {
@@ -171,7 +171,7 @@ enum tally_err store_append(struct store *store, const struct store_append *appe
     if (append->truncate_from > 0 && append->truncate_from <= before)
         last = append->truncate_from - 1;
     for (size_t i = 0; i < append->blocks_count; i++) {
-        ASSERT(append->blocks[i].index == last + 1 + i); /* the core leaves no holes */
+        ASSERT(append->blocks[i].index == last + 1 + i); /* the log has no gaps */
     }
     if (last < before) {
         store->last = last; /* before the counter: see collect_read */
@@ -201,7 +201,7 @@ struct store_hard_state store_hard_state(struct store *store)
     return store->hard_state;
 }
 
-/* Errors: as store_read; then there is nothing to free. */
+/* Errors: as store_read. After an error there is nothing to free. */
 static enum tally_err collect_read(struct store *store, uint64_t from, size_t count_max,
                                    size_t size_max, struct store_collect *ret_collect,
                                    struct tally_diag *diag)
@@ -223,8 +223,8 @@ static enum tally_err collect_read(struct store *store, uint64_t from, size_t co
             .size_max = size_max};
         err = store->ops->read(store, ret_collect, diag);
         if (err != TALLY_OK) collect_free(ret_collect);
-        /* A block below `last` is missing: was it truncated since we read `last`? Then look
-         * again; each turn needs another truncation. */
+        /* A block below `last` may be missing because it was truncated after we read `last`.
+         * Retry in that case; each retry needs another truncation. */
         if (err != TALLY_E_CORRUPT || store->truncations == truncations) return err;
     }
 }

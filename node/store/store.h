@@ -53,7 +53,7 @@ struct store_append {
 };
 
 enum store_family {
-    STORE_RECORDS, /* record index -> where its bytes are, and its decision */
+    STORE_RECORDS, /* record index -> its location and its decision */
     STORE_NODES,   /* tree nodes: level, index -> hash */
     STORE_STATE,   /* governance state: principals, keys, subjects, event ids */
     STORE_INDEX,   /* lists for queries: by subject, by type */
@@ -76,7 +76,7 @@ struct store_put {
     bool erase; /* remove the key; value is ignored */
 };
 
-/* A value on loan from the store until store_value_free. */
+/* A value that is borrowed from the store until store_value_free(). */
 struct store_value {
     const uint8_t *data;
     size_t size;

@@ -16,7 +16,7 @@ struct store_ops {
                              uint64_t last, struct tally_diag *diag);
     enum tally_err (*repair)(struct store *store, const struct store_block *block,
                              struct tally_diag *diag);
-    /* Give store_collect_add() the blocks from collect->from on, while it has room. */
+    /* Pass blocks from collect->from on to store_collect_add(), until it is full. */
     enum tally_err (*read)(struct store *store, struct store_collect *collect,
                            struct tally_diag *diag);
     enum tally_err (*put)(struct store *store, const struct store_put *puts, size_t puts_count,
@@ -73,11 +73,11 @@ TALLY_NODISCARD enum tally_err store_unframe(uint64_t index, struct bytes framed
 struct store_collect {
     struct buffer **blocks;
     size_t count, room;
-    size_t size; /* of all together */
+    size_t size; /* total bytes */
     uint64_t from;
     size_t count_max, size_max;
 };
-/* Take one framed block. *ret_more: there is room for another. */
+/* Add one framed block. *ret_more is true if another one may fit. */
 TALLY_NODISCARD enum tally_err store_collect_add(struct store_collect *collect,
                                                  struct bytes framed, bool *ret_more,
                                                  struct tally_diag *diag);

@@ -8,7 +8,7 @@
 #include "store/mem_table.h"
 #include "store/store_internal.h"
 
-/* What a write changed, to take it back: `before` is NULL when the key was new. */
+/* The undo record of one change. `before` is NULL if the key was new. */
 struct undo {
     size_t write; /* its number since the last sync */
     size_t table;
@@ -21,9 +21,9 @@ enum { BLOCKS = STORE_FAMILIES, TABLES };
 
 struct store_mem {
     struct store store;
-    pthread_mutex_t lock; /* of all below: a reader sees a write whole or not at all */
+    pthread_mutex_t lock; /* guards all below, so readers see whole writes */
     struct mem_table tables[TABLES];
-    struct store_hard_state hard_state; /* on the "disk"; store.hard_state is what was told */
+    struct store_hard_state hard_state; /* on the "disk"; may differ from store.hard_state */
     struct undo *undo;
     size_t undo_count, undo_capacity, unsynced;
     bool fail;
@@ -79,7 +79,7 @@ static struct bytes block_key(uint64_t index, uint8_t key[8])
     return bytes_of(key, 8);
 }
 
-/* What is known when a store is opened, from what is on the "disk". */
+/* Load the state from the simulated disk, as opening a store does. */
 static void load(struct store_mem *self)
 {
     const struct mem_item *item = mem_table_last(&self->tables[BLOCKS]);
@@ -92,7 +92,7 @@ static void load(struct store_mem *self)
     self->store.last = bytes_get_u64(&reader);
 }
 
-/* Does this write fail, and is it done all the same? */
+/* Return true if this write is to fail. *ret_done is true if it takes effect. */
 static bool fails(struct store_mem *self, bool *ret_done)
 {
     const bool fail = self->fail;
@@ -102,7 +102,7 @@ static bool fails(struct store_mem *self, bool *ret_done)
     return fail;
 }
 
-/* Takes `before` over. */
+/* Takes ownership of `before`. */
 static void note_undo(struct store_mem *self, size_t table, struct bytes key,
                       struct mem_item *before)
 {
@@ -146,7 +146,7 @@ static void append_blocks(struct store_mem *self, const struct store_append *app
     }
     if (append->hard_state != NULL) self->hard_state = *append->hard_state;
     self->unsynced++;
-    if (!append->unsynced) synced(self); /* one write-ahead log: what came before, too */
+    if (!append->unsynced) synced(self); /* a sync also covers all earlier writes */
 }
 
 static enum tally_err append_mem(struct store *store, const struct store_append *append,
@@ -261,7 +261,7 @@ static enum tally_err get_mem(struct store *store, enum store_family family, str
     return TALLY_E_NO_MEMORY;
 }
 
-/* A copy, so that no lock is held while it is visited; free() it. */
+/* Return a copy, so that no lock is held while it is visited. The caller must free() it. */
 static struct mem_item *seek_copy(struct store *store, enum store_family family,
                                   struct bytes key, bool after)
 {
@@ -316,7 +316,7 @@ static enum tally_err scan_back_mem(struct store *store, enum store_family famil
         }
         items[count++] = item;
     }
-    free(item); /* the first one behind them */
+    free(item); /* the first item after the prefix */
     while (count > 0) {
         item = items[--count];
         more = more && visit(context, mem_item_key(item), mem_item_value(item));
@@ -328,7 +328,7 @@ static enum tally_err scan_back_mem(struct store *store, enum store_family famil
 
 static void forget_mem(struct store *store)
 {
-    (void)store; /* its memory is its disk */
+    (void)store; /* there is no cache */
 }
 
 static void spare_space_mem(struct store *store, bool spare)

@@ -24,11 +24,11 @@ void store_mem_crash(struct store *store, size_t writes_kept);
  * write). False: there is no such block. */
 bool store_mem_flip(struct store *store, uint64_t index, size_t bit);
 bool store_mem_misdirect(struct store *store, uint64_t index);
-/* Remove a block, as a lost table file would; the last one is missed only after a crash. False:
- * there is no such block. */
+/* Remove a block, as a lost table file would. The loss of the last block changes
+ * store_last() only after a crash. Returns false if there is no such block. */
 bool store_mem_lose(struct store *store, uint64_t index);
-/* A store with the same blocks, keys and hard state, all of it on its "disk": a backup, or a
- * machine's snapshot. Errors: TALLY_E_NO_MEMORY. */
+/* Create a store with the same blocks, keys and hard state, all durable, to simulate a
+ * backup or a machine snapshot. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err store_mem_copy(struct store *from, struct store **ret_store);
 
 #endif

@@ -22,7 +22,7 @@ static const char hard_state_key[] = "hard_state";
 static const char last_key[] = "last";
 enum { HARD_STATE_SIZE = 1 + 8 + 4 + 8, HARD_STATE_VERSION = 1 };
 enum { NUMBER_SIZE = 1 + 8, NUMBER_VERSION = 1 };
-enum { PUT_KEY_SIZE = 4, PUT_POSITIONS = 256 }; /* "put", the place */
+enum { PUT_KEY_SIZE = 4, PUT_POSITIONS = 256 }; /* "put", then the slot number */
 enum { BATCH_MAX = 64 };                        /* blocks in one read of RocksDB */
 
 static struct store_rocksdb *rocks(struct store *store)
@@ -30,7 +30,6 @@ static struct store_rocksdb *rocks(struct store *store)
     return (struct store_rocksdb *)store;
 }
 
-/* Take RocksDB's message into the diag; `message` may be NULL when there was no error. */
 enum tally_err store_rocksdb_error(char *message, const char *doing, struct tally_diag *diag)
 {
     enum tally_err err;
@@ -91,15 +90,15 @@ static void add_number(struct store_rocksdb *self, rocksdb_writebatch_t *batch,
                               sizeof value);
 }
 
-/* Write and destroy the batch. After an error no later write works. What RocksDB calls
- * corruption is a damaged file that a compaction had to read. */
+/* Write and destroy the batch. After an error, all later writes fail. A corruption error
+ * here means that a compaction read a damaged file. */
 static enum tally_err write_batch(struct store_rocksdb *self, rocksdb_writebatch_t *batch,
                                   const rocksdb_writeoptions_t *options, const char *doing,
                                   struct tally_diag *diag)
 {
     char *message = NULL;
 
-    /* Of this thread: each comparison of keys would be counted, for nobody. */
+    /* Disable this thread's performance counters, which would count every key comparison. */
     rocksdb_set_perf_level(rocksdb_disable);
     rocksdb_write(self->db, options, batch, &message);
     rocksdb_writebatch_destroy(batch);
@@ -135,8 +134,8 @@ static enum tally_err append_rocksdb(struct store *store, const struct store_app
                        "cannot append blocks", diag);
 }
 
-/* Reads take the newest value of a key, whatever is wrong with the file that has an older one.
- */
+/* Overwriting is enough, because reads find the newest value even if the file with an older
+ * one is damaged. */
 static enum tally_err repair_rocksdb(struct store *store, const struct store_block *block,
                                      struct tally_diag *diag)
 {
@@ -214,7 +213,7 @@ static size_t next_count(const struct store_collect *collect)
         count = collect->count_max - collect->count;
     }
     if (count > room) count = room;
-    return count == 0 ? 1 : count; /* the caller has room for one */
+    return count == 0 ? 1 : count; /* the caller can accept one */
 }
 
 static enum tally_err read_rocksdb(struct store *store, struct store_collect *collect,
@@ -275,7 +274,7 @@ static enum tally_err clear_rocksdb(struct store *store, struct tally_diag *diag
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
     const uint64_t number = ++self->puts;
     uint8_t key[PUT_KEY_SIZE];
-    char last[1024]; /* behind every key */
+    char last[1024]; /* sorts after every key */
 
     memset(last, 0xff, sizeof last);
     add_number(self, batch, put_key(number, key), number);
@@ -333,7 +332,8 @@ static enum tally_err scan_rocksdb(struct store *store, enum store_family family
     return store_rocksdb_error(message, "cannot scan the database", diag);
 }
 
-/* To the last key that starts with the prefix, or the one before all of those. */
+/* Seek to the last key with this prefix or, if there is none, to the key before the
+ * prefix. */
 static void seek_end(rocksdb_iterator_t *iterator, struct bytes prefix)
 {
     uint8_t behind[16];
@@ -377,7 +377,7 @@ static enum tally_err scan_back_rocksdb(struct store *store, enum store_family f
     return store_rocksdb_error(message, "cannot scan the database", diag);
 }
 
-/* What was read last from the disk may still be in memory: forget all of it. */
+/* Empty the block cache, so that later reads come from disk. */
 static void forget_rocksdb(struct store *store)
 {
     const size_t capacity = rocksdb_cache_get_capacity(rocks(store)->cache);
@@ -386,18 +386,18 @@ static void forget_rocksdb(struct store *store)
     rocksdb_cache_set_capacity(rocks(store)->cache, capacity);
 }
 
-/* Merges run on the threads of low priority, flushes on those of high priority. With none of
- * the first, merges wait in their queue, and the first level of tables grows: it takes more
- * files than there is space for (level0_slowdown_writes_trigger). The option
- * disable_auto_compactions would do the same, but setting it writes files: on a full disk that
- * ends the process. */
+/* Compactions run on the low-priority threads and flushes on the high-priority ones. With no
+ * low-priority threads, compactions stay queued and level 0 grows; its limit
+ * (level0_slowdown_writes_trigger) allows more files than there is space for.
+ * disable_auto_compactions would have the same effect, but setting it writes files, which
+ * aborts the process on a full disk. */
 static void spare_space_rocksdb(struct store *store, bool spare)
 {
     rocksdb_env_t *env = rocksdb_create_default_env();
 
     (void)store;
     rocksdb_env_set_background_threads(env, spare ? 0 : STORE_MERGE_THREADS);
-    rocksdb_env_destroy(env); /* the handle only: the environment is the process's */
+    rocksdb_env_destroy(env); /* frees only the handle of the shared environment */
 }
 
 const struct store_ops store_rocksdb_ops = {
@@ -437,7 +437,7 @@ static enum tally_err load_number(struct store_rocksdb *self, struct bytes key,
     return err;
 }
 
-/* Which was the last put, and are those before it there? */
+/* Find the number of the last put, and check that the puts before it are present. */
 static enum tally_err load_puts(struct store_rocksdb *self, struct tally_diag *diag)
 {
     uint64_t numbers[PUT_POSITIONS] = {0};

@@ -31,8 +31,8 @@ struct store_rocksdb {
     uint64_t puts; /* sequence number of the last put */
 };
 
-/* Take RocksDB's message into the diag; `message` may be NULL when there was no error. Errors:
- * TALLY_E_CORRUPT, TALLY_E_IO. */
+/* Copy RocksDB's error message to `diag` and free it. A NULL `message` means no error.
+ * Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
 enum tally_err store_rocksdb_error(char *message, const char *doing, struct tally_diag *diag);
 void store_rocksdb_block_key(uint64_t index, uint8_t ret_key[STORE_BLOCK_KEY_SIZE]);
 /* The value of a key of any family. Errors: as store_get. */

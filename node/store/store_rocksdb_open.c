@@ -18,25 +18,25 @@
 
 enum {
     CACHE_SIZE = 128 << 20,
-    /* A start after a crash reads all of the write-ahead log. When it is full each family gets
-     * a table, and a merge of those writes the whole next level again: so many are merged at
-     * once. */
+    /* Startup after a crash reads the whole write-ahead log, so its size is limited. When it
+     * is full, each family is flushed to a table. Compacting these rewrites the whole next
+     * level, so MERGE_TABLES of them are compacted at once. */
     WAL_SIZE_MAX = 128 << 20,
     MERGE_TABLES = 16,
-    /* A table goes to the disk one piece after the other. All at once, it keeps the syncs of
-     * the log waiting for so long that a leader hands over. */
+    /* A table is synced in pieces. Syncing it all at once would delay the log's syncs for so
+     * long that the leader would transfer leadership. */
     TABLE_PIECE_SIZE = 1 << 20,
     OPEN_FILES_MAX = 512,
     OPEN_FILES_MIN = 32,
     FLUSH_SIZE_MIN = 16 * 1024 * 1024,
-    OPENS_MAX = 10, /* of a store that is written */
+    OPENS_MAX = 10, /* attempts to open a store that is being written */
 };
 
 const char *const store_rocksdb_names[STORE_ROCKSDB_FAMILIES] = {
     "default", "blocks", "records", "nodes", "state", "index", "meta"};
 
-/* The same as store_rocksdb_error for opening, where a missing file is damage and the lock is a
- * person's mistake. */
+/* Like store_rocksdb_error(), but for opening, where a missing file means damage and a held
+ * lock means that a node is running. */
 static enum tally_err take_open_error(char *message, const char *path, struct tally_diag *diag)
 {
     if (message == NULL) return TALLY_OK;
@@ -56,21 +56,22 @@ static enum tally_err take_open_error(char *message, const char *path, struct ta
     return missing ? TALLY_E_CORRUPT : err;
 }
 
-/* Options that the C API has no setter for. With a hint for each first byte of a key, a write
- * near the one before it begins there, not at the top of the table in memory: apply writes in
- * the order of keys. */
+/* Set options for which the C API has no setter. With an insert hint for each first key
+ * byte, a memtable insert starts at the previous one instead of at the top. This helps because
+ * apply writes in key order. */
 static rocksdb_options_t *with_text(rocksdb_options_t *base, const char *text)
 {
     rocksdb_options_t *options = rocksdb_options_create();
     char *message = NULL;
 
     rocksdb_get_options_from_string(base, text, options, &message);
-    if (message != NULL) UNREACHABLE(message); /* our own text */
+    if (message != NULL) UNREACHABLE(message); /* the option string is a constant */
     rocksdb_options_destroy(base);
     return options;
 }
 
-/* Less where a process may have few descriptors: its connections leave half of them to us. */
+/* Use fewer files if the process has a low descriptor limit. Connections leave half of the
+ * descriptors for files. */
 static int open_files_max(void)
 {
     struct rlimit files;
@@ -127,8 +128,8 @@ static rocksdb_options_t *family_options(int family, rocksdb_cache_t *cache)
     return options;
 }
 
-/* What only the write-ahead log has on the disk takes longer to read at the next start than to
- * write now. When that fails nothing is lost: the log is still there. */
+/* Flush large memtables, because replaying the write-ahead log at the next start takes
+ * longer than flushing now. A failure loses nothing, because the log still exists. */
 static void flush_large(struct store_rocksdb *self)
 {
     rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
@@ -283,8 +284,8 @@ enum tally_err store_rocksdb_open_remains(const char *path, struct store **ret_s
     return open_existing(path, OPEN_REMAINS, ret_store, diag);
 }
 
-/* RocksDB reads which files there are and then opens them; the writer removes some in between,
- * and that reads like damage. But damage stays: the next try finds it in the same file. */
+/* RocksDB lists its files and then opens them. If the writer deletes one in between, the
+ * error looks like damage. Real damage gives the same error on the next attempt. */
 enum tally_err store_rocksdb_opens_again(const char *path, struct tally_diag *diag)
 {
     struct tally_diag last = {""};

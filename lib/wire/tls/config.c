@@ -23,7 +23,7 @@ struct tls_config {
     X509_STORE *trusted;               /* NULL trusts anyone */
     uint8_t (*keys)[TLS_PUBLIC_BYTES]; /* trusted Ed25519 public keys */
     size_t keys_count;
-    X509 *cert; /* ours; NULL: none is shown */
+    X509 *cert; /* ours; NULL: none is presented */
     EVP_PKEY *key;
     STACK_OF(X509) * chain;
 };
@@ -38,7 +38,8 @@ bool tls_public_bytes(const EVP_PKEY *key, uint8_t ret_bytes[TLS_PUBLIC_BYTES])
            EVP_PKEY_get_raw_public_key(key, ret_bytes, &size) == 1;
 }
 
-/* Has the certificate one of them? The handshake shows that the private one is there, too. */
+/* Return true if the certificate has a trusted key. The handshake proves possession of the
+ * private key. */
 static bool has_trusted_key(const struct tls_config *config, const X509 *cert)
 {
     uint8_t key[TLS_PUBLIC_BYTES];
@@ -50,11 +51,13 @@ static bool has_trusted_key(const struct tls_config *config, const X509 *cert)
     return found;
 }
 
-/* ---- what all connections share ---------------------------------------------------------- */
+/* ---- shared contexts
+ * -------------------------------------------------------------------- */
 
-static int config_location; /* of its configuration in an SSL, which holds it */
+static int config_location; /* ex_data index of an SSL's reference to its configuration */
 
-/* In the place of OpenSSL's whole check, which is for all others. */
+/* Accept a certificate with a trusted key directly. All others get OpenSSL's full
+ * verification. */
 static int check_peer(X509_STORE_CTX *store, void *context)
 {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
@@ -67,7 +70,7 @@ static int check_peer(X509_STORE_CTX *store, void *context)
     return 1;
 }
 
-/* OpenSSL tells that an SSL ends. */
+/* Release the configuration when OpenSSL frees an SSL. */
 static void let_go(void *ssl, void *config, CRYPTO_EX_DATA *data, int position, long number,
                    void *context)
 {
@@ -87,7 +90,7 @@ static SSL_CTX *context_new(const SSL_METHOD *method)
         SSL_CTX_free(context);
         return NULL;
     }
-    /* A connection lasts; nothing of it is kept for the next one. */
+    /* Connections are long-lived, so session resumption is disabled. */
     (void)SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE |
                                            SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
     (void)SSL_CTX_set_num_tickets(context, 0);
@@ -99,11 +102,11 @@ static SSL_CTX *context_new(const SSL_METHOD *method)
     return context;
 }
 
-static SSL_CTX *contexts[2]; /* of clients, of servers; NULL: OpenSSL lacks something */
+static SSL_CTX *contexts[2]; /* client, server; NULL: OpenSSL lacks a feature */
 
 static void start(void)
 {
-    /* Connections may still be at work when the program exits. */
+    /* Connections may still be active when the program exits. */
     if (OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) != 1) return;
     config_location = SSL_get_ex_new_index(0, NULL, NULL, NULL, let_go);
     if (config_location < 0 || !tls_session_start()) return;
@@ -151,9 +154,9 @@ SSL *tls_config_ssl(struct tls_config *config)
     return NULL;
 }
 
-/* ---- what it is made of -------------------------------------------------------------- */
+/* ---- loading certificates and keys -------------------------------------------------- */
 
-/* Our own certificate, with what leads to it. NULL, or what is wrong. */
+/* Read our certificate, its chain and its key. Returns NULL or an error message. */
 static const char *read_own(struct tls_config *config, const char *cert, const char *key)
 {
     BIO *certs = BIO_new_mem_buf(cert, -1), *keys = BIO_new_mem_buf(key, -1);
@@ -176,17 +179,17 @@ static const char *read_own(struct tls_config *config, const char *cert, const c
     return NULL;
 }
 
-/* NULL, or what is wrong. */
+/* Read the trusted public keys. Returns NULL or an error message. */
 static const char *read_keys(struct tls_config *config, const char *pem)
 {
-    enum { SHORTEST = 100 }; /* of a key in PEM */
+    enum { SHORTEST = 100 }; /* minimum size of a key in PEM */
     BIO *bio = BIO_new_mem_buf(pem, -1);
     char *name = NULL, *header = NULL;
     uint8_t *der = NULL;
     long size = 0;
 
     config->keys = calloc(strlen(pem) / SHORTEST + 1, sizeof *config->keys);
-    /* OpenSSL's own way from PEM to a key takes longer than a whole handshake. */
+    /* OpenSSL's PEM key parser takes longer than a whole handshake. */
     while (bio != NULL && config->keys != NULL &&
            PEM_read_bio(bio, &name, &header, &der, &size) == 1) {
         if (strcmp(name, PEM_STRING_PUBLIC) == 0 &&
@@ -216,7 +219,7 @@ static const char *read_trusted(struct tls_config *config, const char *pem)
         count++;
     }
     BIO_free(bio);
-    /* The file may have the members' own certificates, which others issued. */
+    /* The file may contain the members' own certificates without their issuers. */
     if (why == NULL) (void)X509_STORE_set_flags(config->trusted, X509_V_FLAG_PARTIAL_CHAIN);
     if (why == NULL && count + config->keys_count == 0)
         why = "the file contains no certificates or public keys";

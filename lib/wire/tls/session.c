@@ -16,11 +16,11 @@ struct tls_session {
     bool server;
     bool over;
     char peer[PEER_SIZE];
-    char fault[TLS_REASON_SIZE]; /* of its certificate; "": none was found */
+    char fault[TLS_REASON_SIZE]; /* error in the peer's certificate; "": none */
     char why[WIRE_REASON_SIZE];
 };
 
-/* ---- the bytes ----------------------------------------------------------------------- */
+/* ---- the BIO ------------------------------------------------------------------------ */
 
 static BIO_METHOD *method;
 
@@ -63,7 +63,7 @@ bool tls_session_start(void)
            BIO_meth_set_ctrl(method, bio_ctrl) == 1;
 }
 
-/* ---- why it came to nothing ---------------------------------------------------------- */
+/* ---- failure reasons ---------------------------------------------------------------- */
 
 /* Only the first fault is kept: later ones follow from it. */
 int tls_session_verify(int good, X509_STORE_CTX *store)
@@ -85,7 +85,7 @@ static void tell(struct tls_session *session, const char *why)
     wire_tls_heard(session->why);
 }
 
-/* An alert of the other side: it found the fault in what we showed. */
+/* Report an alert in which the other side rejected what we presented. */
 static void tell_alert(struct tls_session *session, const char *alert)
 {
     char dates[TLS_REASON_SIZE / 2], text[TLS_REASON_SIZE];
@@ -124,8 +124,8 @@ const char *tls_session_why(const struct tls_session *session)
     return session->why;
 }
 
-/* Each refused renegotiation is answered by an alert: who asks for them without reading would
- * have us collect those. OpenSSL tells of the first. */
+/* End the session at the first refused renegotiation. Each refusal queues an alert, so a
+ * peer that kept asking without reading could fill our memory. */
 void tls_session_told(const SSL *ssl, int where, int value)
 {
     struct tls_session *session = SSL_get_app_data(ssl);
@@ -174,7 +174,7 @@ void tls_session_take(struct tls_session *session, struct bytes received)
     session->received = received;
 }
 
-/* What `rv` of OpenSSL means. */
+/* Translate an OpenSSL return value. */
 static enum tls_progress progress_of(struct tls_session *session, int rv)
 {
     if (session->over) return TLS_OVER;
@@ -197,7 +197,7 @@ enum tls_progress tls_session_shake(struct tls_session *session)
     ERR_clear_error();
     const enum tls_progress progress = progress_of(session, SSL_do_handshake(session->ssl));
     if (progress == TLS_GOES_ON)
-        session->fault[0] = '\0'; /* who checks nothing finds faults as well */
+        session->fault[0] = '\0'; /* errors are recorded even if verification is off */
     return progress;
 }
 
@@ -223,5 +223,5 @@ void tls_session_end(struct tls_session *session)
     if (session->over || !SSL_is_init_finished(session->ssl)) return;
     session->over = true;
     ERR_clear_error();
-    (void)SSL_shutdown(session->ssl); /* nobody waits for the answer */
+    (void)SSL_shutdown(session->ssl); /* do not wait for the reply */
 }
