@@ -10,7 +10,7 @@
 
 struct byte_buffer {
     uint8_t *data;
-    size_t size, room;
+    size_t size, capacity;
     bool bad; /* an allocation failed, so the contents are invalid */
 };
 

@@ -18,7 +18,7 @@
  *   therefore two NNG dialers, and a timeout switches to the other one. A full timeout passes
  *   before the first is used again. */
 
-enum { REST_MS_MIN = 20, REST_MS_MAX = 250, DOORS = 2 };
+enum { REST_MS_MIN = 20, REST_MS_MAX = 250, CONNECTORS = 2 };
 
 enum phase {
     RESTS,  /* waiting for the next attempt */
@@ -30,13 +30,13 @@ enum phase {
 
 struct dialer {
     struct dialer_config config; /* url and tls are not used after open */
-    nng_stream_dialer *doors[DOORS];
+    nng_stream_dialer *connectors[CONNECTORS];
     nng_aio *dialing, *timer;
 
     pthread_mutex_t lock; /* guards all fields below */
     pthread_cond_t quiet; /* for dialer_close */
     struct identity *identity;
-    size_t door; /* the NNG dialer for the next attempt */
+    size_t current; /* the NNG dialer for the next attempt */
     enum phase phase;
     struct link *link; /* BEGINS, UP, ENDS */
     uint64_t until_ms; /* when the phase ends */
@@ -79,7 +79,7 @@ static void give_up(struct dialer *dialer)
 
     dialer->patience_ms = 2 * dialer->patience_ms < max_ms ? 2 * dialer->patience_ms : max_ms;
     if (dialer->phase == DIALS) {
-        dialer->door = (dialer->door + 1) % DOORS;
+        dialer->current = (dialer->current + 1) % CONNECTORS;
         nng_aio_abort(dialer->dialing, NNG_ETIMEDOUT);
     } else {
         link_end(dialer->link, "the handshake timed out");
@@ -91,7 +91,7 @@ static void dial(struct dialer *dialer)
     identity_renew(dialer->identity);
     set_phase(dialer, DIALS, dialer->patience_ms);
     dialer->dials = true;
-    nng_stream_dialer_dial(dialer->doors[dialer->door], dialer->dialing);
+    nng_stream_dialer_dial(dialer->connectors[dialer->current], dialer->dialing);
 }
 
 static void on_timer(void *context)
@@ -199,19 +199,19 @@ static void on_dialed(void *context)
 
 /* ---- opening and closing ---------------------------------------------------------------- */
 
-static enum tally_err doors_open(struct dialer *dialer, const char *url,
-                                 struct tally_diag *diag)
+static enum tally_err connectors_open(struct dialer *dialer, const char *url,
+                                      struct tally_diag *diag)
 {
     char address[LIMIT_URL_SIZE + 8];
     int rv = 0;
 
     (void)snprintf(address, sizeof address, "tcp://%s", wire_url_address(url));
-    for (size_t i = 0; i < DOORS && rv == 0; i++) {
-        nng_stream_dialer **door = &dialer->doors[i];
+    for (size_t i = 0; i < CONNECTORS && rv == 0; i++) {
+        nng_stream_dialer **nng = &dialer->connectors[i];
 
-        rv = nng_stream_dialer_alloc(door, address);
-        if (rv == 0) rv = nng_stream_dialer_set_bool(*door, NNG_OPT_TCP_NODELAY, true);
-        if (rv == 0) rv = nng_stream_dialer_set_bool(*door, NNG_OPT_TCP_KEEPALIVE, true);
+        rv = nng_stream_dialer_alloc(nng, address);
+        if (rv == 0) rv = nng_stream_dialer_set_bool(*nng, NNG_OPT_TCP_NODELAY, true);
+        if (rv == 0) rv = nng_stream_dialer_set_bool(*nng, NNG_OPT_TCP_KEEPALIVE, true);
     }
     if (rv == 0) rv = nng_aio_alloc(&dialer->dialing, on_dialed, dialer);
     if (rv == 0) rv = nng_aio_alloc(&dialer->timer, on_timer, dialer);
@@ -233,7 +233,7 @@ enum tally_err dialer_open(const struct dialer_config *config, struct dialer **r
     (void)pthread_cond_init(&dialer->quiet, NULL);
     enum tally_err err =
         identity_open(false, config->url, &config->tls, &dialer->identity, diag);
-    if (err == TALLY_OK) err = doors_open(dialer, config->url, diag);
+    if (err == TALLY_OK) err = connectors_open(dialer, config->url, diag);
     if (err != TALLY_OK) {
         dialer_close(dialer);
         return err;
@@ -259,8 +259,8 @@ void dialer_close(struct dialer *dialer)
 
     if (dialer->timer != NULL) nng_aio_free(dialer->timer);
     if (dialer->dialing != NULL) nng_aio_free(dialer->dialing);
-    for (size_t i = 0; i < DOORS; i++)
-        if (dialer->doors[i] != NULL) nng_stream_dialer_free(dialer->doors[i]);
+    for (size_t i = 0; i < CONNECTORS; i++)
+        if (dialer->connectors[i] != NULL) nng_stream_dialer_free(dialer->connectors[i]);
     identity_close(dialer->identity);
     (void)pthread_cond_destroy(&dialer->quiet);
     (void)pthread_mutex_destroy(&dialer->lock);

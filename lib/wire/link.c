@@ -31,9 +31,9 @@ uint64_t link_up_ms(void)
 static int try(struct link *link, void (*operation)(nng_stream *, nng_aio *), uint8_t *data,
                size_t size, size_t *ret_done)
 {
-    const nng_iov position = {.iov_buf = data, .iov_len = size};
+    const nng_iov iov = {.iov_buf = data, .iov_len = size};
 
-    (void)nng_aio_set_iov(link->trying, 1, &position);
+    (void)nng_aio_set_iov(link->trying, 1, &iov);
     operation(link->stream, link->trying);
     nng_aio_abort(link->trying, NNG_EAGAIN);
     nng_aio_wait(link->trying);
@@ -72,9 +72,9 @@ void link_flush(struct link *link)
         const int rv = try(link, nng_stream_send, data, size, &done);
         link->left += done;
         if (rv == NNG_EAGAIN) {
-            const nng_iov position = {.iov_buf = data, .iov_len = size};
+            const nng_iov iov = {.iov_buf = data, .iov_len = size};
 
-            (void)nng_aio_set_iov(link->sending, 1, &position);
+            (void)nng_aio_set_iov(link->sending, 1, &iov);
             link->late = true;
             link->flows++;
             nng_stream_send(link->stream, link->sending);
@@ -133,7 +133,7 @@ enum next { READ, AWAITED, OVER };
 
 static enum next receive_more(struct link *link, bool try_first)
 {
-    const nng_iov position = {.iov_buf = link->bytes, .iov_len = sizeof link->bytes};
+    const nng_iov iov = {.iov_buf = link->bytes, .iov_len = sizeof link->bytes};
     nng_aio *receiving = link->apart ? link->receiving_apart : link->receiving;
     size_t size = 0;
 
@@ -146,7 +146,7 @@ static enum next receive_more(struct link *link, bool try_first)
     } else if (rv != NNG_EAGAIN) {
         link_is_over(link, nng_strerror(rv));
     } else if (!link->over) {
-        (void)nng_aio_set_iov(receiving, 1, &position);
+        (void)nng_aio_set_iov(receiving, 1, &iov);
         nng_stream_recv(link->stream, receiving);
     }
     const bool over = link->over;

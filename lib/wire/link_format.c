@@ -141,8 +141,8 @@ void link_put_message(struct link *link, uint32_t number, struct bytes message)
 {
     uint8_t first[RECORD_SIZE]; /* the header shares a TLS record with the body */
     struct bytes_writer writer = bytes_writer(first, sizeof first);
-    const size_t room = sizeof first - HEAD_SIZE;
-    const size_t part = message.size < room ? message.size : room;
+    const size_t capacity = sizeof first - HEAD_SIZE;
+    const size_t part = message.size < capacity ? message.size : capacity;
 
     bytes_put_u64(&writer, HEAD_SIZE - SIZE_SIZE + message.size);
     bytes_put_u32(&writer, number | NUMBER_BIT);

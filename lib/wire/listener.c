@@ -47,7 +47,7 @@ struct guests {
 
 struct listener {
     struct listener_config config; /* url and tls are not used after open */
-    nng_stream_listener *door;
+    nng_stream_listener *socket;
     nng_aio *accepting, *looking, *turning;
     uint16_t port;
 
@@ -114,7 +114,7 @@ static void hang_up(struct guest *guest)
 }
 
 /* Close the oldest connection that is not up yet. Returns false if there is none. */
-static bool make_room(struct listener *listener)
+static bool evict_pending(struct listener *listener)
 {
     if (listener->guests[BEGINS].first != NULL) {
         hang_up(listener->guests[BEGINS].first);
@@ -274,28 +274,28 @@ static void on_look(void *context)
 }
 
 /* Accept a connection if there is capacity for it. */
-static void welcome(struct listener *listener, nng_stream *stream)
+static void admit(struct listener *listener, nng_stream *stream)
 {
     const bool full = atomic_fetch_add(&connections, 1) >= atomic_load(&connections_max);
     struct guest *guest = calloc(1, sizeof *guest);
 
     pthread_mutex_lock(&listener->lock);
-    bool room = !full || make_room(listener);
+    bool admitted = !full || evict_pending(listener);
     pthread_mutex_unlock(&listener->lock);
-    if (!room && listener->config.crowded != NULL)
-        room = listener->config.crowded(listener->config.context);
+    if (!admitted && listener->config.crowded != NULL)
+        admitted = listener->config.crowded(listener->config.context);
     pthread_mutex_lock(&listener->lock);
     /* Refuse it while stopping, because listener_stop() closes only the guests that it
      * saw. */
-    room = room && guest != NULL && !listener->stopping;
-    if (room) {
+    admitted = admitted && guest != NULL && !listener->stopping;
+    if (admitted) {
         guest->listener = listener;
         guest->stream = stream;
         enter(guest, WAITS);
         listener->guests_count++;
     }
     pthread_mutex_unlock(&listener->lock);
-    if (room) {
+    if (admitted) {
         take_turns(listener);
         return;
     }
@@ -310,7 +310,7 @@ static void on_accept(void *context)
     const int rv = nng_aio_result(listener->accepting);
 
     if (rv == 0 && !listener->pauses)
-        welcome(listener, nng_aio_get_output(listener->accepting, 0));
+        admit(listener, nng_aio_get_output(listener->accepting, 0));
     pthread_mutex_lock(&listener->lock);
     listener->pauses = rv != 0 && !listener->pauses;
     if (listener->stopping)
@@ -318,25 +318,26 @@ static void on_accept(void *context)
     else if (listener->pauses)
         nng_sleep_aio(ACCEPT_AGAIN_MS, listener->accepting);
     else
-        nng_stream_listener_accept(listener->door, listener->accepting);
+        nng_stream_listener_accept(listener->socket, listener->accepting);
     pthread_mutex_unlock(&listener->lock);
 }
 
 /* ---- opening and closing ---------------------------------------------------------------- */
 
-static enum tally_err door_open(struct listener *listener, const char *url,
+static enum tally_err listen_on(struct listener *listener, const char *url,
                                 struct tally_diag *diag)
 {
     char address[LIMIT_URL_SIZE + 8];
     int port = 0;
 
     (void)snprintf(address, sizeof address, "tcp://%s", wire_url_address(url));
-    int rv = nng_stream_listener_alloc(&listener->door, address);
-    if (rv == 0) rv = nng_stream_listener_set_bool(listener->door, NNG_OPT_TCP_NODELAY, true);
-    if (rv == 0) rv = nng_stream_listener_set_bool(listener->door, NNG_OPT_TCP_KEEPALIVE, true);
-    if (rv == 0) rv = nng_stream_listener_listen(listener->door);
+    int rv = nng_stream_listener_alloc(&listener->socket, address);
+    if (rv == 0) rv = nng_stream_listener_set_bool(listener->socket, NNG_OPT_TCP_NODELAY, true);
     if (rv == 0)
-        rv = nng_stream_listener_get_int(listener->door, NNG_OPT_TCP_BOUND_PORT, &port);
+        rv = nng_stream_listener_set_bool(listener->socket, NNG_OPT_TCP_KEEPALIVE, true);
+    if (rv == 0) rv = nng_stream_listener_listen(listener->socket);
+    if (rv == 0)
+        rv = nng_stream_listener_get_int(listener->socket, NNG_OPT_TCP_BOUND_PORT, &port);
     if (rv == 0) rv = nng_aio_alloc(&listener->accepting, on_accept, listener);
     if (rv == 0) rv = nng_aio_alloc(&listener->looking, on_look, listener);
     if (rv == 0) rv = nng_aio_alloc(&listener->turning, on_turn, listener);
@@ -359,13 +360,13 @@ enum tally_err listener_open(const struct listener_config *config,
     (void)pthread_cond_init(&listener->quiet, NULL);
     enum tally_err err =
         identity_open(true, config->url, &config->tls, &listener->identity, diag);
-    if (err == TALLY_OK) err = door_open(listener, config->url, diag);
+    if (err == TALLY_OK) err = listen_on(listener, config->url, diag);
     if (err != TALLY_OK) {
         listener_close(listener);
         return err;
     }
     listener->busy = 2;
-    nng_stream_listener_accept(listener->door, listener->accepting);
+    nng_stream_listener_accept(listener->socket, listener->accepting);
     nng_sleep_aio(LOOK_MS, listener->looking);
     *ret_listener = listener;
     return TALLY_OK;
@@ -379,7 +380,7 @@ void listener_stop(struct listener *listener)
     pthread_mutex_lock(&listener->lock);
     listener->stopping = true;
     if (listener->busy > 0) {
-        nng_stream_listener_close(listener->door);
+        nng_stream_listener_close(listener->socket);
         nng_aio_abort(listener->accepting, NNG_ECLOSED);
         nng_aio_abort(listener->looking, NNG_ECLOSED);
         nng_aio_abort(listener->turning, NNG_ECLOSED);
@@ -407,7 +408,7 @@ void listener_close(struct listener *listener)
     if (listener->accepting != NULL) nng_aio_free(listener->accepting);
     if (listener->looking != NULL) nng_aio_free(listener->looking);
     if (listener->turning != NULL) nng_aio_free(listener->turning);
-    if (listener->door != NULL) nng_stream_listener_free(listener->door);
+    if (listener->socket != NULL) nng_stream_listener_free(listener->socket);
     identity_close(listener->identity);
     (void)pthread_cond_destroy(&listener->quiet);
     (void)pthread_mutex_destroy(&listener->lock);

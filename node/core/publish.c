@@ -232,12 +232,12 @@ static void put_log_line(struct bytes_writer *writer, const struct vkey *vkey,
 /* Text, the voters' cosignatures, and the log signatures last. */
 static struct buffer *note_assemble(const struct publish *publish, struct candidate *candidate)
 {
-    uint8_t room[CHECKPOINT_TEXT_MAX];
+    uint8_t text_buffer[CHECKPOINT_TEXT_MAX];
     uint8_t note[CHECKPOINT_TEXT_MAX + (LIMIT_VOTERS + 3) * 512];
     const uint8_t *named = publish->config.log_key;
     struct vkey ledger;
     const struct bytes text =
-        publish_text(&publish->config, candidate->size, &candidate->root, room);
+        publish_text(&publish->config, candidate->size, &candidate->root, text_buffer);
     struct bytes_writer writer = bytes_writer(note, sizeof note);
 
     note_put_text(&writer, text);
@@ -341,7 +341,7 @@ enum publish_result publish_add(struct publish *publish,
                                 const struct publish_cosignature *cosignature)
 {
     const uint32_t position = publish_position(publish, cosignature->member);
-    uint8_t room[CHECKPOINT_TEXT_MAX];
+    uint8_t text_buffer[CHECKPOINT_TEXT_MAX];
     struct candidate *candidate;
 
     if (cosignature->size == 0 || cosignature->size > INT64_MAX) return PUBLISH_REFUSED;
@@ -358,7 +358,7 @@ enum publish_result publish_add(struct publish *publish,
     if (!is_ours(publish, &publish->signers[position]) &&
         cosignature_verify(
             publish->signers[position].cosign_key,
-            publish_text(&publish->config, cosignature->size, &cosignature->root, room),
+            publish_text(&publish->config, cosignature->size, &cosignature->root, text_buffer),
             cosignature->bytes, sizeof cosignature->bytes, NULL) != TALLY_OK) {
         return PUBLISH_REFUSED;
     }

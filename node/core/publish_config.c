@@ -170,29 +170,29 @@ enum tally_err publish_config_follow(const struct publish_config *now, struct by
 }
 
 struct bytes publish_text(const struct publish_config *config, uint64_t size,
-                          const struct tally_hash *root, uint8_t *room)
+                          const struct tally_hash *root, uint8_t *text_buffer)
 {
     const struct checkpoint checkpoint = {.origin =
                                               bytes_of(config->origin, strlen(config->origin)),
                                           .size = size,
                                           .root = *root};
-    struct bytes_writer writer = bytes_writer(room, CHECKPOINT_TEXT_MAX);
+    struct bytes_writer writer = bytes_writer(text_buffer, CHECKPOINT_TEXT_MAX);
 
     checkpoint_put(&writer, &checkpoint);
     ASSERT(!writer.bad);
-    return bytes_of(room, writer.at);
+    return bytes_of(text_buffer, writer.at);
 }
 
 void publish_cosign(const struct publish_config *config, uint64_t size,
                     const struct tally_hash *root, uint64_t time_ms,
                     struct publish_cosignature *ret_cosignature)
 {
-    uint8_t room[CHECKPOINT_TEXT_MAX];
+    uint8_t text_buffer[CHECKPOINT_TEXT_MAX];
 
     ASSERT(config->keys != NULL);
     ret_cosignature->member = config->self;
     ret_cosignature->size = size;
     ret_cosignature->root = *root;
-    cosignature_sign(&config->keys->cosign, publish_text(config, size, root, room),
+    cosignature_sign(&config->keys->cosign, publish_text(config, size, root, text_buffer),
                      time_ms / 1000, ret_cosignature->bytes);
 }

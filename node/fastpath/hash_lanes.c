@@ -67,30 +67,31 @@ static void take_next(struct work *work, size_t position)
 }
 
 /* Return the lane's next block, either directly from the data or assembled in `buffer`. */
-static const uint8_t *block_of(const struct lane *lane, uint8_t room[BLOCK])
+static const uint8_t *block_of(const struct lane *lane, uint8_t buffer[BLOCK])
 {
     const size_t from = lane->at * BLOCK, size = lane->data->size;
 
     if (from > 0 && from + BLOCK <= size + 1) return lane->data->data + from - 1;
-    memset(room, 0, BLOCK);
+    memset(buffer, 0, BLOCK);
     const size_t skip = from == 0 ? 1 : 0, begin = from + skip - 1;
     const size_t left = begin < size ? size - begin : 0;
     const size_t taken = left < BLOCK - skip ? left : BLOCK - skip;
-    if (taken > 0) memcpy(room + skip, lane->data->data + begin, taken);
-    if (begin <= size && taken < BLOCK - skip) room[skip + taken] = 0x80;
+    if (taken > 0) memcpy(buffer + skip, lane->data->data + begin, taken);
+    if (begin <= size && taken < BLOCK - skip) buffer[skip + taken] = 0x80;
     if (lane->at + 1 == lane->end)
-        for (size_t i = 0; i < 8; i++) room[BLOCK - 1 - i] = (uint8_t)((size + 1) * 8 >> 8 * i);
-    return room;
+        for (size_t i = 0; i < 8; i++)
+            buffer[BLOCK - 1 - i] = (uint8_t)((size + 1) * 8 >> 8 * i);
+    return buffer;
 }
 
 static void read_words(struct work *work)
 {
     for (size_t position = 0; position < LANES; position++) {
-        uint8_t room[BLOCK];
+        uint8_t buffer[BLOCK];
         uint32_t words[WORDS];
 
         if (work->all[position].data == NULL) continue;
-        memcpy(words, block_of(&work->all[position], room), BLOCK);
+        memcpy(words, block_of(&work->all[position], buffer), BLOCK);
         for (size_t i = 0; i < WORDS; i++)
             work->words[i][position] = __builtin_bswap32(words[i]);
     }

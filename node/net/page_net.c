@@ -11,7 +11,7 @@ struct page_net {
     struct MHD_Daemon *daemon;
     page_net_page *page;
     void *context;
-    char room[PAGE_NET_PAGE_SIZE]; /* of the page that is being written */
+    char buffer[PAGE_NET_PAGE_SIZE]; /* of the page that is being written */
 };
 
 static enum MHD_Result answer(struct MHD_Connection *connection, unsigned status,
@@ -38,7 +38,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
                                   const char *body, size_t *body_size, void **state)
 {
     struct page_net *net = context;
-    struct text page = text_begin(net->room, sizeof net->room);
+    struct text page = text_begin(net->buffer, sizeof net->buffer);
 
     (void)version;
     (void)body;

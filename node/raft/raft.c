@@ -35,8 +35,9 @@ void raft_hard_state_changed(struct raft *raft)
  * can finish, so after two failed elections each timeout doubles, up to 16 times. */
 void raft_campaign_later(struct raft *raft)
 {
-    const uint32_t vain = raft->elections < 3 ? 0 : raft->elections - 2;
-    const uint64_t wait_ms = (uint64_t)raft->config.election_ms << (vain < 4 ? vain : 4);
+    const uint32_t doublings = raft->elections < 3 ? 0 : raft->elections - 2;
+    const uint64_t wait_ms = (uint64_t)raft->config.election_ms
+                             << (doublings < 4 ? doublings : 4);
 
     raft->campaign_at_ms = raft->now_ms + wait_ms + raft->random % wait_ms;
 }

@@ -66,7 +66,7 @@ static void ask_votes(struct raft *raft, enum raft_message_type type, uint64_t t
 }
 
 /* Start the real election: increment the term, vote for ourselves and request votes. */
-static void campaign_in_earnest(struct raft *raft)
+static void start_election(struct raft *raft)
 {
     raft->role = RAFT_CANDIDATE;
     raft->term++;
@@ -84,7 +84,7 @@ static void campaign_in_earnest(struct raft *raft)
 void raft_campaign_handover(struct raft *raft)
 {
     raft->handover = true;
-    campaign_in_earnest(raft);
+    start_election(raft);
 }
 
 void raft_campaign(struct raft *raft)
@@ -100,7 +100,7 @@ void raft_campaign(struct raft *raft)
     raft_campaign_later(raft);
     raft_note(raft, RAFT_NOTE_PREVOTE_STARTED, raft->term + 1, raft->durable);
     ask_votes(raft, RAFT_PREVOTE, raft->term + 1);
-    if (granted_count(raft) >= raft_majority(raft)) campaign_in_earnest(raft);
+    if (granted_count(raft) >= raft_majority(raft)) start_election(raft);
 }
 
 /* Another node is about to campaign. A second candidate could split the vote, so delay our
@@ -164,7 +164,7 @@ void raft_on_vote_reply(struct raft *raft, const struct raft_message *m)
     raft->granted |= UINT32_C(1) << raft_position(raft, m->from);
     if (granted_count(raft) < raft_majority(raft)) return;
     if (pre) {
-        campaign_in_earnest(raft);
+        start_election(raft);
     } else {
         raft_lead(raft);
     }

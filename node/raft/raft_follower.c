@@ -162,15 +162,15 @@ static bool take_entries(struct raft *raft, const struct raft_message *m,
     }
     match_to(raft, m->prev_index + same);
     commit_to(raft, m->commit);
-    if (same < m->entries_count && !raft_log_room(raft, entries[same].size)) {
+    if (same < m->entries_count && !raft_log_fits(raft, entries[same].size)) {
         raft_note(raft, RAFT_NOTE_NO_ROOM, raft->last, raft->settled);
         return false;
     }
     for (uint32_t i = same; i < m->entries_count; i++) {
         const struct raft_members *config = members == NULL ? NULL : members[i];
 
-        if (!raft_log_room(raft, entries[i].size)) break; /* the leader sends it again */
-        if (config != NULL && !raft_members_room(raft)) break;
+        if (!raft_log_fits(raft, entries[i].size)) break; /* the leader sends it again */
+        if (config != NULL && !raft_config_fits(raft)) break;
         raft_log_append(raft, &entries[i], config);
         match_to(raft, raft->last);
     }

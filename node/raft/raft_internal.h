@@ -114,9 +114,8 @@ bool raft_members_valid(const struct raft_members *members);
 uint32_t raft_position(const struct raft *raft, uint32_t id); /* count: not a member */
 uint32_t raft_voters(const struct raft *raft);
 uint32_t raft_majority(const struct raft *raft);
-bool raft_was_voter(const struct raft *raft); /* by the Config before an uncommitted one */
-bool raft_members_room(
-    const struct raft *raft); /* for one more Config above the commit index */
+bool raft_was_voter(const struct raft *raft);   /* by the Config before an uncommitted one */
+bool raft_config_fits(const struct raft *raft); /* for one more Config above the commit index */
 void raft_members_append(struct raft *raft, uint64_t index, const struct raft_members *members);
 void raft_members_truncate(struct raft *raft, uint64_t from);
 void raft_members_settle(struct raft *raft); /* drop Configs superseded by a committed one */
@@ -134,7 +133,7 @@ void raft_log_truncate(struct raft *raft, uint64_t from);
 /* Move `settled` as far as commit, durable and verified allow. */
 void raft_log_settle(struct raft *raft);
 /* Return true if a follower has capacity for a block of `size` bytes. */
-bool raft_log_room(const struct raft *raft, uint32_t size);
+bool raft_log_fits(const struct raft *raft, uint32_t size);
 uint64_t raft_own_match(const struct raft *raft); /* durable and verified up to here */
 
 /* raft_election.c */

@@ -21,7 +21,7 @@ uint64_t raft_own_match(const struct raft *raft)
     return raft->durable < raft->verified ? raft->durable : raft->verified;
 }
 
-bool raft_log_room(const struct raft *raft, uint32_t size)
+bool raft_log_fits(const struct raft *raft, uint32_t size)
 {
     return raft->last - raft->settled < RAFT_UNSETTLED_MAX &&
            raft->unsettled_size + size <= UINT64_C(2) * LIMIT_UNCOMMITTED_SIZE;

@@ -158,14 +158,14 @@ void raft_peers_leave(struct raft *raft)
 
 /* ---- Configs of the log ---- */
 
-bool raft_members_room(const struct raft *raft)
+bool raft_config_fits(const struct raft *raft)
 {
     return raft->configs_count < RAFT_CONFIGS_MAX;
 }
 
 void raft_members_append(struct raft *raft, uint64_t index, const struct raft_members *members)
 {
-    ASSERT(raft_members_room(raft) && raft_members_valid(members));
+    ASSERT(raft_config_fits(raft) && raft_members_valid(members));
     ASSERT(index > raft_members_index(raft));
     raft->configs[raft->configs_count++] =
         (struct raft_config_at){.index = index, .members = *members};

@@ -19,7 +19,7 @@ struct entry {
 struct bin {
     struct entry *entries;
     uint32_t *tags; /* part of each key, so a search touches less memory */
-    size_t count, room;
+    size_t count, capacity;
     uint64_t heap; /* the oldest heap that may contain its keys */
 };
 
@@ -68,10 +68,10 @@ static uint32_t tag_of(const uint8_t *key)
 
 static void bin_add(struct bin *bin, const struct entry *entry)
 {
-    if (bin->count == bin->room) {
-        bin->room = bin->room == 0 ? INDEX_BUFFER_STEP * 5 / 4 : 2 * bin->room;
-        bin->entries = realloc(bin->entries, bin->room * sizeof *bin->entries);
-        bin->tags = realloc(bin->tags, bin->room * sizeof *bin->tags);
+    if (bin->count == bin->capacity) {
+        bin->capacity = bin->capacity == 0 ? INDEX_BUFFER_STEP * 5 / 4 : 2 * bin->capacity;
+        bin->entries = realloc(bin->entries, bin->capacity * sizeof *bin->entries);
+        bin->tags = realloc(bin->tags, bin->capacity * sizeof *bin->tags);
         ASSERT(bin->entries != NULL && bin->tags != NULL);
     }
     bin->tags[bin->count] = tag_of(entry->key);
@@ -255,10 +255,10 @@ enum tally_err index_buffer_put(struct index_buffer *index_buffer, struct store 
     fill_bins(index_buffer, heap);
     const size_t turns = take_turns(index_buffer, keys);
     const uint64_t needed = bin_after(index_buffer, turns)->heap;
-    size_t room = count + (needed > index_buffer->first ? needed - index_buffer->first : 0),
+    size_t capacity = count + (needed > index_buffer->first ? needed - index_buffer->first : 0),
            at = 0;
-    for (size_t i = 0; i < turns; i++) room += bin_after(index_buffer, i)->count;
-    struct store_put *all = take(index_buffer, room * sizeof *all);
+    for (size_t i = 0; i < turns; i++) capacity += bin_after(index_buffer, i)->count;
+    struct store_put *all = take(index_buffer, capacity * sizeof *all);
 
     for (size_t i = 0; i < count; i++)
         if (!is_buffered_index_key(&puts[i])) all[at++] = puts[i];

@@ -37,14 +37,14 @@ static size_t encode_slot(struct bytes entry, uint8_t ret_slot[PAIR_SIZE])
 
 /* Decode into `buffer` the copy whose first page is at `from`. The result's data is NULL if
  * the copy is damaged. */
-static struct bytes decode_copy(const uint8_t *from, uint8_t room[JOURNAL_COPY_SIZE])
+static struct bytes decode_copy(const uint8_t *from, uint8_t buffer[JOURNAL_COPY_SIZE])
 {
     struct tally_hash hash, stored;
 
     for (size_t at = 0; at < JOURNAL_COPY_SIZE; at += PAGE)
-        memcpy(room + at, from + 2 * at, PAGE);
+        memcpy(buffer + at, from + 2 * at, PAGE);
 
-    struct bytes_reader reader = bytes_reader(room, JOURNAL_COPY_SIZE);
+    struct bytes_reader reader = bytes_reader(buffer, JOURNAL_COPY_SIZE);
     const size_t size = bytes_get_u32(&reader);
     const uint8_t *entry = bytes_get(&reader, size);
     bytes_get_copy(&reader, stored.bytes, sizeof stored.bytes);
@@ -67,17 +67,17 @@ enum tally_err journal_create(const char *path, struct bytes entry, struct tally
 enum tally_err journal_read(const char *path, struct arena *arena,
                             struct journal_entries *ret_entries, struct tally_diag *diag)
 {
-    uint8_t *file = NULL, *room = arena_alloc(arena, JOURNAL_FILE_SIZE);
+    uint8_t *file = NULL, *buffer = arena_alloc(arena, JOURNAL_FILE_SIZE);
     size_t size = 0;
 
-    if (room == NULL) return TALLY_E_NO_MEMORY;
+    if (buffer == NULL) return TALLY_E_NO_MEMORY;
     const enum tally_err err = file_read(path, JOURNAL_FILE_SIZE, &file, &size, diag);
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_TOO_LARGE) return TALLY_E_CORRUPT;
     if (err != TALLY_OK) return err;
     ret_entries->count = 0;
     for (size_t i = 0; i < JOURNAL_COPIES && size == JOURNAL_FILE_SIZE; i++) {
-        const struct bytes entry =
-            decode_copy(file + i / 2 * PAIR_SIZE + i % 2 * PAGE, room + i * JOURNAL_COPY_SIZE);
+        const struct bytes entry = decode_copy(file + i / 2 * PAIR_SIZE + i % 2 * PAGE,
+                                               buffer + i * JOURNAL_COPY_SIZE);
 
         if (entry.data != NULL) ret_entries->items[ret_entries->count++] = entry;
     }

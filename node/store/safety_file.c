@@ -79,7 +79,7 @@ bool safety_file_decode(const uint8_t slot[SAFETY_FILE_SLOT_SIZE],
 }
 
 /* Encode both copies of the area for this sequence number. */
-static void encode_slot(const struct safety_file_data *data, uint64_t sequence,
+static void encode_pair(const struct safety_file_data *data, uint64_t sequence,
                         uint8_t ret_slot[SAFETY_FILE_PAIR_SIZE])
 {
     safety_file_encode(data, sequence, ret_slot);
@@ -91,8 +91,8 @@ enum tally_err safety_file_create(const char *path, const struct safety_file_dat
 {
     uint8_t file[SAFETY_FILE_SIZE];
 
-    encode_slot(data, 0, file);
-    encode_slot(data, 1, file + SAFETY_FILE_PAIR_SIZE);
+    encode_pair(data, 0, file);
+    encode_pair(data, 1, file + SAFETY_FILE_PAIR_SIZE);
     return file_create(path, bytes_of(file, sizeof file), 0600, diag);
 }
 
@@ -188,7 +188,7 @@ static enum tally_err write_next(struct safety_file *safety_file,
     uint8_t slot[SAFETY_FILE_PAIR_SIZE];
     const uint64_t sequence = safety_file->sequence + 1;
 
-    encode_slot(next, sequence, slot);
+    encode_pair(next, sequence, slot);
     if (pwrite(safety_file->fd, slot, sizeof slot,
                (off_t)(sequence % 2 * SAFETY_FILE_PAIR_SIZE)) != SAFETY_FILE_PAIR_SIZE ||
         fdatasync(safety_file->fd) != 0) {

@@ -33,7 +33,7 @@ static enum tally_err read_file(int fd, const char *path, uint8_t file[SAFETY_FI
     return TALLY_OK;
 }
 
-static void read_slot(struct safety_file_content *content, unsigned slot)
+static void read_pair(struct safety_file_content *content, unsigned slot)
 {
     const uint8_t *const copies = content->file + (size_t)slot * SAFETY_FILE_PAIR_SIZE;
     struct safety_file_data data, newest = {0};
@@ -138,8 +138,8 @@ enum tally_err safety_file_read_content(int fd, const char *path, struct arena *
     memset(ret_content, 0, sizeof *ret_content);
     err = read_file(fd, path, ret_content->file, diag);
     if (err != TALLY_OK) return err;
-    read_slot(ret_content, 0);
-    read_slot(ret_content, 1);
+    read_pair(ret_content, 0);
+    read_pair(ret_content, 1);
     if (ret_content->sequence >= HAS_JOURNAL)
         return read_journal(path, arena, ret_content, diag);
     if (ret_content->found) return TALLY_OK;

@@ -85,13 +85,13 @@ enum tally_err store_collect_add(struct store_collect *collect, struct bytes fra
         *ret_more = false;
         return TALLY_OK;
     }
-    if (collect->count == collect->room) {
-        const size_t room = collect->room == 0 ? 16 : 2 * collect->room;
-        struct buffer **grown = realloc(collect->blocks, room * sizeof *grown);
+    if (collect->count == collect->capacity) {
+        const size_t capacity = collect->capacity == 0 ? 16 : 2 * collect->capacity;
+        struct buffer **grown = realloc(collect->blocks, capacity * sizeof *grown);
 
         if (grown == NULL) return TALLY_E_NO_MEMORY;
         collect->blocks = grown;
-        collect->room = room;
+        collect->capacity = capacity;
     }
     collect->blocks[collect->count] = buffer_copy(data);
     if (collect->blocks[collect->count] == NULL) return TALLY_E_NO_MEMORY;
@@ -246,12 +246,12 @@ static void keep(struct store *store, uint64_t index, uint64_t truncations,
                  struct buffer *block)
 {
     (void)pthread_mutex_lock(&store->held_lock);
-    const uint32_t position = store->held_next++ % STORE_HELD;
+    const uint32_t slot = store->held_next++ % STORE_HELD;
 
-    buffer_release(store->held[position].block);
-    store->held[position].index = index;
-    store->held[position].truncations = truncations;
-    store->held[position].block = buffer_hold(block);
+    buffer_release(store->held[slot].block);
+    store->held[slot].index = index;
+    store->held[slot].truncations = truncations;
+    store->held[slot].block = buffer_hold(block);
     (void)pthread_mutex_unlock(&store->held_lock);
 }
 

@@ -72,7 +72,7 @@ TALLY_NODISCARD enum tally_err store_unframe(uint64_t index, struct bytes framed
 /* Consecutive blocks that are being read. */
 struct store_collect {
     struct buffer **blocks;
-    size_t count, room;
+    size_t count, capacity;
     size_t size; /* total bytes */
     uint64_t from;
     size_t count_max, size_max;

@@ -10,8 +10,8 @@
  * - Blocks never enter the block cache, so the scrub reads them from disk.
  * - A power failure can lose the end of a write-ahead log that was closed but not synced, and
  *   keep the next log. RocksDB still opens, with puts missing in the middle. Each put therefore
- *   has a sequence number. The default family keeps the last PUT_POSITIONS numbers, each in
- *   slot number % PUT_POSITIONS; older puts were synced. Startup detects a missing number. */
+ *   has a sequence number. The default family keeps the last PUT_SLOTS numbers, each in
+ *   slot number % PUT_SLOTS; older puts were synced. Startup detects a missing number. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,8 +22,8 @@ static const char hard_state_key[] = "hard_state";
 static const char last_key[] = "last";
 enum { HARD_STATE_SIZE = 1 + 8 + 4 + 8, HARD_STATE_VERSION = 1 };
 enum { NUMBER_SIZE = 1 + 8, NUMBER_VERSION = 1 };
-enum { PUT_KEY_SIZE = 4, PUT_POSITIONS = 256 }; /* "put", then the slot number */
-enum { BATCH_MAX = 64 };                        /* blocks in one read of RocksDB */
+enum { PUT_KEY_SIZE = 4, PUT_SLOTS = 256 }; /* "put", then the slot number */
+enum { BATCH_MAX = 64 };                    /* blocks in one read of RocksDB */
 
 static struct store_rocksdb *rocks(struct store *store)
 {
@@ -157,17 +157,17 @@ static void get_blocks(struct store_rocksdb *self, uint64_t from, size_t count,
                        struct got *ret_got)
 {
     uint8_t keys[BATCH_MAX][STORE_BLOCK_KEY_SIZE];
-    const char *positions[BATCH_MAX];
+    const char *key_pointers[BATCH_MAX];
     size_t sizes[BATCH_MAX];
 
     *ret_got = (struct got){.count = count};
     for (size_t i = 0; i < count; i++) {
         store_rocksdb_block_key(from + i, keys[i]);
-        positions[i] = (const char *)keys[i];
+        key_pointers[i] = (const char *)keys[i];
         sizes[i] = STORE_BLOCK_KEY_SIZE;
     }
     rocksdb_batched_multi_get_cf(self->db, self->verify, self->families[STORE_BLOCKS_FAMILY],
-                                 count, positions, sizes, ret_got->values, ret_got->messages,
+                                 count, key_pointers, sizes, ret_got->values, ret_got->messages,
                                  true);
 }
 
@@ -205,14 +205,14 @@ static void got_free(struct got *got)
 static size_t next_count(const struct store_collect *collect)
 {
     const size_t average = collect->count == 0 ? 1 : collect->size / collect->count + 1;
-    const size_t room = (collect->size_max - collect->size) / average;
+    const size_t fitting = (collect->size_max - collect->size) / average;
     size_t count = 2 * collect->count;
 
     if (count > BATCH_MAX) count = BATCH_MAX;
     if (count > collect->count_max - collect->count) {
         count = collect->count_max - collect->count;
     }
-    if (count > room) count = room;
+    if (count > fitting) count = fitting;
     return count == 0 ? 1 : count; /* the caller can accept one */
 }
 
@@ -237,7 +237,7 @@ static enum tally_err read_rocksdb(struct store *store, struct store_collect *co
 static struct bytes put_key(uint64_t number, uint8_t ret_key[PUT_KEY_SIZE])
 {
     memcpy(ret_key, "put", PUT_KEY_SIZE - 1);
-    ret_key[PUT_KEY_SIZE - 1] = (uint8_t)(number % PUT_POSITIONS);
+    ret_key[PUT_KEY_SIZE - 1] = (uint8_t)(number % PUT_SLOTS);
     return bytes_of(ret_key, PUT_KEY_SIZE);
 }
 
@@ -263,7 +263,7 @@ static enum tally_err put_rocksdb(struct store *store, const struct store_put *p
                                       puts[i].value.size);
         }
     }
-    return write_batch(self, batch, number % PUT_POSITIONS == 0 ? self->synced : self->unsynced,
+    return write_batch(self, batch, number % PUT_SLOTS == 0 ? self->synced : self->unsynced,
                        "cannot write derived data", diag);
 }
 
@@ -440,17 +440,16 @@ static enum tally_err load_number(struct store_rocksdb *self, struct bytes key,
 /* Find the number of the last put, and check that the puts before it are present. */
 static enum tally_err load_puts(struct store_rocksdb *self, struct tally_diag *diag)
 {
-    uint64_t numbers[PUT_POSITIONS] = {0};
+    uint64_t numbers[PUT_SLOTS] = {0};
     enum tally_err err = TALLY_OK;
     uint8_t key[PUT_KEY_SIZE];
 
-    for (uint64_t position = 0; position < PUT_POSITIONS && err == TALLY_OK; position++) {
+    for (uint64_t position = 0; position < PUT_SLOTS && err == TALLY_OK; position++) {
         err = load_number(self, put_key(position, key), &numbers[position], diag);
         if (numbers[position] > self->puts) self->puts = numbers[position];
     }
-    for (uint64_t number = self->puts; number > 0 && self->puts - number < PUT_POSITIONS;
-         number--)
-        if (numbers[number % PUT_POSITIONS] != number)
+    for (uint64_t number = self->puts; number > 0 && self->puts - number < PUT_SLOTS; number--)
+        if (numbers[number % PUT_SLOTS] != number)
             self->store.lacks =
                 "some writes of derived data are missing, probably because of a power failure";
     return err;

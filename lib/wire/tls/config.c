@@ -54,7 +54,7 @@ static bool has_trusted_key(const struct tls_config *config, const X509 *cert)
 /* ---- shared contexts
  * -------------------------------------------------------------------- */
 
-static int config_location; /* ex_data index of an SSL's reference to its configuration */
+static int config_index; /* ex_data index of an SSL's reference to its configuration */
 
 /* Accept a certificate with a trusted key directly. All others get OpenSSL's full
  * verification. */
@@ -63,18 +63,17 @@ static int check_peer(X509_STORE_CTX *store, void *context)
     const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
 
     (void)context;
-    if (!has_trusted_key(SSL_get_ex_data(ssl, config_location),
-                         X509_STORE_CTX_get0_cert(store)))
+    if (!has_trusted_key(SSL_get_ex_data(ssl, config_index), X509_STORE_CTX_get0_cert(store)))
         return X509_verify_cert(store) == 1;
     X509_STORE_CTX_set_error(store, X509_V_OK);
     return 1;
 }
 
 /* Release the configuration when OpenSSL frees an SSL. */
-static void let_go(void *ssl, void *config, CRYPTO_EX_DATA *data, int position, long number,
-                   void *context)
+static void on_ssl_free(void *ssl, void *config, CRYPTO_EX_DATA *data, int index, long number,
+                        void *context)
 {
-    (void)ssl, (void)data, (void)position, (void)number, (void)context;
+    (void)ssl, (void)data, (void)index, (void)number, (void)context;
     tls_config_release(config);
 }
 
@@ -108,8 +107,8 @@ static void start(void)
 {
     /* Connections may still be active when the program exits. */
     if (OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) != 1) return;
-    config_location = SSL_get_ex_new_index(0, NULL, NULL, NULL, let_go);
-    if (config_location < 0 || !tls_session_start()) return;
+    config_index = SSL_get_ex_new_index(0, NULL, NULL, NULL, on_ssl_free);
+    if (config_index < 0 || !tls_session_start()) return;
     contexts[false] = context_new(TLS_client_method());
     contexts[true] = context_new(TLS_server_method());
 }
@@ -128,7 +127,7 @@ static bool configure(SSL *ssl, struct tls_config *config)
 {
     const bool checks = config->trusted != NULL;
 
-    if (SSL_set_ex_data(ssl, config_location, config) != 1) return false;
+    if (SSL_set_ex_data(ssl, config_index, config) != 1) return false;
     (void)tls_config_hold(config);
     if (checks && SSL_set1_verify_cert_store(ssl, config->trusted) != 1) return false;
     SSL_set_verify(ssl, checks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0,
