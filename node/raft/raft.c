@@ -173,9 +173,8 @@ static void on_tick(struct raft *raft)
     }
 }
 
-/* Adopt the sender's term if it is newer. Returns false if the message must be dropped. A
- * pre-vote never changes the term, and a vote request is ignored while a leader is alive
- * (4.2.3). */
+/* Adopt a newer term from the sender. Returns false to drop the message. A pre-vote never
+ * changes the term, and a vote request is ignored while a leader is alive (4.2.3). */
 static bool take_term(struct raft *raft, const struct raft_message *m)
 {
     const bool tentative =
@@ -408,7 +407,6 @@ static void dispatch(struct raft *raft, const struct raft_event *event)
     }
 }
 
-/* Do the leader's work that follows every event. */
 static void lead_on(struct raft *raft)
 {
     raft_transfer_advance(raft);
