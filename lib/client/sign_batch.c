@@ -45,10 +45,10 @@ static const struct tally_signer *signer_with(const struct tally_signer *signers
 }
 
 /* The signers in the order in which the first event requires them. */
-static enum tally_err position_signers(const struct event *first,
-                                       const struct tally_signer *signers, uint32_t count,
-                                       const struct tally_signer **ret_signers,
-                                       struct batch_signer *positions, struct tally_diag *diag)
+static enum tally_err order_signers(const struct event *first,
+                                    const struct tally_signer *signers, uint32_t count,
+                                    const struct tally_signer **ret_signers,
+                                    struct batch_signer *ordered, struct tally_diag *diag)
 {
     uint32_t found = 0;
 
@@ -57,9 +57,9 @@ static enum tally_err position_signers(const struct event *first,
         const struct tally_signer *signer = signer_with(signers, count, &required->key_id);
 
         if (signer == NULL) break;
-        positions[found].key_id = required->key_id;
-        positions[found].meaning = required->meaning;
-        memcpy(positions[found].public_key, signer->public_key, SIGN_PUBLIC_BYTES);
+        ordered[found].key_id = required->key_id;
+        ordered[found].meaning = required->meaning;
+        memcpy(ordered[found].public_key, signer->public_key, SIGN_PUBLIC_BYTES);
         ret_signers[found++] = signer;
     }
     if (found == first->signers_count && found == count) return TALLY_OK;
@@ -72,9 +72,9 @@ enum tally_err sign_batch_fits(const struct event *event, const struct tally_sig
                                uint32_t signers_count, struct tally_diag *diag)
 {
     const struct tally_signer *asked[LIMIT_EVENT_SIGNERS];
-    struct batch_signer positions[LIMIT_EVENT_SIGNERS];
+    struct batch_signer ordered[LIMIT_EVENT_SIGNERS];
 
-    return position_signers(event, signers, signers_count, asked, positions, diag);
+    return order_signers(event, signers, signers_count, asked, ordered, diag);
 }
 
 enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
@@ -83,19 +83,18 @@ enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
                           struct batch *ret_batch, struct tally_diag *diag)
 {
     const struct tally_signer *asked[LIMIT_EVENT_SIGNERS] = {NULL};
-    struct batch_signer positions[LIMIT_EVENT_SIGNERS] = {0};
+    struct batch_signer ordered[LIMIT_EVENT_SIGNERS] = {0};
     struct tally_hash root;
     struct batch batch;
     struct event first;
     enum tally_err err = event_decode(events[0], arena, &first, diag);
 
     if (err == TALLY_OK)
-        err = position_signers(&first, signers, signers_count, asked, positions, diag);
+        err = order_signers(&first, signers, signers_count, asked, ordered, diag);
     if (err != TALLY_OK) return err;
     if (ledger_id == NULL) ledger_id = &first.ledger_id;
     /* First without signatures: what is wrong is found before anybody is asked for one. */
-    const struct bytes bare =
-        batch_encode(events, events_count, positions, signers_count, arena);
+    const struct bytes bare = batch_encode(events, events_count, ordered, signers_count, arena);
     if (bare.data == NULL) return TALLY_E_NO_MEMORY;
     err = batch_decode(bare, ledger_id, arena, &batch, diag);
     if (err != TALLY_OK) return err;
@@ -103,16 +102,16 @@ enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
     for (uint32_t i = 0; i < signers_count && err == TALLY_OK; i++) {
         uint8_t message[BATCH_MESSAGE_BYTES];
 
-        batch_message(ledger_id, positions[i].meaning, events_count, &root, message);
-        err = asked[i]->sign(asked[i]->context, message, sizeof message, positions[i].signature,
+        batch_message(ledger_id, ordered[i].meaning, events_count, &root, message);
+        err = asked[i]->sign(asked[i]->context, message, sizeof message, ordered[i].signature,
                              diag);
     }
     if (err != TALLY_OK) return err;
-    batch.signers = positions;
+    batch.signers = ordered;
     err = batch_verify(&batch, ledger_id, diag);
     if (err != TALLY_OK) return err;
     batch.signers = NULL; /* they are in its bytes */
-    batch.bytes = batch_encode(events, events_count, positions, signers_count, arena);
+    batch.bytes = batch_encode(events, events_count, ordered, signers_count, arena);
     *ret_batch = batch;
     return batch.bytes.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

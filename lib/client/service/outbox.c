@@ -344,7 +344,7 @@ static enum tally_err write_again(struct outbox *outbox, struct tally_diag *diag
 }
 
 /* Make room for a frame. */
-static enum tally_err make_room(struct outbox *outbox, uint64_t size, struct tally_diag *diag)
+static enum tally_err make_space(struct outbox *outbox, uint64_t size, struct tally_diag *diag)
 {
     const uint64_t done = outbox->head.first - HEAD_SIZE;
 
@@ -361,7 +361,7 @@ enum tally_err outbox_add(struct outbox *outbox, const struct outbox_batch *batc
                           struct tally_diag *diag)
 {
     const size_t size = FRAME_EXTRA + batch->bytes.size;
-    enum tally_err err = make_room(outbox, size, diag);
+    enum tally_err err = make_space(outbox, size, diag);
     uint8_t *frame = err == TALLY_OK ? malloc(size) : NULL;
     struct bytes_writer writer = bytes_writer(frame, size);
 

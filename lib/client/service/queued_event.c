@@ -62,10 +62,10 @@ struct outgoing_batch *batch_queue_pop_many(struct batch_queue *batches)
     return outgoing;
 }
 
-void service_room_made(struct tally_service *service)
+void service_space_freed(struct tally_service *service)
 {
-    service->room_made++;
-    pthread_cond_broadcast(&service->room);
+    service->space_freed++;
+    pthread_cond_broadcast(&service->space);
 }
 
 void queued_event_link(struct tally_service *service, struct queued_event *queued)
@@ -94,9 +94,9 @@ void queued_event_unlink(struct tally_service *service, struct queued_event *que
     if (service->queued_events_count == 0 && service->refused == TALLY_OK)
         service->trouble[0] = '\0';
     if (service->outbox == NULL)
-        service_room_made(service);
+        service_space_freed(service);
     else if (service->queued_events_count == 0)
-        pthread_cond_broadcast(&service->room);
+        pthread_cond_broadcast(&service->space);
 }
 
 void queued_event_free(struct queued_event *queued)

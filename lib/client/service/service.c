@@ -30,7 +30,7 @@ static void service_free(struct tally_service *service)
     receipt_judge_close(service->judge);
     outbox_close(service->outbox);
     pthread_cond_destroy(&service->changed);
-    pthread_cond_destroy(&service->room);
+    pthread_cond_destroy(&service->space);
     pthread_mutex_destroy(&service->lock);
     pthread_mutex_destroy(&service->outbox_lock);
     free(service->signers);
@@ -175,7 +175,7 @@ enum tally_err tally_service_open(const struct tally_service_options *options,
     pthread_mutex_init(&service->lock, NULL);
     pthread_mutex_init(&service->outbox_lock, NULL);
     clock_condition_init(&service->changed);
-    clock_condition_init(&service->room);
+    clock_condition_init(&service->space);
     enum tally_err err = take_trust(service, options, diag);
     if (err == TALLY_OK) err = take_signers(service, options, diag);
     if (err == TALLY_OK) err = open_clients(service, options, diag);
@@ -204,7 +204,7 @@ void tally_service_close(struct tally_service *service)
     service->closing = true;
     while (service->outbox == NULL && service->queued_events_count > 0 &&
            service->refused == TALLY_OK)
-        if (pthread_cond_timedwait(&service->room, &service->lock, &until) != 0) break;
+        if (pthread_cond_timedwait(&service->space, &service->lock, &until) != 0) break;
     pthread_mutex_unlock(&service->lock);
     stop(service);
     service_free(service);
@@ -217,7 +217,7 @@ enum tally_err tally_service_wait(struct tally_service *service, uint32_t timeou
     if (service->pid != getpid()) return TALLY_E_INVALID;
     pthread_mutex_lock(&service->lock);
     while (service->queued_events_count > 0)
-        if (pthread_cond_timedwait(&service->room, &service->lock, &until) != 0) break;
+        if (pthread_cond_timedwait(&service->space, &service->lock, &until) != 0) break;
     const bool over = service->queued_events_count == 0;
     pthread_mutex_unlock(&service->lock);
     return over ? TALLY_OK : TALLY_E_TIMEOUT;

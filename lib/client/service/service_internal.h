@@ -78,13 +78,13 @@ struct tally_service {
 
     pthread_mutex_t lock;
     pthread_cond_t changed;                  /* for the threads */
-    pthread_cond_t room;                     /* for callers */
+    pthread_cond_t space;                    /* for callers */
     struct batch_queue posted, packed, sent; /* the input queue of each thread */
     bool closing, stop;
     struct queued_event *oldest, *newest;
     uint32_t queued_events_count;
     uint64_t recorded;
-    uint64_t room_made;     /* counts how often space was freed in the outbox or the queue */
+    uint64_t space_freed;   /* counts how often space was freed in the outbox or the queue */
     enum tally_err refused; /* why the ledger is not trusted, or TALLY_OK */
     char trouble[TROUBLE_SIZE];
 
@@ -115,7 +115,7 @@ struct outgoing_batch *batch_queue_pop(struct batch_queue *batches); /* NULL: th
 /* Removes the oldest batch and merges compatible later batches into it. They may overtake
  * batches whose callers are still blocked. */
 struct outgoing_batch *batch_queue_pop_many(struct batch_queue *batches);
-void service_room_made(struct tally_service *service);
+void service_space_freed(struct tally_service *service);
 /* Wakes a blocked caller, whose call then returns `err`. */
 void waiter_end(struct waiter *waiter, enum tally_err err, const struct tally_diag *diag);
 /* Stores why the queue is stalled, until it makes progress again. Acquires the lock. */

@@ -21,8 +21,8 @@ static enum tally_err check_process(const struct tally_service *service,
 }
 
 /* Checks that `count` more events can be accepted. The caller holds the lock. */
-static enum tally_err check_room(const struct tally_service *service, uint32_t count,
-                                 struct tally_diag *diag)
+static enum tally_err check_capacity(const struct tally_service *service, uint32_t count,
+                                     struct tally_diag *diag)
 {
     if (service->refused != TALLY_OK) {
         tally_diag_set(diag, "%s", service->trouble);
@@ -50,7 +50,7 @@ static enum tally_err post(struct tally_service *service, struct outgoing_batch 
     struct waiter waiter = {.over = service->outbox == NULL};
 
     pthread_mutex_lock(&service->lock);
-    enum tally_err err = check_room(service, outgoing->count, diag);
+    enum tally_err err = check_capacity(service, outgoing->count, diag);
     if (err != TALLY_OK) {
         pthread_mutex_unlock(&service->lock);
         outgoing_free(outgoing);
@@ -214,7 +214,7 @@ static enum tally_err post_in_time(struct tally_service *service, const char *ev
 {
     for (;;) {
         pthread_mutex_lock(&service->lock);
-        const uint64_t before = service->room_made;
+        const uint64_t before = service->space_freed;
         pthread_mutex_unlock(&service->lock);
         const enum tally_err err =
             tally_service_post(service, event, recording_done, recording, NULL, diag);
@@ -222,8 +222,8 @@ static enum tally_err post_in_time(struct tally_service *service, const char *ev
 
         if (err != TALLY_E_BUSY) return err;
         pthread_mutex_lock(&service->lock);
-        while (service->room_made == before && !late)
-            late = pthread_cond_timedwait(&service->room, &service->lock, until) != 0;
+        while (service->space_freed == before && !late)
+            late = pthread_cond_timedwait(&service->space, &service->lock, until) != 0;
         pthread_mutex_unlock(&service->lock);
         if (late) return err;
     }

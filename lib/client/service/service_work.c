@@ -471,7 +471,7 @@ void *service_prove(void *context)
         }
         if (over) outgoing_end(service, outgoing, TALLY_OK, NULL);
         pthread_mutex_lock(&service->lock);
-        if (over && kept > 0) service_room_made(service);
+        if (over && kept > 0) service_space_freed(service);
     }
     pthread_mutex_unlock(&service->lock);
     return NULL;

@@ -9,29 +9,30 @@
 #include "formats/event/event_json.h"
 #include "formats/record/record.h"
 
-enum { PAGE = 500, FIRST_ROOM = 64 };
+enum { PAGE = 500, FIRST_CAPACITY = 64 };
 
 struct reading {
     struct arena *arena;
     struct history *history;
-    uint32_t room;
+    uint32_t capacity;
 };
 
 /* A place for one event more. */
-static struct history_event *next_position(struct reading *reading)
+static struct history_event *next_slot(struct reading *reading)
 {
     struct history *history = reading->history;
 
-    if (history->count == reading->room) {
-        const uint32_t room = reading->room == 0 ? FIRST_ROOM : 2 * reading->room;
+    if (history->count == reading->capacity) {
+        const uint32_t capacity =
+            reading->capacity == 0 ? FIRST_CAPACITY : 2 * reading->capacity;
         struct history_event *events =
-            arena_zalloc(reading->arena, room, sizeof *history->events);
+            arena_zalloc(reading->arena, capacity, sizeof *history->events);
 
         if (events == NULL) return NULL;
         if (history->count > 0)
             memcpy(events, history->events, history->count * sizeof *events);
         history->events = events;
-        reading->room = room;
+        reading->capacity = capacity;
     }
     return &history->events[history->count];
 }
@@ -59,10 +60,10 @@ static enum tally_err decode(const struct tally_bytes *leaf, struct arena *arena
 static enum tally_err add(struct reading *reading, const struct tally_bytes *leaf,
                           struct tally_diag *diag)
 {
-    struct history_event *position = next_position(reading);
+    struct history_event *slot = next_slot(reading);
 
-    if (position == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = decode(leaf, reading->arena, position, diag);
+    if (slot == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = decode(leaf, reading->arena, slot, diag);
     if (err == TALLY_OK) reading->history->count++;
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }

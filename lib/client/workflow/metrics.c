@@ -56,12 +56,12 @@ json_t *metrics_decimal(const char *text)
 }
 
 /* Copy `size` characters without the spaces around them. False: they do not fit. */
-static bool copy_trimmed(const char *text, size_t size, char *to, size_t room)
+static bool copy_trimmed(const char *text, size_t size, char *to, size_t capacity)
 {
     for (; size > 0 && text[0] == ' '; size--) text++;
     while (size > 0 && text[size - 1] == ' ') size--;
-    (void)snprintf(to, room, "%.*s", (int)size, text);
-    return size < room;
+    (void)snprintf(to, capacity, "%.*s", (int)size, text);
+    return size < capacity;
 }
 
 static bool is_not_finite(const char *number)

@@ -39,9 +39,9 @@ static void print_text(struct cli *cli, const char *label, const char *text)
 static void print_decimal(struct cli *cli, const char *label,
                           const struct object_number *decimal)
 {
-    char room[DECIMAL_SIZE];
+    char buffer[DECIMAL_SIZE];
 
-    if (decimal->found) out_line(cli, label, "%s", decimal_text(decimal, room));
+    if (decimal->found) out_line(cli, label, "%s", decimal_text(decimal, buffer));
 }
 
 static void print_set(struct cli *cli, const char *label, const struct object_set *set)

@@ -94,23 +94,23 @@ static struct web_answer refuse(enum tally_err err, const struct tally_diag *dia
 /* Run a command of `tally`. What it prints is the answer, else what it says is wrong. */
 static struct web_answer run(int count, const char *const *words)
 {
-    struct web_answer said = {.type = text_plain};
+    struct web_answer errors = {.type = text_plain};
     struct web_answer answer = {.status = 200, .type = "application/json"};
     FILE *out = open_memstream(&answer.body, &answer.size);
-    FILE *err = open_memstream(&said.body, &said.size);
+    FILE *err = open_memstream(&errors.body, &errors.size);
     int status = TALLY_E_NO_MEMORY;
 
     if (out != NULL && err != NULL) status = cli_main(count, words, out, err);
     if (out != NULL) (void)fclose(out);
     if (err != NULL) (void)fclose(err);
-    said.status = http_status((enum tally_err)status);
+    errors.status = http_status((enum tally_err)status);
     if (status != 0 && answer.size == 0) {
         const struct web_answer nothing = answer;
 
-        answer = said;
-        said = nothing;
+        answer = errors;
+        errors = nothing;
     }
-    free(said.body);
+    free(errors.body);
     return answer;
 }
 

@@ -74,8 +74,8 @@ static struct web_answer enter(const char *text, const struct link *link)
 static struct web_answer refuse(const struct readers *readers, enum tally_err err,
                                 const struct link *link, bool page)
 {
-    char room[2048 + READERS_LINKERS_MAX * LIMIT_KEY_NAME_SIZE], until[OUT_TIME_SIZE];
-    struct text text = text_begin(room, sizeof room);
+    char buffer[2048 + READERS_LINKERS_MAX * LIMIT_KEY_NAME_SIZE], until[OUT_TIME_SIZE];
+    struct text text = text_begin(buffer, sizeof buffer);
 
     if (page)
         text_put(&text, "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\">"
@@ -96,7 +96,7 @@ static struct web_answer refuse(const struct readers *readers, enum tally_err er
         text_put(&text, "%s%s", i == 0 ? "Ask " : " or ", readers->linkers[i].name);
     text_put(&text, " for a link, and open it in this browser.\n");
     struct web_answer answer = web_answer_copy(page ? "text/html; charset=utf-8" : "text/plain",
-                                               bytes_of(room, text.at));
+                                               bytes_of(buffer, text.at));
     answer.status = 403;
     return answer;
 }

@@ -178,8 +178,8 @@ static struct web_answer respond(const struct web *web, const struct inbox *inbo
 /* False: no other request can follow. */
 static bool give(struct visitor *visitor, struct web_answer answer, bool with_body, bool last)
 {
-    char room[sizeof headers + WEB_HEADERS_SIZE + 256];
-    struct text head = text_begin(room, sizeof room);
+    char buffer[sizeof headers + WEB_HEADERS_SIZE + 256];
+    struct text head = text_begin(buffer, sizeof buffer);
 
     text_put(&head, "HTTP/1.1 %u \r\n%s%s%sContent-Type: %s\r\nContent-Length: %zu\r\n\r\n",
              answer.body == NULL ? 500 : answer.status, headers, answer.headers,
@@ -187,7 +187,7 @@ static bool give(struct visitor *visitor, struct web_answer answer, bool with_bo
              answer.body == NULL ? 0 : answer.size);
     visitor_within(visitor, WEB_ANSWER_MS + answer.size / WEB_SLOWEST);
     const bool given =
-        visitor_write(visitor, room, head.at) &&
+        visitor_write(visitor, buffer, head.at) &&
         (!with_body || answer.body == NULL || visitor_write(visitor, answer.body, answer.size));
     free(answer.body);
     return given && !last;

@@ -7,7 +7,7 @@
 #include "explain/policy_load.h"
 #include "governance/policy/policy_text.h"
 
-enum { PAIR_SIZE = 512 };
+enum { LOCATION_SIZE = 512 };
 
 static bool failed(const struct policy_why *why, uint16_t id)
 {
@@ -49,20 +49,22 @@ static bool is_told(const struct policy_why *why, uint32_t rule, uint32_t clause
 
 /* " (line 7)" of a clause, " (p.yaml:6)" of a rule; "" when no file has them. */
 static const char *clause_location(const struct policy_why *why, uint32_t rule, uint32_t clause,
-                                   char to[PAIR_SIZE])
+                                   char to[LOCATION_SIZE])
 {
     to[0] = '\0';
     if (why->locations != NULL)
-        (void)snprintf(to, PAIR_SIZE, " (line %u)", why->locations[rule].clauses[clause].line);
+        (void)snprintf(to, LOCATION_SIZE, " (line %u)",
+                       why->locations[rule].clauses[clause].line);
     return to;
 }
 
 static const char *rule_location(const struct policy_why *why, uint32_t rule,
-                                 char to[PAIR_SIZE])
+                                 char to[LOCATION_SIZE])
 {
     to[0] = '\0';
     if (why->locations != NULL)
-        (void)snprintf(to, PAIR_SIZE, " (%s:%u)", why->path, why->locations[rule].rule.line);
+        (void)snprintf(to, LOCATION_SIZE, " (%s:%u)", why->path,
+                       why->locations[rule].rule.line);
     return to;
 }
 
@@ -96,7 +98,7 @@ static void print_clause(struct cli *cli, const struct policy_why *why, uint32_t
 {
     const struct policy_clause *clause = &why->policy->rules[rule].clauses[number];
     const struct policy_miss *miss = miss_of(why, rule, number);
-    char text[POLICY_TEXT_SIZE], location[PAIR_SIZE];
+    char text[POLICY_TEXT_SIZE], location[LOCATION_SIZE];
 
     out_line(cli, "  needs", "%s%s", policy_text_clause(why->policy, clause, text),
              clause_location(why, rule, number, location));
@@ -113,7 +115,7 @@ static void print_clause(struct cli *cli, const struct policy_why *why, uint32_t
 static void print_forbid(struct cli *cli, const struct policy_why *why, uint32_t number)
 {
     const struct policy_rule *rule = &why->policy->rules[number];
-    char text[POLICY_TEXT_SIZE], location[PAIR_SIZE];
+    char text[POLICY_TEXT_SIZE], location[LOCATION_SIZE];
 
     if (rule->clauses_count == 0) out_line(cli, "  because", "the rule matches the event");
     for (uint32_t i = 0; i < rule->clauses_count; i++)
@@ -128,7 +130,7 @@ static void print_rule(struct cli *cli, const struct policy_why *why, uint32_t n
     const char *word = failed(why, rule->id)                  ? "failed"
                        : rule->effect == POLICY_EFFECT_PERMIT ? "permits"
                                                               : "held";
-    char location[PAIR_SIZE];
+    char location[LOCATION_SIZE];
 
     out_line(cli, word, "%s %u %s%s", policy_word_text(POLICY_WORD_EFFECT, rule->effect),
              rule->id, rule->name, rule_location(why, number, location));

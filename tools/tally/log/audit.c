@@ -125,7 +125,7 @@ static enum tally_err check_end(struct audit *audit)
 {
     const struct checkpoint *checkpoint = &audit->options->source->checkpoint.checkpoint;
     struct tally_diag diag = {""};
-    char made[65], said[65];
+    char made[65], claimed[65];
     enum tally_err err = replay_end(audit->replay, &diag);
 
     if (err != TALLY_OK) return fault_at(audit, err, replay_fault_index(audit->replay), &diag);
@@ -134,9 +134,9 @@ static enum tally_err check_end(struct audit *audit)
     tiles_root(&audit->builder, &audit->result->root);
     if (hash_equal(&audit->result->root, &checkpoint->root)) return TALLY_OK;
     bytes_hex(audit->result->root.bytes, 32, made);
-    bytes_hex(checkpoint->root.bytes, 32, said);
+    bytes_hex(checkpoint->root.bytes, 32, claimed);
     tally_diag_set(&diag, "the records have the root hash %s, but the checkpoint has %s", made,
-                   said);
+                   claimed);
     return fault(audit, TALLY_E_PROOF, false, 0, &diag);
 }
 

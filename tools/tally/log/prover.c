@@ -8,12 +8,12 @@
 #include "formats/merkle/merkle.h"
 #include "formats/receipt/receipt.h"
 
-enum { LEVEL_BITS = 8, ROOM_MIN = 1024, PAGES = 16 };
+enum { LEVEL_BITS = 8, CAPACITY_MIN = 1024, PAGES = 16 };
 
 /* A growable array. */
 struct rows {
     void *items;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 struct position {
@@ -67,13 +67,14 @@ void prover_close(struct prover *prover)
 
 static enum tally_err add(struct rows *rows, const void *item, size_t size)
 {
-    if (rows->count == rows->room) {
-        const size_t room = rows->room == 0 ? ROOM_MIN : rows->room + rows->room / 2;
-        void *grown = realloc(rows->items, room * size);
+    if (rows->count == rows->capacity) {
+        const size_t capacity =
+            rows->capacity == 0 ? CAPACITY_MIN : rows->capacity + rows->capacity / 2;
+        void *grown = realloc(rows->items, capacity * size);
 
         if (grown == NULL) return TALLY_E_NO_MEMORY;
         rows->items = grown;
-        rows->room = room;
+        rows->capacity = capacity;
     }
     memcpy((uint8_t *)rows->items + rows->count * size, item, size);
     rows->count++;

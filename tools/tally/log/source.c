@@ -304,8 +304,8 @@ static enum tally_err page_of_nodes(const struct source *source, struct tally_cl
     const uint64_t size = source->checkpoint.checkpoint.size;
     const uint64_t deadline_ms = clock_monotonic_ms() + source->timeout_ms;
     const uint64_t left = size - page->first;
-    const uint32_t room = TILES_WIDTH - (uint32_t)(page->first % TILES_WIDTH);
-    const uint32_t count = left < room ? (uint32_t)left : room;
+    const uint32_t capacity = TILES_WIDTH - (uint32_t)(page->first % TILES_WIDTH);
+    const uint32_t count = left < capacity ? (uint32_t)left : capacity;
 
     while (page->count < count) {
         const struct tally_log_query query = {.from = page->first + page->count,

@@ -54,11 +54,11 @@ static void decimal_text(const json_t *decimal, char to[TEXT_SIZE])
                        (long long)exponent);
         return;
     }
-    const int positions = (int)-exponent;
-    const int size = snprintf(digits, sizeof digits, "%0*lld", positions + 1,
+    const int decimals = (int)-exponent;
+    const int size = snprintf(digits, sizeof digits, "%0*lld", decimals + 1,
                               value < 0 ? -(long long)value : (long long)value);
-    (void)snprintf(to, TEXT_SIZE, "%s%.*s.%s", value < 0 ? "-" : "", size - positions, digits,
-                   digits + size - positions);
+    (void)snprintf(to, TEXT_SIZE, "%s%.*s.%s", value < 0 ? "-" : "", size - decimals, digits,
+                   digits + size - decimals);
 }
 
 /* ---- inputs -------------------------------------------------------------------------- */

@@ -51,7 +51,7 @@ static const struct history_event *answer_to(const struct history *all,
 static json_t *done_under(const struct history *all, const struct event *opening,
                           const struct history_event *closing)
 {
-    const struct event_breakglass *said = &opening->breakglass;
+    const struct event_breakglass *payload = &opening->breakglass;
     json_t *list = json_array();
 
     for (uint32_t i = 0; i < all->count; i++) {
@@ -61,10 +61,10 @@ static json_t *done_under(const struct history *all, const struct event *opening
         const uint32_t action = action_of(event->type);
 
         if (action == 0 || cause == NULL || !hash_equal(&cause->event_hash, &opening->hash) ||
-            (said->actions >> action & 1) == 0 || strcmp(event->actor, opening->actor) != 0 ||
-            item->time_ms >= said->expires_ms ||
+            (payload->actions >> action & 1) == 0 ||
+            strcmp(event->actor, opening->actor) != 0 || item->time_ms >= payload->expires_ms ||
             (closing != NULL && item->index > closing->index) ||
-            json_array_size(list) == said->uses_max)
+            json_array_size(list) == payload->uses_max)
             continue;
         (void)json_array_append_new(
             list, json_sprintf("%llu:%s:%s", (unsigned long long)item->index,
@@ -93,7 +93,7 @@ static enum tally_err add_emergency(struct report *report, const struct history 
     const struct event *opening = &opened->event;
     const struct history_event *closing = answer_to(all, opening, EVENT_BREAKGLASS_CLOSED);
     const struct history_event *review = answer_to(all, opening, EVENT_BREAKGLASS_REVIEWED);
-    json_t *said = history_payload(opening, report->arena);
+    json_t *payload = history_payload(opening, report->arena);
     json_t *found = review == NULL ? NULL : history_payload(&review->event, report->arena);
     const char *finding = json_string_value(json_object_get(found, "finding"));
     json_t *row = json_pack(
@@ -101,14 +101,14 @@ static enum tally_err add_emergency(struct report *report, const struct history 
         "incident", opening->subject, "environment", opening->environment, "opened",
         out_json_time(opened->time_ms), "by", opening->actor, "review",
         review_state(report, opening, review), "done", done_under(all, opening, closing),
-        "actions", json_object_get(said, "actions"), "expires",
+        "actions", json_object_get(payload, "actions"), "expires",
         out_json_time(opening->breakglass.expires_ms), "closed", time_of(closing), "review_due",
         out_json_time(opening->breakglass.review_due_ms), "reviewed", time_of(review),
         "reviewed_by", review == NULL ? "" : out_actor(review->event.actor), "finding",
         finding == NULL ? "" : finding, "index", out_json_number(opened->index), "event_hash",
         out_json_hex(opening->hash.bytes, sizeof opening->hash.bytes));
 
-    json_decref(said);
+    json_decref(payload);
     json_decref(found);
     return report_add(report, row);
 }

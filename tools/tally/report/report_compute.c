@@ -10,9 +10,9 @@ enum { EXPONENT_MAX = 400 }; /* beyond what a double holds */
 /* maps[0]: event hash -> base subject, of registrations; maps[1]: run -> list of bases;
  * maps[2]: "model base" -> row; maps[3]: version -> base. */
 
-static enum tally_err put(json_t *state_tree, const char *key, json_t *value)
+static enum tally_err put(json_t *map, const char *key, json_t *value)
 {
-    return json_object_set_new(state_tree, key, value) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    return json_object_set_new(map, key, value) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
 static enum tally_err know(struct report *report, const struct event *event, const char *base)

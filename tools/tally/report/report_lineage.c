@@ -8,30 +8,29 @@
 #include "crypto/hash.h"
 #include "report/report.h"
 
-static bool has(const json_t *state_tree, const char *key)
+static bool has(const json_t *map, const char *key)
 {
-    return json_object_get(state_tree, key) != NULL;
+    return json_object_get(map, key) != NULL;
 }
 
-static enum tally_err put(json_t *state_tree, const char *key, const char *value)
+static enum tally_err put(json_t *map, const char *key, const char *value)
 {
-    return json_object_set_new(state_tree, key, json_string(value)) == 0 ? TALLY_OK
-                                                                         : TALLY_E_NO_MEMORY;
+    return json_object_set_new(map, key, json_string(value)) == 0 ? TALLY_OK
+                                                                  : TALLY_E_NO_MEMORY;
 }
 
-static enum tally_err put_hash(json_t *state_tree, const struct tally_hash *hash,
-                               const char *value)
+static enum tally_err put_hash(json_t *map, const struct tally_hash *hash, const char *value)
 {
     char hex[OUT_HEX_SIZE];
 
-    return put(state_tree, out_hex(hash->bytes, hex), value);
+    return put(map, out_hex(hash->bytes, hex), value);
 }
 
-static const char *at_hash(const json_t *state_tree, const struct tally_hash *hash)
+static const char *at_hash(const json_t *map, const struct tally_hash *hash)
 {
     char hex[OUT_HEX_SIZE];
 
-    return json_string_value(json_object_get(state_tree, out_hex(hash->bytes, hex)));
+    return json_string_value(json_object_get(map, out_hex(hash->bytes, hex)));
 }
 
 /* Does a run or version that has such a reference come from what it names? */

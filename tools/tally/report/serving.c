@@ -50,12 +50,11 @@ static enum tally_err keep_items(struct report *report, const struct served *ite
     return TALLY_OK;
 }
 
-static enum tally_err read_target(struct report *report, struct ledger_replay *replay,
-                                  int state_tree, const char *key,
-                                  struct report_target *ret_target)
+static enum tally_err read_target(struct report *report, struct ledger_replay *replay, int map,
+                                  const char *key, struct report_target *ret_target)
 {
     const struct entries *entries = replay_entries(replay, &report->refusal);
-    const json_t *names = json_object_get(report->maps[state_tree], key);
+    const json_t *names = json_object_get(report->maps[map], key);
     const char *environment = json_string_value(json_array_get(names, 0));
     struct endpoint endpoint;
     struct served target;
@@ -63,7 +62,7 @@ static enum tally_err read_target(struct report *report, struct ledger_replay *r
 
     *ret_target =
         (struct report_target){.endpoint = "", .alias = "", .environment = environment};
-    if (state_tree == ENDPOINTS) {
+    if (map == ENDPOINTS) {
         ret_target->endpoint = key;
         err = endpoint_get(entries, key, &endpoint);
         return err == TALLY_OK
@@ -83,24 +82,24 @@ static int compare_texts(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static enum tally_err visit_state_tree(struct report *report, struct ledger_replay *replay,
-                                       int state_tree, report_target_visitor *visit)
+static enum tally_err visit_map(struct report *report, struct ledger_replay *replay, int map,
+                                report_target_visitor *visit)
 {
     const char **keys =
-        arena_zalloc(report->arena, json_object_size(report->maps[state_tree]), sizeof *keys);
+        arena_zalloc(report->arena, json_object_size(report->maps[map]), sizeof *keys);
     enum tally_err err = TALLY_OK;
     const char *key;
     json_t *value;
     size_t count = 0;
 
     if (keys == NULL) return TALLY_E_NO_MEMORY;
-    json_object_foreach(report->maps[state_tree], key, value) keys[count++] = key;
+    json_object_foreach(report->maps[map], key, value) keys[count++] = key;
     qsort(keys, count, sizeof *keys, compare_texts);
     for (size_t i = 0; i < count && err == TALLY_OK; i++) {
         struct report_target target;
 
-        err = read_target(report, replay, state_tree, keys[i], &target);
-        if (err == TALLY_OK && (state_tree == ENDPOINTS || target.served.count > 0))
+        err = read_target(report, replay, map, keys[i], &target);
+        if (err == TALLY_OK && (map == ENDPOINTS || target.served.count > 0))
             err = visit(report, replay, &target);
     }
     return err;
@@ -109,9 +108,9 @@ static enum tally_err visit_state_tree(struct report *report, struct ledger_repl
 enum tally_err report_serving_visit(struct report *report, struct ledger_replay *replay,
                                     report_target_visitor *visit)
 {
-    const enum tally_err err = visit_state_tree(report, replay, ENDPOINTS, visit);
+    const enum tally_err err = visit_map(report, replay, ENDPOINTS, visit);
 
-    return err == TALLY_OK ? visit_state_tree(report, replay, ALIASES, visit) : err;
+    return err == TALLY_OK ? visit_map(report, replay, ALIASES, visit) : err;
 }
 
 enum tally_err report_serving_answer(struct report *report, struct ledger_replay *replay,

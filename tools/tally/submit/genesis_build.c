@@ -249,14 +249,14 @@ static void check_shared_keys(struct config *config, const struct genesis_config
 }
 
 /* Returns the configured feature level, or by default the newest. */
-static uint32_t feature_level(struct config *config, const struct config_number *said)
+static uint32_t feature_level(struct config *config, const struct config_number *configured)
 {
-    if (said->value == 0) return LEVEL_NEWEST;
-    if (said->value > LEVEL_NEWEST)
-        config_fault(config, said->location,
+    if (configured->value == 0) return LEVEL_NEWEST;
+    if (configured->value > LEVEL_NEWEST)
+        config_fault(config, configured->location,
                      "unsupported feature level; this program supports levels 1 to %d",
                      LEVEL_NEWEST);
-    return (uint32_t)said->value;
+    return (uint32_t)configured->value;
 }
 
 enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, uint64_t time_ms,

@@ -327,9 +327,9 @@ enum tally_err submit_send(struct submit *submit)
     struct tally_diag diag = {""};
 
     if (pending_missing(&submit->pending, missing) > 0) {
-        const enum tally_err said = tell_missing(submit);
+        const enum tally_err reported = tell_missing(submit);
 
-        if (said != TALLY_OK) return said;
+        if (reported != TALLY_OK) return reported;
         if (submit->out == NULL)
             return cli_failf(cli, TALLY_E_SIGNERS,
                              "the event was not sent because signatures are missing");

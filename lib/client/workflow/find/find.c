@@ -32,7 +32,7 @@ void find_add(struct find_choice *choice, const struct history_event *item)
 }
 
 /* The environment of a request or a vote; "" for other events. */
-static const char *position_of(const struct event *event)
+static const char *environment_of(const struct event *event)
 {
     return event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_APPROVAL_GRANTED
                ? event->environment
@@ -53,12 +53,12 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
     if (choice->count == 1) return TALLY_OK;
     for (uint32_t i = 0; i < choice->count && i < FIND_CHOICES_MAX; i++) {
         const struct event *event = &choice->items[i]->event;
-        const char *position = position_of(event);
+        const char *environment = environment_of(event);
 
         context_note(run->context, "--%s=%s: %s%s%s by %s at %s", option,
                      out_hex(event->hash.bytes, hex), event_type_info(event->type)->name,
-                     position[0] == '\0' ? "" : " for ", position, out_actor(event->actor),
-                     out_time_ms(choice->items[i]->time_ms, time));
+                     environment[0] == '\0' ? "" : " for ", environment,
+                     out_actor(event->actor), out_time_ms(choice->items[i]->time_ms, time));
     }
     (void)context_failf(run->context, TALLY_E_INVALID,
                         "%u events match; select one with one of the options listed above",

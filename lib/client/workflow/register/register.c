@@ -104,16 +104,16 @@ static enum tally_err check_names(const struct command_context *context)
 static void find_hint(const struct command_context *context, struct arena *arena,
                       struct adapter_view *ret_view)
 {
-    static const char *const positions[] = {"", "/*"};
+    static const char *const suffixes[] = {"", "/*"};
     const char *directory = context->directory;
     char pattern[DISK_PATH_MAX];
     struct bytes json = {0};
     glob_t found;
 
     *ret_view = adapter_nothing();
-    for (size_t i = 0; i < sizeof positions / sizeof positions[0] && !ret_view->found; i++) {
+    for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0] && !ret_view->found; i++) {
         (void)snprintf(pattern, sizeof pattern, "%s%s/adapter_config.json", directory,
-                       positions[i]);
+                       suffixes[i]);
         if (glob(pattern, 0, NULL, &found) != 0) continue;
         if (disk_read(found.gl_pathv[0], ADAPTER_CONFIG_SIZE_MAX, arena, &json, NULL) ==
                 TALLY_OK &&
@@ -224,12 +224,12 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
 {
     const struct command_context *context = run->context;
     const char *word = context_text(context, "kind");
-    const enum kind said = word == NULL ? KIND_UNKNOWN : kind_of_word(word);
+    const enum kind declared = word == NULL ? KIND_UNKNOWN : kind_of_word(word);
     const enum kind shown = kind_of(view);
-    const char *denied = kind_denied(view, said);
+    const char *denied = kind_denied(view, declared);
 
-    *ret_kind = said;
-    if (word != NULL && said == KIND_UNKNOWN)
+    *ret_kind = declared;
+    if (word != NULL && declared == KIND_UNKNOWN)
         return context_failf(
             context, TALLY_E_INVALID,
             "--kind=%.60s: the value must be adapter, full, merge, quantised or distilled",
@@ -238,7 +238,7 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
         return context_failf(context, TALLY_E_INVALID,
                              "--kind=%s contradicts the files: %s indicates the kind %s", word,
                              denied, kind_word(shown));
-    if (said != KIND_UNKNOWN) return TALLY_OK;
+    if (declared != KIND_UNKNOWN) return TALLY_OK;
     *ret_kind = implied_kind(context, view);
     if (*ret_kind != KIND_UNKNOWN) return TALLY_OK;
     *ret_kind = shown;

@@ -26,25 +26,25 @@ static const char signature_only[] = "tally-" TALLY_VERSION "-signature-only";
 static enum tally_err choose_kind(struct cli *cli, struct attest_view *view)
 {
     const char *word = cli_text(cli, "kind");
-    const enum attest_kind said = word == NULL ? ATTEST_UNKNOWN : attest_kind_of(word);
+    const enum attest_kind declared = word == NULL ? ATTEST_UNKNOWN : attest_kind_of(word);
 
-    if (said == ATTEST_UNKNOWN && view->kind == ATTEST_UNKNOWN)
+    if (declared == ATTEST_UNKNOWN && view->kind == ATTEST_UNKNOWN)
         return cli_failf(cli, TALLY_E_INVALID,
                          "cannot determine the kind of document from the content of %s; add "
                          "--kind=KIND, where KIND is model-card, data-sheet, annex-iv, dpia, "
                          "fria, conformity, cyclonedx or spdx",
                          cli->arguments[0]);
-    if (view->kind != ATTEST_UNKNOWN && said != ATTEST_UNKNOWN && said != view->kind)
+    if (view->kind != ATTEST_UNKNOWN && declared != ATTEST_UNKNOWN && declared != view->kind)
         return cli_failf(
             cli, TALLY_E_INVALID,
             "--kind=%s does not match %s, whose content is of kind %s; correct or omit --kind",
             word, cli->arguments[0], attest_kind_word(view->kind));
-    if (view->kind == ATTEST_UNKNOWN && attest_kind_signs(said))
+    if (view->kind == ATTEST_UNKNOWN && attest_kind_signs(declared))
         return cli_failf(
             cli, TALLY_E_MALFORMED,
             "%s is not a signature bundle, a DSSE envelope or a statement of kind %s",
             cli->arguments[0], word);
-    if (view->kind == ATTEST_UNKNOWN) view->kind = said;
+    if (view->kind == ATTEST_UNKNOWN) view->kind = declared;
     return TALLY_OK;
 }
 

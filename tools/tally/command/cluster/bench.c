@@ -70,9 +70,9 @@ static void times_sort(struct bench_times *times)
 uint32_t bench_percentile(const struct bench_times *times, uint32_t permille)
 {
     if (times->count == 0) return 0;
-    const size_t position = (times->count * permille + 999) / 1000;
+    const size_t rank = (times->count * permille + 999) / 1000;
 
-    return times->items[position == 0 ? 0 : position - 1];
+    return times->items[rank == 0 ? 0 : rank - 1];
 }
 
 void bench_times_free(struct bench_times *times)
@@ -154,14 +154,14 @@ static void *work(void *context)
 }
 
 /* Adds one client's counts to the result. Only the first client's error is printed. */
-static void collect(struct worker *worker, struct bench_result *result, bool *said)
+static void collect(struct worker *worker, struct bench_result *result, bool *reported)
 {
     result->events += worker->events;
     result->refused += worker->refused;
     times_merge(&result->commit, &worker->commit);
     times_merge(&result->proof, &worker->proof);
-    if (worker->err == TALLY_OK || *said) return;
-    *said = true;
+    if (worker->err == TALLY_OK || *reported) return;
+    *reported = true;
     (void)cli_fail(worker->load->cli, worker->err, &worker->diag);
 }
 
@@ -170,7 +170,7 @@ enum tally_err bench_run(const struct bench_load *load, struct bench_result *ret
     struct worker *workers = calloc(load->clients, sizeof *workers);
     struct bench_result result = {0};
     uint32_t opened = 0, started = 0;
-    bool said = false;
+    bool reported = false;
     enum tally_err err = TALLY_OK;
 
     if (workers == NULL) return cli_fail(load->cli, TALLY_E_NO_MEMORY, NULL);
@@ -190,7 +190,7 @@ enum tally_err bench_run(const struct bench_load *load, struct bench_result *ret
     for (uint32_t i = 0; i < started; i++) (void)pthread_join(workers[i].thread, NULL);
     result.seconds = (double)(clock_monotonic_us() - begin_us) / 1e6;
     for (uint32_t i = 0; i < opened; i++) {
-        collect(&workers[i], &result, &said);
+        collect(&workers[i], &result, &reported);
         tally_client_close(workers[i].client);
         arena_close(workers[i].arena);
     }

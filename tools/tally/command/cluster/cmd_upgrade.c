@@ -17,7 +17,7 @@ enum { ONE_MS = 3000 };
 struct voices {
     uint32_t level; /* the next level */
     const struct ledger_config *config;
-    json_t *said[LIMIT_MEMBERS];
+    json_t *signatures[LIMIT_MEMBERS];
 };
 
 static bool take_voice(void *context, struct tally_client *client)
@@ -27,9 +27,9 @@ static bool take_voice(void *context, struct tally_client *client)
 
     if (tally_client_status(client, &status, NULL) != TALLY_OK) return true;
     for (uint32_t i = 0; i < voices->config->members_count; i++) {
-        if (voices->config->members[i].id == status->node_id && voices->said[i] == NULL &&
+        if (voices->config->members[i].id == status->node_id && voices->signatures[i] == NULL &&
             status->feature_level + 1 == voices->level && status->level_support.size > 0)
-            voices->said[i] =
+            voices->signatures[i] =
                 out_json_hex(status->level_support.data, status->level_support.size);
     }
     tally_client_result_free(status);
@@ -48,9 +48,9 @@ static json_t *support_of(struct cli *cli, const struct voices *voices)
         const struct ledger_member *member = &config->members[i];
 
         if (!member->voter) continue;
-        if (voices->said[i] != NULL) {
+        if (voices->signatures[i] != NULL) {
             (void)json_array_append_new(list, json_pack("{s:i, s:O}", "member", (int)member->id,
-                                                        "signature", voices->said[i]));
+                                                        "signature", voices->signatures[i]));
             continue;
         }
         cli_note(cli,
@@ -140,7 +140,7 @@ static enum tally_err upgrade(struct submit *submit, const struct members *now, 
 
     cluster_each(submit->cli, ONE_MS, take_voice, &voices);
     support = support_of(submit->cli, &voices);
-    for (uint32_t i = 0; i < now->config.members_count; i++) json_decref(voices.said[i]);
+    for (uint32_t i = 0; i < now->config.members_count; i++) json_decref(voices.signatures[i]);
     if (support == NULL)
         return cli_failf(submit->cli, TALLY_E_LEVEL,
                          "the upgrade was not submitted because not every voter has confirmed "

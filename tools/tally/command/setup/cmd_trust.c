@@ -284,8 +284,8 @@ static enum tally_err rewrite(struct cli *cli, const struct source *source,
                               struct trust *trust, struct bytes *ret_text)
 {
     const struct bytes note = source->checkpoint.note;
-    uint8_t *room = arena_alloc(source->arena, LIMIT_TRUST_FILE_SIZE);
-    struct bytes_writer writer = bytes_writer(room, LIMIT_TRUST_FILE_SIZE);
+    uint8_t *buffer = arena_alloc(source->arena, LIMIT_TRUST_FILE_SIZE);
+    struct bytes_writer writer = bytes_writer(buffer, LIMIT_TRUST_FILE_SIZE);
     const struct trust_update update = {
         .text = text,
         .old = renewal->old,
@@ -295,13 +295,13 @@ static enum tally_err rewrite(struct cli *cli, const struct source *source,
     struct trust_checkpoint found;
     struct tally_diag diag = {""};
 
-    if (room == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (buffer == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     enum tally_err err = trust_update(&update, &writer, &diag);
-    if (err == TALLY_OK) err = trust_parse(room, writer.at, trust, &diag);
+    if (err == TALLY_OK) err = trust_parse(buffer, writer.at, trust, &diag);
     if (err == TALLY_OK)
         err = trust_check_checkpoint(trust, note.data, note.size, &found, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    *ret_text = bytes_of(room, writer.at);
+    *ret_text = bytes_of(buffer, writer.at);
     return TALLY_OK;
 }
 

@@ -104,14 +104,14 @@ static struct numbers numbers_behind(struct bytes page, const char *mark)
 {
     const char *at = (const char *)page.data, *end = at + page.size;
     struct numbers found = {NULL, 0};
-    size_t room = 0;
+    size_t capacity = 0;
 
     /* A changed byte can be a NUL. */
     while ((at = memmem(at, (size_t)(end - at), mark, strlen(mark))) != NULL) {
         at += strlen(mark);
-        if (found.count == room) {
-            room = room == 0 ? 256 : 2 * room;
-            uint64_t *grown = realloc(found.items, room * sizeof *grown);
+        if (found.count == capacity) {
+            capacity = capacity == 0 ? 256 : 2 * capacity;
+            uint64_t *grown = realloc(found.items, capacity * sizeof *grown);
 
             if (grown == NULL) break;
             found.items = grown;

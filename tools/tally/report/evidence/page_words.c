@@ -214,13 +214,13 @@ static bool put_decimal(FILE *to, const json_t *object)
         return true;
     }
     const json_int_t number = json_integer_value(value);
-    const int positions = (int)-exponent;
+    const int decimals = (int)-exponent;
     const int size =
-        snprintf(digits, sizeof digits, "%0*llu", positions + 1,
+        snprintf(digits, sizeof digits, "%0*llu", decimals + 1,
                  number < 0 ? 0ULL - (unsigned long long)number : (unsigned long long)number);
 
-    (void)fprintf(to, "%s%.*s%s%s", number < 0 ? "-" : "", size - positions, digits,
-                  positions > 0 ? "." : "", digits + size - positions);
+    (void)fprintf(to, "%s%.*s%s%s", number < 0 ? "-" : "", size - decimals, digits,
+                  decimals > 0 ? "." : "", digits + size - decimals);
     return true;
 }
 
