@@ -45,7 +45,7 @@ enum tally_err tally_client_answer(struct tally_client *client,
     return TALLY_OK;
 }
 
-/* ---- what is serving ---- */
+/* ---- serving artifacts ---- */
 
 static enum tally_err answer_of_live(const struct tally_live_endpoint *from, uint64_t size,
                                      struct arena *arena, struct tally_serving *to)
@@ -63,7 +63,7 @@ static enum tally_err answer_of_live(const struct tally_live_endpoint *from, uin
     return answer == NULL ? TALLY_E_NO_MEMORY : rpc_answer_of_check(&check, arena, answer);
 }
 
-/* Replace the response to a live query by the same as a page of what is serving. */
+/* Converts the response to a live query into the equivalent page of serving artifacts. */
 static enum tally_err serving_of_live(const struct tally_serving_query *query,
                                       struct result *result)
 {

@@ -24,38 +24,38 @@
 
 enum {
     TIMEOUT_MS_DEFAULT = 30 * 1000,
-    ATTEMPT_MS_MIN = 1000,  /* patience with an answer: see first_patience_ms */
-    ATTEMPT_ANSWERS = 4,    /* and so many times what answers took of late */
-    ANSWER_MS_FIRST = 1000, /* as if one had taken so long: many may connect at once */
-    ANSWER_MS_MIN = 250,    /* an answer may take so long */
-    PAUSE_MS_FIRST = 10,    /* between two attempts, doubled after each: up to ... */
-    PAUSE_MS_MAX = 250,     /* ... this when nodes are busy, ... */
-    PAUSE_MS_ELECTION = 80, /* ... and this while they have no leader: that is over soon */
+    ATTEMPT_MS_MIN = 1000,  /* the shortest timeout of an attempt; see first_patience_ms() */
+    ATTEMPT_ANSWERS = 4,    /* the timeout as a multiple of the recent response time */
+    ANSWER_MS_FIRST = 1000, /* the initial estimate; many clients may connect at once */
+    ANSWER_MS_MIN = 250,    /* the time to allow for a response */
+    PAUSE_MS_FIRST = 10,    /* the first pause between attempts; it doubles each time */
+    PAUSE_MS_MAX = 250,     /* the longest pause while nodes are busy */
+    PAUSE_MS_ELECTION = 80, /* the longest pause during an election, which ends soon */
 };
 
 struct tally_client {
     struct reach *reach;
     uint32_t timeout_ms;
-    uint32_t answer_ms; /* what answers took: the longest, which fades */
+    uint32_t answer_ms; /* a decaying maximum of the response times */
     bool fresh;
 };
 
-/* A call under way. */
+/* The state of a call in progress. */
 struct call {
     struct tally_client *client;
     const struct rpc_request *request;
     struct buffer *bytes;
     uint64_t deadline_ms;
-    uint32_t wait_ms;     /* the node may take so long on purpose */
-    uint32_t patience_ms; /* beyond that, with the answer to the next attempt */
+    uint32_t wait_ms;     /* how long the request may wait at the node */
+    uint32_t patience_ms; /* the next attempt's timeout, in addition to wait_ms */
     uint32_t pause_ms;
-    bool straight;   /* a leader was named for the first time: go there without a pause */
-    bool named;      /* a leader was named before */
-    bool unknown;    /* an attempt may have been carried out */
-    bool busy;       /* the last answer was TALLY_E_BUSY, but for who leads */
-    bool election;   /* it was TALLY_E_NOT_LEADER */
+    bool straight;   /* this is the first redirect, so follow it without a pause */
+    bool named;      /* a redirect was received before */
+    bool unknown;    /* an attempt may have taken effect */
+    bool busy;       /* the last response, ignoring redirects, was TALLY_E_BUSY */
+    bool election;   /* the last response was TALLY_E_NOT_LEADER */
     size_t troubled; /* responses that reported a fault of the node itself */
-    char last[200];  /* why the last attempt was not the end */
+    char last[200];  /* why the last attempt failed */
 };
 
 static void pause_ms(uint64_t ms)
@@ -73,7 +73,7 @@ static uint64_t min_u64(uint64_t a, uint64_t b)
 
 /* ---- opening and closing ---- */
 
-/* Threads of connections do not live in a forked child, where any use of them would hang. */
+/* Connection threads do not exist in a forked child, so using a client there would hang. */
 static atomic_bool used, forked;
 
 static void after_fork(void)
@@ -165,7 +165,7 @@ static enum tally_err result_new(struct bytes bytes, struct result **ret_result,
 
 static void result_free(struct result *result)
 {
-    if (result != NULL) arena_close(result->arena); /* with `result` itself */
+    if (result != NULL) arena_close(result->arena); /* also frees `result` */
 }
 
 void tally_client_result_free(const void *public_result)
@@ -202,7 +202,8 @@ static void learn(struct tally_client *client, uint64_t answer_ms)
     if (answer_ms > client->answer_ms) client->answer_ms = (uint32_t)answer_ms;
 }
 
-/* Send the request and wait for bytes. True: `*ret_answer` is to be released. */
+/* Sends the request and waits for a response. If it returns true, the caller must release
+ * *ret_answer. */
 static bool exchange(struct call *call, struct buffer **ret_answer)
 {
     struct reach *reach = call->client->reach;
@@ -211,7 +212,7 @@ static bool exchange(struct call *call, struct buffer **ret_answer)
     const enum reach_result result =
         reach_ask(reach, buffer_bytes(call->bytes), until, ret_answer);
 
-    if (result != REACH_UNSENT) call->unknown = true; /* until its answer says otherwise */
+    if (result != REACH_UNSENT) call->unknown = true; /* until a response settles it */
     switch (result) {
     case REACH_ANSWERED:
         if (call->wait_ms == 0) learn(call->client, clock_monotonic_ms() - now);
@@ -231,18 +232,18 @@ static bool exchange(struct call *call, struct buffer **ret_answer)
     return false;
 }
 
-/* Turn to the leader that a node named, or to the next node. */
+/* Selects the leader that a node named, or else the next node. */
 static void follow(struct call *call, const char *leader_url)
 {
     call->election = true;
     call->straight = !call->named;
     call->named = true;
     if (reach_want(call->client->reach, leader_url)) return;
-    call->straight = false; /* nobody knows */
+    call->straight = false; /* no usable leader URL */
     reach_next(call->client->reach);
 }
 
-/* Take an answer. True: the call is over, with *ret_err. */
+/* Handles a response. Returns true if the call is complete, with its result in *ret_err. */
 static bool take_answer(struct call *call, bool unknown_before, const struct result *result,
                         enum tally_err *ret_err, struct tally_diag *diag)
 {
@@ -267,18 +268,18 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         follow(call, response->leader_url);
         return false;
     case TALLY_E_BUSY:
-        /* Another one may be less so, or names the leader again. */
+        /* Another node may be less busy, or may redirect to the leader again. */
         call->unknown = unknown_before;
         reach_next(reach);
         return false;
     case TALLY_E_TIMEOUT:
         reach_next(reach);
         return false;
-    case TALLY_E_CORRUPT: /* the node's own trouble: another may be well, ... */
+    case TALLY_E_CORRUPT: /* these are local faults, so another node may work */
     case TALLY_E_IO:
     case TALLY_E_NO_MEMORY:
         reach_next(reach);
-        /* ... and what became of an append this says in no case. */
+        /* These errors leave the outcome of an append unknown, so it is always retried. */
         if (call->request->kind == RPC_APPEND || ++call->troubled < reach_count(reach))
             return false;
         break;
@@ -290,7 +291,7 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
     return true;
 }
 
-/* One request and what came of it. True: the call is over, with *ret_err. */
+/* Makes one attempt. Returns true if the call is complete, with its result in *ret_err. */
 static bool attempt(struct call *call, struct result **ret_result, enum tally_err *ret_err,
                     struct tally_diag *diag)
 {
@@ -304,7 +305,7 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
     call->election = false;
     enum tally_err err = reach_connect(reach, call->deadline_ms, &connected, &trouble);
     if (err != TALLY_OK && unknown_before) {
-        /* That a node cannot be dialed says nothing about what another one did. */
+        /* Failing to dial this node does not settle the outcome of the earlier attempt. */
         set_last(call, trouble.text);
         reach_next(reach);
         return false;
@@ -346,8 +347,9 @@ uint32_t client_attempt_ms(const struct tally_client *client)
     return quarter < ATTEMPT_MS_MIN ? ATTEMPT_MS_MIN : quarter;
 }
 
-/* Let nodes get ready for another attempt. False: there is no time for one. An attempt that is
- * cut off leaves the outcome unknown; while it is known, none is begun that late. */
+/* Pauses before the next attempt. Returns false if no time is left for one. An attempt that the
+ * deadline interrupts would make the outcome unknown, so while the outcome is known, an attempt
+ * starts only if there is time for its response. */
 static bool pause_between(struct call *call)
 {
     const uint64_t left_from = clock_monotonic_ms() + (call->straight ? 0 : call->pause_ms);

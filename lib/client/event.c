@@ -52,7 +52,8 @@ void tally_signer_close(struct tally_signer *signer)
 
 /* ---- batches ------------------------------------------------------------------------- */
 
-/* The result and its memory. The batch comes first: a pointer to it is one to the whole. */
+/* The result and its memory. The batch is the first member, so a pointer to it is also a
+ * pointer to this struct. */
 struct made {
     struct tally_batch batch;
     struct arena *arena;

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 
-enum { DEPTH_MAX = 8 }; /* of messages in messages; our schemas need 3 */
+enum { DEPTH_MAX = 8 }; /* the deepest nesting of messages; our schemas need 3 */
 
 /* ---- memory: an arena with the cap of base/limits.h ---- */
 
@@ -32,7 +32,7 @@ static void *capped_alloc(void *context, size_t size)
 static void capped_free(void *context, void *memory)
 {
     (void)context;
-    (void)memory; /* with the arena */
+    (void)memory; /* freed with the arena */
 }
 
 /* ---- what protobuf-c does not check ---- */
@@ -97,7 +97,8 @@ static const ProtobufCMessage *next_message(struct position *at)
     return NULL;
 }
 
-/* Every message in the tree: strings are UTF-8 and, when strict, no field is unknown. */
+/* Checks in every nested message that strings are UTF-8 and, if strict, that no field is
+ * unknown. */
 static bool tree_valid(const ProtobufCMessage *root, bool strict)
 {
     struct position positions[DEPTH_MAX];
@@ -138,8 +139,9 @@ enum tally_err proto_decode(const void *descriptor, struct bytes bytes, size_t s
         tally_diag_set(diag, "the data is not a valid protobuf message of the expected type");
         return TALLY_E_MALFORMED;
     }
-    /* Whatever the parser dropped (a second value, the rest of a string behind a NUL, the loser
-     * of a oneof) is missing from this size; so are defaults written out and long varints. */
+    /* The size differs if the parser dropped anything (a repeated value, the rest of a string
+     * after a NUL, an overwritten oneof member), and if the input had explicit defaults or
+     * overlong varints. */
     if (reading == PROTO_STRICT && protobuf_c_message_get_packed_size(message) != bytes.size) {
         tally_diag_set(diag, "the protobuf message is not canonically encoded");
         return TALLY_E_MALFORMED;

@@ -9,12 +9,11 @@
 #include "base/os/clock.h"
 #include "wire/dialer.h"
 
-/* Design notes
- * - One dialer for each node, opened at first use and kept. Its events take `lock` and nothing
- *   else; the lock is not held across a call of a dialer. */
+/* Each node has one dialer, which is opened at first use and kept. A dialer's callbacks acquire
+ * only `lock`, and `lock` is never held during a call to a dialer. */
 
 enum {
-    HEAD_START_MS = 200,     /* of a node that is dialed for the first time */
+    HEAD_START_MS = 200,     /* how long to dial a node before also dialling the next */
     PATIENCE_MS_MIN = 5000,  /* the first timeout of a connection attempt */
     PATIENCE_MS_MAX = 40000, /* the timeout doubles after each attempt, up to this */
 };
@@ -23,9 +22,9 @@ struct node {
     struct reach *reach;
     char url[LIMIT_URL_SIZE + 1];
     struct dialer *dialer;  /* NULL: never dialed */
-    uint64_t head_until_ms; /* of its head start, at least */
-    bool had_start;         /* that is over, or it was connected */
-    bool connected;         /* under the lock, as the next */
+    uint64_t head_until_ms; /* the earliest end of its head start */
+    bool had_start;         /* its head start has ended, or it has connected */
+    bool connected;         /* this field and the next are guarded by the lock */
     unsigned losses;        /* connections that ended */
 };
 
@@ -36,12 +35,12 @@ struct reach {
     char *ca;
     char trouble[DIALER_TROUBLE_SIZE];
     uint32_t number;        /* of the newest request */
-    pthread_mutex_t lock;   /* also of the answer */
-    pthread_cond_t changed; /* somebody is connected, or not any more, or there is an answer */
+    pthread_mutex_t lock;   /* also guards `answer` */
+    pthread_cond_t changed; /* a connection opened or closed, or a response arrived */
     struct buffer *answer;  /* to the newest request */
 };
 
-/* ---- connections, on their threads ----------------------------------------------------- */
+/* ---- callbacks on the connection threads ----------------------------------------------- */
 
 static void set_connected(struct node *node, bool connected)
 {
@@ -77,7 +76,7 @@ static void on_message(void *context, struct link *link, uint32_t number,
         pthread_cond_signal(&reach->changed);
     }
     pthread_mutex_unlock(&reach->lock);
-    buffer_release(message); /* nobody waits for it any more */
+    buffer_release(message); /* a stale response, or NULL */
 }
 
 static const struct link_events events = {on_up, on_message, NULL, on_down};
@@ -137,7 +136,7 @@ enum tally_err reach_open(const char *urls, const char *ca_file, struct reach **
         if (reach->ca == NULL) err = TALLY_E_NO_MEMORY;
     }
     if (err == TALLY_OK) err = add_urls(reach, urls, diag);
-    /* The first one now: a certificate file that cannot be used is told here. */
+    /* Dial the first node at once, so that an unusable certificate file is reported here. */
     if (err == TALLY_OK) err = reach_connect(reach, 0, &connected, diag);
     if (err != TALLY_OK) {
         reach_close(reach);
@@ -158,7 +157,7 @@ void reach_close(struct reach *reach)
     free(reach);
 }
 
-/* ---- whom to ask ---- */
+/* ---- selecting a node ---- */
 
 static struct node *node_from_wanted(struct reach *reach, size_t steps)
 {
@@ -190,9 +189,9 @@ void reach_next(struct reach *reach)
     reach->wanted = (reach->wanted + 1) % reach->count;
 }
 
-/* Many clients that begin at once keep processors and nodes busy with handshakes. While those
- * of this process succeed, one after the other, a head start goes on: dialing other nodes, too,
- * would only add to them. */
+/* When many clients start at once, their handshakes keep processors and nodes busy. The head
+ * start is extended while other handshakes of this process keep succeeding, because dialling
+ * more nodes would only add load. */
 static uint64_t head_start_until(const struct node *node)
 {
     const uint64_t others_ms = link_up_ms() + HEAD_START_MS;
@@ -206,8 +205,8 @@ static bool head_start_over(struct node *node, uint64_t now_ms)
     return node->had_start;
 }
 
-/* Had it its head start, and is not there? Then its address may be one that leads nowhere from
- * here, and the same node may be there under another one. */
+/* Returns true if the node is not connected after its head start. Its address may be
+ * unreachable from here, while the same node is reachable at another address. */
 static bool is_away(struct reach *reach, struct node *node)
 {
     pthread_mutex_lock(&reach->lock);
@@ -233,7 +232,7 @@ bool reach_want(struct reach *reach, const char *url)
 
 /* ---- connections ---- */
 
-/* Have the node dialed, if it is not. */
+/* Starts dialling the node, unless it already has a dialer. */
 static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag *diag)
 {
     const struct dialer_config config = {.url = node->url,
@@ -249,8 +248,8 @@ static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag
     return dialer_open(&config, &node->dialer, diag);
 }
 
-/* Under the lock: turn to the first of the `count` nodes from the wanted one on that is
- * connected. False: none is. */
+/* Selects the first connected node among the `count` nodes that start at the selected one.
+ * Returns false if none is connected. The caller holds the lock. */
 static bool turn_to_connected(struct reach *reach, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -264,7 +263,7 @@ static bool turn_to_connected(struct reach *reach, size_t count)
     return false;
 }
 
-/* The same, waiting for it. */
+/* Like turn_to_connected(), but acquires the lock and waits up to `ms`. */
 static bool wait_connected(struct reach *reach, size_t count, uint64_t ms)
 {
     const struct timespec until = clock_deadline(ms);
@@ -280,7 +279,7 @@ static bool wait_connected(struct reach *reach, size_t count, uint64_t ms)
 enum tally_err reach_connect(struct reach *reach, uint64_t until_ms, bool *ret_connected,
                              struct tally_diag *diag)
 {
-    size_t count = 1; /* nodes that may be asked, from the wanted one on */
+    size_t count = 1; /* the number of candidates, starting at the selected node */
 
     for (;;) {
         const uint64_t now_ms = clock_monotonic_ms();
@@ -312,11 +311,11 @@ enum reach_result reach_ask(struct reach *reach, struct bytes request, uint64_t 
     enum reach_result result = REACH_ANSWERED;
 
     pthread_mutex_lock(&reach->lock);
-    const uint32_t number = ++reach->number & INT32_MAX; /* 31 bits travel */
+    const uint32_t number = ++reach->number & INT32_MAX; /* the wire has 31 bits */
     reach->number = number;
-    buffer_release(reach->answer); /* a late one */
+    buffer_release(reach->answer); /* a late response to an earlier request */
     reach->answer = NULL;
-    const unsigned losses = node->losses; /* the next connection may be there before we look */
+    const unsigned losses = node->losses; /* detects a loss even after a reconnect */
     pthread_mutex_unlock(&reach->lock);
     if (!dialer_send(node->dialer, number, request, 0)) return REACH_UNSENT;
 

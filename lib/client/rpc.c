@@ -29,7 +29,7 @@ static char *text_of(const char *text)
     return (char *)(uintptr_t)(text != NULL ? text : "");
 }
 
-/* One of each, so that the chosen one outlives the filling. */
+/* Storage for each kind of body, so that the chosen one outlives the function that fills it. */
 struct bodies {
     Tally__AppendRequest append;
     Tally__GetRequest get;
@@ -445,8 +445,8 @@ static enum tally_err take(const Tally__Request *from, struct arena *arena,
     }
 }
 
-/* Kinds have the numbers of their fields in Request, and a canonical encoding begins with it.
- */
+/* A kind's value is its field number in Request, and a canonical encoding starts with that
+ * field. */
 enum rpc_kind rpc_request_kind_claimed(struct bytes bytes)
 {
     enum { WIRE_BYTES = 2 };

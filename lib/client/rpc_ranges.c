@@ -40,7 +40,7 @@ static enum tally_err check_question(const struct tally_question *question,
     return TALLY_OK;
 }
 
-/* Of a request that lists what is live or serving. */
+/* Checks the ranges of a live query or a serving query. */
 static enum tally_err check_listing(const char *environment, const char *endpoint,
                                     const char *after, struct tally_diag *diag)
 {

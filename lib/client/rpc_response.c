@@ -19,7 +19,7 @@ static char *text_of(const char *text)
     return (char *)(uintptr_t)(text != NULL ? text : "");
 }
 
-/* What a response points to while it is packed. Arrays come from `arena`. */
+/* The storage that a response points to while it is packed. Arrays come from `arena`. */
 struct parts {
     struct arena *arena;
     union {
@@ -185,7 +185,7 @@ static void fill_subject(struct parts *parts, const struct tally_subject_result 
     to->proof = data_of(from->proof.data, from->proof.size);
 }
 
-/* A hash that is absent is zeros. */
+/* An all-zero hash means that the hash is absent. */
 static ProtobufCBinaryData hash_of(const uint8_t hash[32])
 {
     static const uint8_t none[32];
@@ -417,7 +417,7 @@ enum tally_err rpc_response_encode(const struct rpc_response *response,
     if (strlen(message.message) > LIMIT_TEXT_SIZE) {
         size_t size = LIMIT_TEXT_SIZE;
         while (size > 0 && (message.message[size] & 0xc0) == 0x80)
-            size--; /* whole characters */
+            size--; /* cut between characters */
         memcpy(text, message.message, size);
         text[size] = '\0';
         message.message = text;

@@ -168,7 +168,7 @@ static enum tally_err take_subject(const Tally__SubjectResponse *from,
     return TALLY_OK;
 }
 
-/* One that is absent is zeros. */
+/* An absent hash becomes all zeros. */
 static bool take_hash_or_none(ProtobufCBinaryData from, uint8_t *to)
 {
     return from.len == 0 || take_hash(from, to);

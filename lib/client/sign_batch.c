@@ -44,7 +44,7 @@ static const struct tally_signer *signer_with(const struct tally_signer *signers
     return NULL;
 }
 
-/* The signers in the order in which the first event requires them. */
+/* Arranges the signers in the order in which the first event requires them. */
 static enum tally_err order_signers(const struct event *first,
                                     const struct tally_signer *signers, uint32_t count,
                                     const struct tally_signer **ret_signers,
@@ -93,7 +93,8 @@ enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
         err = order_signers(&first, signers, signers_count, asked, ordered, diag);
     if (err != TALLY_OK) return err;
     if (ledger_id == NULL) ledger_id = &first.ledger_id;
-    /* First without signatures: what is wrong is found before anybody is asked for one. */
+    /* Validate the batch without signatures first, so that no signer is asked to sign an
+     * invalid batch. */
     const struct bytes bare = batch_encode(events, events_count, ordered, signers_count, arena);
     if (bare.data == NULL) return TALLY_E_NO_MEMORY;
     err = batch_decode(bare, ledger_id, arena, &batch, diag);
@@ -110,7 +111,7 @@ enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
     batch.signers = ordered;
     err = batch_verify(&batch, ledger_id, diag);
     if (err != TALLY_OK) return err;
-    batch.signers = NULL; /* they are in its bytes */
+    batch.signers = NULL; /* they are in the encoded batch */
     batch.bytes = batch_encode(events, events_count, ordered, signers_count, arena);
     *ret_batch = batch;
     return batch.bytes.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;

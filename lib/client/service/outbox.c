@@ -28,17 +28,17 @@
 
 enum {
     HEAD_SIZE = 512,
-    TEXT_SIZE = 256,  /* of the head: for people, and to know the file */
+    TEXT_SIZE = 256,  /* the header's readable text, which identifies the file */
     CHECK_SIZE = 8,   /* of a SHA-256 */
     FRAME_BEGIN = 13, /* size, time, loose */
     FRAME_EXTRA = FRAME_BEGIN + CHECK_SIZE,
     PATH_SIZE = PATH_MAX + 16, /* with an ending */
 };
 
-/* What the head says. */
+/* The decoded header. */
 struct head {
     struct tally_hash ledger_id;
-    uint64_t first, sure; /* places in the file: the oldest frame; see above */
+    uint64_t first, sure; /* file offsets: the oldest pending frame; the synced prefix */
     struct outbox_seen seen;
 };
 
@@ -97,7 +97,7 @@ static bool head_decode(const uint8_t from[HEAD_SIZE], struct head *ret_head)
     bytes_get_copy(&reader, seen.root.bytes, TALLY_HASH_BYTES);
     check_of(from + TEXT_SIZE, reader.at, check);
     if (memcmp(check, from + TEXT_SIZE + reader.at, CHECK_SIZE) != 0 || first < HEAD_SIZE)
-        return true; /* all that is in the file is sent again */
+        return true; /* a torn header: every batch is sent again */
     ret_head->first = first;
     ret_head->sure = sure;
     ret_head->seen = seen;
@@ -106,7 +106,8 @@ static bool head_decode(const uint8_t from[HEAD_SIZE], struct head *ret_head)
 
 /* ---- reading ------------------------------------------------------------------------- */
 
-/* Is this the head of the file still? Else its user went on meanwhile. */
+/* Returns whether the file still has this header. If not, the process that uses the file has
+ * advanced in the meantime. */
 static bool is_still(int fd, const struct head *head)
 {
     uint8_t bytes[HEAD_SIZE];
@@ -116,7 +117,7 @@ static bool is_still(int fd, const struct head *head)
            now.first == head->first && now.sure == head->sure;
 }
 
-/* Visit the frames from `head->first` on. *ret_end: behind the last good one. */
+/* Visits the frames from `head->first` on. *ret_end is the offset after the last valid one. */
 static enum tally_err read_frames(int fd, const char *path, const struct head *head,
                                   uint64_t file_size, outbox_visit *visit, void *context,
                                   uint64_t *ret_end, struct tally_diag *diag)
@@ -148,7 +149,7 @@ static enum tally_err read_frames(int fd, const char *path, const struct head *h
                            path, (unsigned long long)at);
             err = TALLY_E_CORRUPT;
         }
-        if (!good) break; /* a crash cut it off: nobody was told that it is here */
+        if (!good) break; /* truncated by a crash, and never acknowledged */
         struct bytes_reader reader = bytes_reader(frame + 4, FRAME_BEGIN - 4);
         const struct outbox_batch batch = {.bytes = bytes_of(frame + FRAME_BEGIN, size),
                                            .time_ms = bytes_get_u64(&reader),
@@ -161,7 +162,7 @@ static enum tally_err read_frames(int fd, const char *path, const struct head *h
     return err;
 }
 
-/* The head and the size of an open file. */
+/* Reads the header and the size of an open file. */
 static enum tally_err read_head(int fd, const char *path, struct head *ret_head,
                                 uint64_t *ret_size, struct tally_diag *diag)
 {
@@ -220,7 +221,7 @@ static bool write_head(int fd, const struct head *head)
     return write_at(fd, bytes, sizeof bytes, 0);
 }
 
-/* Open and lock the file that has this name now. */
+/* Opens and locks the file that currently has this name. */
 static enum tally_err open_locked(const char *path, int *ret_fd, struct tally_diag *diag)
 {
     for (;;) {
@@ -267,7 +268,7 @@ enum tally_err outbox_open(const char *path, const struct tally_hash *ledger_id,
     outbox->fd = -1;
     outbox->size_max = size_max;
     enum tally_err err = open_locked(path, &outbox->fd, diag);
-    /* The file itself, behind links and whatever folder the program is in later. */
+    /* Resolve the path, so that symbolic links and a later chdir() do not affect it. */
     if (err == TALLY_OK && realpath(path, outbox->path) == NULL)
         err = refuse(path, strerror(errno), TALLY_E_IO, diag);
     if (err == TALLY_OK) err = begin(outbox, ledger_id, diag);
@@ -343,7 +344,7 @@ static enum tally_err write_again(struct outbox *outbox, struct tally_diag *diag
     return file_sync_directory(outbox->path, diag);
 }
 
-/* Make room for a frame. */
+/* Ensures that a frame of `size` bytes fits, compacting the file if necessary. */
 static enum tally_err make_space(struct outbox *outbox, uint64_t size, struct tally_diag *diag)
 {
     const uint64_t done = outbox->head.first - HEAD_SIZE;
@@ -398,7 +399,7 @@ void outbox_done(struct outbox *outbox, uint32_t count, const struct outbox_seen
     }
     if (outbox->head.first >= outbox->end)
         outbox->head.first = outbox->head.sure = outbox->end = HEAD_SIZE;
-    /* Not synced, and no matter if it fails: then a batch is sent once more. */
+    /* The write is not synced and may fail; at worst, a batch is sent again. */
     (void)write_head(outbox->fd, &outbox->head);
     if (outbox->end == HEAD_SIZE) (void)ftruncate(outbox->fd, HEAD_SIZE);
 }

@@ -16,7 +16,7 @@ enum {
 void service_trouble(struct tally_service *service, const struct tally_diag *diag)
 {
     pthread_mutex_lock(&service->lock);
-    if (service->refused == TALLY_OK) /* else there is nothing worse to say */
+    if (service->refused == TALLY_OK) /* keep the reason for a refusal */
         memcpy(service->trouble, diag->text, TROUBLE_SIZE);
     pthread_mutex_unlock(&service->lock);
 }
@@ -87,7 +87,7 @@ struct left_over {
     struct tally_diag *diag;
 };
 
-/* A batch that an earlier process left. */
+/* Queues a batch that an earlier process left in the outbox. */
 static enum tally_err take_left_over(void *context, const struct outbox_batch *batch)
 {
     struct left_over *left = context;
@@ -197,7 +197,7 @@ enum tally_err tally_service_open(const struct tally_service_options *options,
 
 void tally_service_close(struct tally_service *service)
 {
-    if (service == NULL || service->pid != getpid()) return; /* a child has no threads to end */
+    if (service == NULL || service->pid != getpid()) return; /* a fork has no threads */
     const struct timespec until = clock_deadline(service->timeout_ms);
 
     pthread_mutex_lock(&service->lock);

@@ -77,8 +77,8 @@ struct tally_service {
     uint32_t timeout_ms, queued_events_max;
 
     pthread_mutex_t lock;
-    pthread_cond_t changed;                  /* for the threads */
-    pthread_cond_t space;                    /* for callers */
+    pthread_cond_t changed; /* for the threads */
+    pthread_cond_t space;   /* wakes callers that wait for space or an empty queue */
     struct batch_queue posted, packed, sent; /* the input queue of each thread */
     bool closing, stop;
     struct queued_event *oldest, *newest;
@@ -109,7 +109,7 @@ void *service_pack(void *context);
 void *service_send(void *context);
 void *service_prove(void *context);
 
-/* Under the lock. */
+/* The caller of these functions holds the lock. */
 void batch_queue_push(struct batch_queue *batches, struct outgoing_batch *outgoing);
 struct outgoing_batch *batch_queue_pop(struct batch_queue *batches); /* NULL: there is none */
 /* Removes the oldest batch and merges compatible later batches into it. They may overtake

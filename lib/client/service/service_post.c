@@ -70,7 +70,8 @@ static enum tally_err post(struct tally_service *service, struct outgoing_batch 
     return waiter.err;
 }
 
-/* The encoded event, signed by our signers in the meanings that it asks for. */
+/* Encodes a JSON event, and checks that it requires exactly the service's signers and belongs
+ * to its ledger. */
 static enum tally_err queued_event_from_json(const struct tally_service *service,
                                              const char *json, struct arena *arena,
                                              struct queued_event **ret_queued,
@@ -160,15 +161,16 @@ bool tally_service_cancel(struct tally_service *service, const uint8_t event_has
 
 /* ---- recording ----------------------------------------------------------------------- */
 
-/* A call of tally_service_record(). Whoever ends last, the call or its event, frees it. */
+/* The state of a tally_service_record() call. The call or the event's callback frees it,
+ * whichever finishes last. */
 struct recording {
     struct waiter waiter;
     struct tally_service *service;
     struct tally_recorded *recorded;
-    bool left; /* the call did not wait any longer */
+    bool left; /* the call has stopped waiting */
 };
 
-/* A copy that is one piece of memory; NULL without any. */
+/* Returns a deep copy in a single allocation, or NULL if memory runs out. */
 static struct tally_recorded *copy_recorded(const struct tally_recorded *from)
 {
     const size_t rules = from->failed_rules_count * sizeof *from->failed_rules;
@@ -207,7 +209,7 @@ static void recording_done(void *context, const struct tally_recorded *recorded)
     if (left) recording_free(recording);
 }
 
-/* Post, and wait for room where there is none. */
+/* Posts an event. If the queue or the outbox is full, waits for space until `until`. */
 static enum tally_err post_in_time(struct tally_service *service, const char *event,
                                    struct recording *recording, const struct timespec *until,
                                    struct tally_diag *diag)

@@ -9,12 +9,12 @@
 #include "crypto/hash.h"
 
 enum {
-    PROOF_WAIT_MS = 1000, /* at the node, for a checkpoint */
-    PAUSE_MS = 250,       /* after an answer that is of no use */
-    MISSING_MAX = 40,     /* times that the leader may not have a record it had acknowledged */
+    PROOF_WAIT_MS = 1000, /* how long a node may wait for a checkpoint */
+    PAUSE_MS = 250,       /* the delay before a retry */
+    MISSING_MAX = 40,     /* how often the leader may lack an acknowledged record */
 };
 
-/* Rest for a moment. True: the service ends, or the ledger was refused. */
+/* Sleeps for `ms`. Returns true if the service is stopping or no longer trusts the ledger. */
 static bool pause_or_stop(struct tally_service *service, uint64_t ms)
 {
     const struct timespec until = clock_deadline(ms);
@@ -27,7 +27,7 @@ static bool pause_or_stop(struct tally_service *service, uint64_t ms)
     return stop;
 }
 
-/* Without an outbox nobody waits for ever. */
+/* Returns whether the event has timed out. With an outbox, events never time out. */
 static bool too_late(const struct tally_service *service, const struct queued_event *queued)
 {
     return service->outbox == NULL &&
@@ -75,12 +75,12 @@ static enum tally_err pack(struct tally_service *service, struct outgoing_batch 
     err = outbox_add(service->outbox, &batch, diag);
     pthread_mutex_unlock(&service->outbox_lock);
     outgoing->kept = err == TALLY_OK ? 1 : 0;
-    outgoing->awaited = false; /* the order of the file holds */
+    outgoing->awaited = false; /* batches keep their order in the outbox */
     return err;
 }
 
-/* Tell the callers who wait. They may return at once, and with an error `done` is not
- * called. */
+/* Wakes the callers that wait for the outbox; they may return at once. After an error, the
+ * events' `done` callbacks are not called. */
 static void end_taking(struct tally_service *service, struct outgoing_batch *outgoing,
                        enum tally_err err, const struct tally_diag *diag)
 {
@@ -94,7 +94,8 @@ static void end_taking(struct tally_service *service, struct outgoing_batch *out
     pthread_mutex_unlock(&service->lock);
 }
 
-/* It ends when nobody waits for it: the end of an event may be posting another one. */
+/* This thread drains its queue before it exits, because an event's callback may be blocked in
+ * posting another event. */
 void *service_pack(void *context)
 {
     struct tally_service *service = context;
@@ -179,7 +180,7 @@ static enum tally_err deliver(struct tally_service *service, struct part *part,
     }
 }
 
-/* Keep what the ledger will not take beside the outbox. False: the service ends before. */
+/* Saves a refused part next to the outbox. Returns false if the service stops first. */
 static bool keep_refused(struct tally_service *service, const struct part *part, bool loose)
 {
     const struct outbox_batch batch = {
@@ -229,7 +230,7 @@ static bool send_outgoing(struct tally_service *service, struct outgoing_batch *
     return over;
 }
 
-/* NULL: the service ends, or the ledger was refused. */
+/* Returns NULL if the service is stopping or no longer trusts the ledger. */
 static struct outgoing_batch *next_to_send(struct tally_service *service)
 {
     while (!service->stop && service->refused == TALLY_OK && service->packed.first == NULL)
@@ -280,7 +281,7 @@ static enum tally_err check_growth(struct tally_service *service,
 
     memcpy(root.bytes, receipt->root, sizeof root.bytes);
     if (receipt->size == seen->size && hash_equal(&root, &seen->root)) return TALLY_OK;
-    if (receipt->size < seen->size && service->plain) return TALLY_OK; /* it names no `since` */
+    if (receipt->size < seen->size && service->plain) return TALLY_OK; /* no `since` was sent */
     const bool grew =
         seen->size == 0 ||
         (receipt->size > seen->size &&
@@ -311,7 +312,7 @@ static enum tally_err take_receipt(struct tally_service *service,
     struct tally_receipt *receipt = NULL;
     enum tally_err err = receipt_judge(service->judge, proof, NULL, &verdict, &receipt, diag);
 
-    if (err == TALLY_E_QUORUM) { /* more than now, and than the members it knows */
+    if (err == TALLY_E_QUORUM) { /* request more than before, and more than the known members */
         const uint32_t known = receipt_judge_cosigners(service->judge);
 
         service->cosigners = (known > service->cosigners ? known : service->cosigners) + 1;
@@ -331,7 +332,8 @@ static enum tally_err take_receipt(struct tally_service *service,
     return err;
 }
 
-/* A ledger that has fewer records than were seen has lost some. */
+/* Detects lost records: the ledger must be at least as large as the last verified
+ * checkpoint. */
 static enum tally_err check_size(struct tally_service *service, struct tally_diag *diag)
 {
     const struct tally_status_result *status = NULL;
@@ -373,14 +375,14 @@ static enum tally_err get_receipts(struct tally_service *service,
         service->plain = true;
         return TALLY_OK;
     }
-    if (err == TALLY_E_TIMEOUT) /* fewer may be ready in time */
+    if (err == TALLY_E_TIMEOUT) /* a smaller request may finish in time */
         service->together = query.count > 1 ? query.count / 2 : 1;
     if (err == TALLY_E_QUORUM) {
         if (service->cosigners > 0)
             tally_diag_set(
                 diag, "the ledger's checkpoints have fewer cosignatures than the trust file "
                       "requires; if the membership has changed, run 'tally trust update'");
-        service->cosigners = 0; /* others may do */
+        service->cosigners = 0; /* other cosigners may suffice */
         const enum tally_err worse = check_size(service, diag);
         return worse == TALLY_OK ? err : worse;
     }
@@ -405,14 +407,14 @@ static enum tally_err get_receipts(struct tally_service *service,
 /* Obtains the receipts of a batch. Returns false if it gave up. */
 static bool prove_outgoing(struct tally_service *service, struct outgoing_batch *outgoing)
 {
-    if (service->refused != TALLY_OK) { /* by this thread */
+    if (service->refused != TALLY_OK) { /* only this thread writes `refused` */
         struct tally_diag why;
 
         memcpy(why.text, service->trouble, sizeof why.text);
         outgoing_end(service, outgoing, service->refused, &why);
         return false;
     }
-    service->plain = false; /* the leader may be another one */
+    service->plain = false; /* the leader may have changed */
     while (outgoing->first != NULL) {
         struct queued_event *queued = outgoing->first;
         struct tally_diag diag = {""};

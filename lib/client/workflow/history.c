@@ -17,7 +17,7 @@ struct reading {
     uint32_t capacity;
 };
 
-/* A place for one event more. */
+/* Returns the slot for the next event, growing the array if necessary. */
 static struct history_event *next_slot(struct reading *reading)
 {
     struct history *history = reading->history;
@@ -37,7 +37,7 @@ static struct history_event *next_slot(struct reading *reading)
     return &history->events[history->count];
 }
 
-/* Decode a leaf. TALLY_E_NOT_FOUND: it is no event that was allowed. */
+/* Decodes a leaf. Returns TALLY_E_NOT_FOUND unless it is an allowed event. */
 static enum tally_err decode(const struct tally_bytes *leaf, struct arena *arena,
                              struct history_event *ret_event, struct tally_diag *diag)
 {
@@ -143,7 +143,7 @@ enum tally_err history_event(struct cluster cluster, const struct tally_hash *ev
     return err;
 }
 
-/* The time of a record, and how many there are. */
+/* Fetches the time of a record and the number of records. */
 static enum tally_err read_time(struct cluster cluster, uint64_t index, struct arena *arena,
                                 uint64_t *ret_time_ms, uint64_t *ret_size,
                                 struct tally_diag *diag)
@@ -167,7 +167,7 @@ static enum tally_err read_time(struct cluster cluster, uint64_t index, struct a
     return err;
 }
 
-/* The times of records never go back. */
+/* The search relies on record times never decreasing. */
 enum tally_err history_since(struct cluster cluster, uint64_t time_ms, struct arena *arena,
                              uint64_t *ret_index, struct tally_diag *diag)
 {

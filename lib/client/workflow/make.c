@@ -39,7 +39,7 @@ static void show(void *context, uint64_t done, uint64_t total)
     if (total > 0) workflow->progress(workflow->context, done, total);
 }
 
-/* ---- what is given ------------------------------------------------------------------- */
+/* ---- arguments ----------------------------------------------------------------------- */
 
 static const struct workflow *row_named(const char *name)
 {
@@ -85,7 +85,7 @@ static enum tally_err check_option(const struct command_context *context,
     return TALLY_OK;
 }
 
-/* What the parser of `tally` checks, too. */
+/* Repeats the checks that the command-line parser of `tally` makes. */
 static enum tally_err check(const struct command_context *context, const struct workflow *row)
 {
     const bool takes_directory = event_type_info(row->type)->artifact != NULL;
@@ -107,7 +107,7 @@ static enum tally_err check(const struct command_context *context, const struct 
 
 /* ---- the event ----------------------------------------------------------------------- */
 
-/* With an id it is the same event however often it is signed. */
+/* Assigns an event id, so that signing the event again produces the same event. */
 static enum tally_err finish(struct workflow_run *run, char **ret_event)
 {
     uint8_t random[10], id[EVENT_ID_BYTES];

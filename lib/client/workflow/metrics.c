@@ -9,12 +9,12 @@
 #include "formats/event/level.h"
 
 enum {
-    DIGITS_MAX = 18,    /* significant ones; a double needs 17 */
+    DIGITS_MAX = 18,    /* significant digits; a double needs 17 */
     EXPONENT_MAX = 400, /* doubles reach 5e-324 */
     NUMBER_SIZE = 128,
 };
 
-/* e21, e+21 or e-03, from behind the "e". */
+/* Parses the exponent of e21, e+21 or e-03; `text` starts after the "e". */
 static bool parse_power(const char *text, json_int_t *ret_power)
 {
     const bool down = *text == '-';
@@ -72,8 +72,8 @@ static bool is_not_finite(const char *number)
            strcasecmp(word, "infinity") == 0;
 }
 
-/* Older nodes take other names than path segments for malformed. If the nodes do not answer
- * now, they will decide when the event is sent. */
+/* Older nodes reject a name that is not a path segment as malformed. If the nodes do not
+ * respond, the check is left to them when the event is sent. */
 static enum tally_err check_level(struct workflow_run *run, const char *option,
                                   const char *name)
 {
@@ -92,7 +92,7 @@ static enum tally_err check_level(struct workflow_run *run, const char *option,
         option, name, LEVEL_ELIGIBILITY, (unsigned)level, LIMIT_NAME_SIZE);
 }
 
-/* Append the metric that starts at *at, and move behind it. */
+/* Appends the metric that starts at *at, and advances *at past it. */
 static enum tally_err add_metric(const struct command_context *context, const char *option,
                                  const char **at, json_t *list)
 {

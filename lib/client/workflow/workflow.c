@@ -112,9 +112,9 @@ static enum tally_err take_commitments(struct workflow_run *run)
     return err;
 }
 
-/* ---- what is found ------------------------------------------------------------------- */
+/* ---- fields that are looked up ------------------------------------------------------- */
 
-/* Everything that the command found at its earlier try, so that the event is the same one. */
+/* Reuses the values that an earlier attempt looked up, so that the event is identical. */
 static enum tally_err find_again(struct workflow_run *run)
 {
     static const char *const around[] = {"expected_head", "refs"};
@@ -140,7 +140,7 @@ static enum tally_err find_again(struct workflow_run *run)
     return status == 0 ? TALLY_OK : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
 }
 
-/* Is it an event that the row's type answers, and did none of that type do so? */
+/* Returns whether the row's event type resolves this event, and no such event has done so. */
 static bool is_waiting(const struct workflow_run *run, const struct history *history,
                        const struct event *event)
 {
@@ -148,7 +148,7 @@ static bool is_waiting(const struct workflow_run *run, const struct history *his
            !history_is_answered(history, &event->hash, run->row->type);
 }
 
-/* The one event that waits for an answer. */
+/* Finds the subject's only unresolved event. */
 static enum tally_err find_answered(struct workflow_run *run)
 {
     const char *field = run->row->answers_field;
@@ -217,7 +217,7 @@ enum tally_err workflow_begin(struct workflow_run *run)
                             run->subject);
 }
 
-/* The event of an earlier try, if it may be this one. */
+/* Loads the event of an earlier attempt, if it has the same type and subject. */
 static enum tally_err take_earlier(struct workflow_run *run)
 {
     struct tally_diag diag = {""};

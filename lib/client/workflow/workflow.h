@@ -97,7 +97,7 @@ struct workflow_run {
     const struct tally_serving_result *serving;     /* a cached query result, or NULL */
 };
 
-/* Set run->subject from run->talk and run->row. Errors, reported: TALLY_E_INVALID. */
+/* Set run->subject from run->context and run->row. Errors, reported: TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err workflow_begin(struct workflow_run *run);
 /* Build run->event; nothing is signed or sent. Errors, reported: TALLY_E_INVALID,
  * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, and those of files and of the client. */

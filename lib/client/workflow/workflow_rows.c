@@ -57,7 +57,7 @@ static const struct workflow_option effort[] = {
 };
 
 const struct workflow workflow_rows_making[] = {
-    /* ---- who ---- */
+    /* ---- organisations, principals, keys and policies ---- */
     {.name = "organisation register",
      .type = EVENT_ORGANISATION_REGISTERED,
      .found = "kind",
@@ -148,7 +148,7 @@ const struct workflow workflow_rows_making[] = {
              "Without --file, the command publishes the installed policy of that name, in the "
              "edition for the ledger's feature level.",
      .example = "--policy=default --file=default.yaml --delay=1d --with=bob.pub"},
-    /* ---- where ---- */
+    /* ---- environments and endpoints ---- */
     {.name = "environment register",
      .type = EVENT_ENVIRONMENT_REGISTERED,
      .summary = "register an environment, for which versions can be approved",
@@ -159,7 +159,7 @@ const struct workflow workflow_rows_making[] = {
      .summary = "register an endpoint that serves models",
      .text = "",
      .example = "--endpoint=scoring-eu --environment=production --kind=online"},
-    /* ---- from what ---- */
+    /* ---- inputs ---- */
     {.name = "base register",
      .type = EVENT_BASE_MODEL_REGISTERED,
      .filled = "name",
@@ -217,7 +217,7 @@ const struct workflow workflow_rows_making[] = {
      .summary = "register training or evaluation code by its manifest root",
      .text = "",
      .example = "--code=trainer-1.2 --revision=8b1f2c ./trainer"},
-    /* ---- what ---- */
+    /* ---- models and versions ---- */
     {.name = "model create",
      .type = EVENT_MODEL_CREATED,
      .filled = "name",

@@ -74,9 +74,9 @@ static enum tally_err subject_value(struct workflow_run *run, const struct event
     return err;
 }
 
-/* ---- words --------------------------------------------------------------------------- */
+/* ---- enum values --------------------------------------------------------------------- */
 
-/* Is it the word that JSON writes as `word`: roll-back for ROLL_BACK? */
+/* Returns whether `text` spells the JSON enum value `word`, such as roll-back for ROLL_BACK. */
 static bool same_word(const char *text, size_t size, const char *word)
 {
     if (strlen(word) != size) return false;
@@ -88,8 +88,8 @@ static bool same_word(const char *text, size_t size, const char *word)
     return true;
 }
 
-/* The values that `text` names, separated by commas, in their own order; one that is a list in
- * the event may have several. */
+/* Parses comma-separated enum values, and returns them in the enum's order. Only a list field
+ * accepts more than one. */
 static enum tally_err enum_value(struct workflow_run *run, const struct event_field *field,
                                  const char *option, const char *text, json_t **ret_value)
 {
@@ -151,7 +151,7 @@ static enum tally_err time_value(struct workflow_run *run, const char *option, c
     return err;
 }
 
-/* A record by its number, or the first one since a time. */
+/* Parses a record index, or a time that selects the first record since then. */
 static enum tally_err record_value(struct workflow_run *run, const struct event_field *field,
                                    const char *option, const char *text, json_t **ret_value)
 {
@@ -217,8 +217,8 @@ static bool is_known(struct workflow_run *run, const struct tally_hash *root)
     return known;
 }
 
-/* The manifest root of a directory. What an endpoint serves may have been recorded with its
- * leftovers, by an older program. */
+/* Computes the manifest root of a directory. An older release may have included the leftovers
+ * when it recorded the artifact that an endpoint serves. */
 static enum tally_err hash_directory(struct workflow_run *run, const char *path,
                                      struct tally_hash *ret_hash)
 {
@@ -303,8 +303,8 @@ static int compare_texts(const void *a, const void *b)
 typedef enum tally_err value_maker(struct workflow_run *run, const struct event_field *field,
                                    const char *option, const char *text, json_t **ret_value);
 
-/* Several values in hex, with commas between what they are made of; the format wants them
- * ascending. */
+/* Converts each comma-separated item to a hex value, and sorts the values as the event format
+ * requires. */
 static enum tally_err list_value(struct workflow_run *run, const struct event_field *field,
                                  const char *option, const char *text, value_maker *make,
                                  json_t **ret_value)
@@ -337,7 +337,7 @@ static enum tally_err key_value(struct workflow_run *run, const struct event_fie
     return err;
 }
 
-/* ---- all ----------------------------------------------------------------------------- */
+/* ---- any field ----------------------------------------------------------------------- */
 
 static enum tally_err value_of(struct workflow_run *run, const struct event_field *field,
                                const char *option, const char *text, json_t **ret_value)

@@ -7,7 +7,7 @@
 
 enum { SHOWN_MAX = 24, LIST_SIZE = 2048, DECIMAL_SIZE = 64 };
 
-/* "0.05", "32"; far from the point "5e-40". */
+/* Formats a decimal as "0.05" or "32", or as "5e-40" if the exponent is large. */
 static const char *decimal_text(const struct object_number *decimal, char to[DECIMAL_SIZE])
 {
     char digits[24];

@@ -9,7 +9,7 @@ enum { QUIET_MS = 300, EVERY_MS = 100 };
 struct progress progress_begin(FILE *to, bool wanted, enum progress_of of, uint64_t first,
                                uint64_t now_ms)
 {
-    const int fd = wanted ? fileno(to) : -1; /* -1: a stream in memory, too */
+    const int fd = wanted ? fileno(to) : -1; /* fileno() gives -1 for a memory stream too */
 
     return (struct progress){.to = fd >= 0 && isatty(fd) == 1 ? to : NULL,
                              .of = of,
@@ -26,7 +26,7 @@ void progress_at(struct progress *progress, uint64_t done, uint64_t total, uint6
     if (progress->shown && now_ms - progress->shown_ms < EVERY_MS) return;
     const bool bytes = progress->of == PROGRESS_BYTES;
     const double rate =
-        (double)(done - progress->first) / (double)passed_ms * 1000; /* a second */
+        (double)(done - progress->first) / (double)passed_ms * 1000; /* per second */
     const double left_s = rate > 0 && total > done ? (double)(total - done) / rate : 0;
 
     (void)fprintf(progress->to, "\r%3d %% of %.0f %s, %.0f%s/s, %.0f s left\033[K",

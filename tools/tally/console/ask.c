@@ -20,7 +20,8 @@ enum {
 
 static const char text_plain[] = "text/plain";
 
-/* What pages may ask: a command, options that it always has, and those that a page may give. */
+/* The queries that pages may make. Each has a command, its fixed options, and the options that
+ * a page may set. */
 static const struct question {
     const char *path;
     const char *nodes; /* the option that names them */
@@ -51,7 +52,7 @@ static int digit(char c)
     return c >= 'A' && c <= 'F' ? c - 'A' + 10 : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-/* The value of `name` in a=b&c=d, decoded; "" when it is not there or says nothing. */
+/* Decodes the value of `name` in a=b&c=d. The result is "" if it is absent or empty. */
 static void take(const char *query, const char *name, char ret_value[WEB_QUERY_SIZE])
 {
     const size_t size = strlen(name);
@@ -91,7 +92,7 @@ static struct web_answer refuse(enum tally_err err, const struct tally_diag *dia
     return answer;
 }
 
-/* Run a command of `tally`. What it prints is the answer, else what it says is wrong. */
+/* Runs a `tally` command. The response is its output, or else its error message. */
 static struct web_answer run(int count, const char *const *words)
 {
     struct web_answer errors = {.type = text_plain};
@@ -139,7 +140,7 @@ static struct web_answer answer_question(const struct cli *cli, const struct que
     return run(count, words);
 }
 
-/* The client of this thread; it stays, since pages ask for many receipts. */
+/* Returns this thread's client, which is kept open because pages request many receipts. */
 static enum tally_err open_client(const struct cli *cli, struct tally_client **ret_client,
                                   struct tally_diag *diag)
 {
@@ -176,7 +177,7 @@ static enum tally_err find_index(struct tally_client *client, const char *query,
     return err;
 }
 
-/* `cosignatures` says how many there have to be. */
+/* The query's `cosignatures` is the minimum number of cosignatures in the receipt. */
 static struct web_answer answer_receipt(const struct cli *cli, const char *query)
 {
     const struct tally_prove_result *result = NULL;
@@ -199,7 +200,7 @@ static struct web_answer answer_receipt(const struct cli *cli, const char *query
     return answer;
 }
 
-/* The proof of how many records are about exactly this subject, and which. */
+/* Returns the proof of the count and hash of the records about exactly this subject. */
 static struct web_answer answer_story(const struct cli *cli, const char *query)
 {
     const struct tally_subject_result *result = NULL;
@@ -217,8 +218,8 @@ static struct web_answer answer_story(const struct cli *cli, const char *query)
     return answer;
 }
 
-/* That the newest checkpoint extends the tree of the first `since` records: the hashes of the
- * proof, one a line, and a receipt under that checkpoint. */
+/* Returns a consistency proof from the tree of the first `since` records to the newest
+ * checkpoint: the proof's hashes, one per line, and a receipt under that checkpoint. */
 static struct web_answer answer_growth(const struct cli *cli, const char *query)
 {
     struct tally_prove_query asked = {.count = 1, .wait_ms = PROVE_WAIT_MS};
@@ -246,7 +247,7 @@ static struct web_answer answer_growth(const struct cli *cli, const char *query)
     return answer;
 }
 
-/* {ledger, records}, at once: every list begins with this question. */
+/* Returns {ledger, records}. It must be fast, because every list starts with this request. */
 static struct web_answer answer_ledger(const struct cli *cli, const char *query)
 {
     const struct tally_status_result *result = NULL;
@@ -268,7 +269,8 @@ static struct web_answer answer_ledger(const struct cli *cli, const char *query)
                                .size = text == NULL ? 0 : strlen(text)};
 }
 
-/* The trust file that `tally` uses on this machine, so that its owner need not look for it. */
+/* Returns the trust file that `tally` uses on this machine, so that the user need not find
+ * it. */
 static struct web_answer answer_trust(const struct cli *cli, const char *query)
 {
     (void)query;

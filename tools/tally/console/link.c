@@ -9,7 +9,7 @@
 
 enum { MESSAGE_SIZE = 16 + WEB_HOST_SIZE + LINK_TEXT_SIZE };
 
-/* What is signed; returns its size. */
+/* Builds the message to sign, and returns its size. */
 static size_t message_of(const struct link *link, const char *host, char to[MESSAGE_SIZE])
 {
     return (size_t)snprintf(to, MESSAGE_SIZE, "tally/link/v1\n%s\n%llu.%s", host,

@@ -19,7 +19,7 @@ const struct page *page_named(const char *name)
 
 /* ---- the verifier in one file ---------------------------------------------------------- */
 
-/* In an order in which each one needs only those before it. */
+/* Each file depends only on those before it. */
 static const char *const parts[] = {
     "event.proto", "ledger.proto", "noble-ed25519.js", "bytes.js", "ed25519.js",
     "schema.js",   "note.js",      "receipt.js",       "dom.js",   "words.js",
@@ -33,7 +33,7 @@ static void put(FILE *file, const char *name)
     (void)fwrite(page->text.data, 1, page->text.size, file);
 }
 
-/* verify.html, with the files that two of its lines name in the place of these lines. */
+/* Writes verify.html, replacing the two lines that refer to other files with their contents. */
 static void put_all(FILE *file)
 {
     const struct page *page = page_named("verify.html");

@@ -11,7 +11,7 @@
 #include "console/link.h"
 #include "crypto/keyfile.h"
 
-/* Browsers take a cookie of this name over https alone, and from nobody but this host. */
+/* Browsers accept a cookie with this prefix only over HTTPS, and only from this host. */
 #define COOKIE "__Host-tally="
 
 struct readers {
@@ -47,7 +47,7 @@ enum tally_err readers_open(const char *files, struct readers **ret_readers,
     return err;
 }
 
-/* The text of a link ends where an address or a cookie goes on. */
+/* Verifies a link's text, which ends at the next separator of a URL or a cookie. */
 static enum tally_err check(const struct readers *readers, const char *from, const char *host,
                             char ret_text[LINK_TEXT_SIZE], struct link *ret_link)
 {
@@ -70,7 +70,7 @@ static struct web_answer enter(const char *text, const struct link *link)
     return answer;
 }
 
-/* For people as a page; for pages as a text that they show. */
+/* Builds a refusal: an HTML page if `page` is set, otherwise a text for a script to display. */
 static struct web_answer refuse(const struct readers *readers, enum tally_err err,
                                 const struct link *link, bool page)
 {

@@ -14,12 +14,12 @@
 
 struct secure {
     const char *files[2];     /* certificate, key */
-    struct timespec times[2]; /* when these changed last, as far as we looked */
-    pthread_mutex_t lock;     /* guards the context's place */
+    struct timespec times[2]; /* their last observed modification times */
+    pthread_mutex_t lock;     /* guards the `context` pointer */
     SSL_CTX *context;
 };
 
-/* False: OpenSSL has no memory, or a file cannot be used, which is said. */
+/* Returns false if OpenSSL runs out of memory or a file is unusable; `diag` names the file. */
 static bool fill(SSL_CTX *context, const struct secure *secure, struct tally_diag *diag)
 {
     if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
@@ -66,7 +66,7 @@ enum tally_err secure_renew(struct secure *secure, struct tally_diag *diag)
     SSL_CTX *old = secure->context;
     secure->context = context;
     pthread_mutex_unlock(&secure->lock);
-    SSL_CTX_free(old); /* connections keep it for as long as they need it */
+    SSL_CTX_free(old); /* open connections hold their own references */
     return TALLY_OK;
 }
 

@@ -16,9 +16,9 @@
 enum { LOOK_MS = 1000, REST_MS = 100 };
 
 struct visitor {
-    bool here;       /* under the lock, as the next two */
+    bool here;       /* this field and the next two are guarded by the lock */
     int fd;          /* its socket */
-    uint64_t end_ms; /* when it is too late; 0: never */
+    uint64_t end_ms; /* the deadline; 0: none */
     BIO *stream;
 };
 
@@ -59,7 +59,7 @@ static void *run(void *argument)
     if (visitor->stream != NULL && all.secure != NULL)
         visitor->stream = secure_begin(all.secure, visitor->stream);
     if (visitor->stream != NULL) all.serve(all.context, visitor);
-    BIO_free_all(visitor->stream); /* says goodbye, if it is TLS */
+    BIO_free_all(visitor->stream); /* also shuts down TLS */
     ERR_clear_error();
     pthread_mutex_lock(&all.lock);
     (void)close(visitor->fd);
@@ -68,8 +68,8 @@ static void *run(void *argument)
     return NULL;
 }
 
-/* End the connections of who is late: whatever their threads wait for comes to nothing. Returns
- * an empty place, or NULL. */
+/* Shuts down the connections that are past their deadline, which unblocks their threads.
+ * Returns a free slot, or NULL. */
 static struct visitor *sweep(void)
 {
     const uint64_t now_ms = clock_monotonic_ms();
@@ -88,7 +88,7 @@ static struct visitor *sweep(void)
     return empty;
 }
 
-/* False: nobody could be let in. */
+/* Returns false if no connection could be accepted. */
 static bool let_in(int listener, struct visitor *visitor)
 {
     const int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC), yes = 1;
@@ -112,7 +112,7 @@ void visitors_run(int listener, struct secure *secure, visitors_serve *serve,
     all.secure = secure;
     all.serve = serve;
     all.context = context;
-    (void)signal(SIGPIPE, SIG_IGN); /* a browser that goes away is no reason to end */
+    (void)signal(SIGPIPE, SIG_IGN); /* a disconnecting browser must not end the process */
     for (;;) {
         struct visitor *empty = sweep();
 

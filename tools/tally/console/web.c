@@ -18,7 +18,8 @@
 
 enum { NAME_SIZE = 80 };
 
-/* Nothing but our own files runs or is shown, and nobody else shows, reads or keeps it. */
+/* Security headers: only the console's own files may run or load, and other sites may not embed
+ * or read responses. Responses are not cached. */
 static const char headers[] =
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
     "connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'; "
@@ -34,7 +35,7 @@ struct web {
     const char *scheme;      /* http:// */
     struct secure *secure;   /* NULL: HTTP */
     char local[NAME_SIZE];   /* localhost:7700 */
-    struct queue *questions; /* struct question, which wait for a thread */
+    struct queue *questions; /* the struct question items that wait for a worker */
 };
 
 struct question {
@@ -43,17 +44,17 @@ struct question {
     sem_t answered;
 };
 
-/* What came over a connection, beginning with the head of the request at hand: a line that says
- * what is asked, then headers, all ended by NULs. */
+/* The data received on a connection. It starts with the head of the current request: the
+ * request line and then the headers, each terminated by a NUL. */
 struct inbox {
-    size_t size; /* bytes that are there */
+    size_t size; /* bytes received */
     size_t headers, end;
     char text[WEB_HEAD_SIZE];
 };
 
 /* ---- requests ------------------------------------------------------------------------ */
 
-/* Have the head of the next request. False: none comes, or it is too long. */
+/* Reads the head of the next request. Returns false if none arrives or it is too long. */
 static bool take_head(struct inbox *inbox, struct visitor *visitor)
 {
     static const char end[] = "\r\n\r\n";
@@ -76,7 +77,7 @@ static bool take_head(struct inbox *inbox, struct visitor *visitor)
     return true;
 }
 
-/* "": it is not there. */
+/* Returns the value of a header, or "" if it is absent. */
 static const char *header(const struct inbox *inbox, const char *name)
 {
     const char *const end = inbox->text + inbox->end;
@@ -88,7 +89,7 @@ static const char *header(const struct inbox *inbox, const char *name)
     return "";
 }
 
-/* End a text before the first of these characters; what is behind that one. */
+/* Terminates `text` at the first of the characters in `at`, and returns the remainder. */
 static char *cut(char *text, const char *at)
 {
     text += strcspn(text, at);
@@ -105,7 +106,7 @@ void web_host(const char *authority, char ret_host[WEB_HOST_SIZE])
     for (char *at = ret_host; *at != '\0'; at++) *at = (char)tolower((unsigned char)*at);
 }
 
-/* Another name that leads here, and another page's question, are refused. */
+/* Returns true for a request with a foreign Host header, or from another site's page. */
 static bool is_foreign(const struct web *web, const struct inbox *inbox,
                        const struct web_request *request)
 {
@@ -169,13 +170,13 @@ static struct web_answer respond(const struct web *web, const struct inbox *inbo
         return question.answer;
     (void)sem_init(&question.answered, 0, 0);
     const bool queued = queue_push(web->questions, &question);
-    ASSERT(queued); /* there is room for one of each visitor */
+    ASSERT(queued); /* the queue has a slot for each connection */
     while (sem_wait(&question.answered) != 0) ASSERT(errno == EINTR);
     (void)sem_destroy(&question.answered);
     return question.answer;
 }
 
-/* False: no other request can follow. */
+/* Sends a response. Returns false if the connection cannot serve another request. */
 static bool give(struct visitor *visitor, struct web_answer answer, bool with_body, bool last)
 {
     char buffer[sizeof headers + WEB_HEADERS_SIZE + 256];
@@ -193,7 +194,7 @@ static bool give(struct visitor *visitor, struct web_answer answer, bool with_bo
     return given && !last;
 }
 
-/* False: no other request can follow. */
+/* Serves one request. Returns false if the connection cannot serve another. */
 static bool answer_one(const struct web *web, struct inbox *inbox, struct visitor *visitor)
 {
     char *method = inbox->text, *path = cut(method, " "), *version = cut(path, " ");
@@ -207,7 +208,7 @@ static bool answer_one(const struct web *web, struct inbox *inbox, struct visito
         .linked =
             *site != '\0' && strcmp(site, "same-origin") != 0 && strcmp(site, "none") != 0,
     };
-    /* A body is not read: what follows it would not be found. */
+    /* Request bodies are not read, so the start of a request after one could not be found. */
     const bool last = strcmp(version, "HTTP/1.1") != 0 ||
                       strcasecmp(header(inbox, "Connection"), "close") == 0 ||
                       *header(inbox, "Content-Length") != '\0' ||

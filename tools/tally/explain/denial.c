@@ -10,7 +10,8 @@
 
 enum { POLICIES_SIZE_MAX = 32 * 1024 * 1024 };
 
-/* The policy that has a failed rule; `is_any` is false when none is needed or none is had. */
+/* Fetches the policy if one of its rules failed. `is_any` is false if the policy is not needed
+ * or cannot be fetched. */
 static struct history_policy policy_of(struct tally_client *client, struct arena *arena,
                                        const struct tally_outcome *outcome)
 {
@@ -25,7 +26,7 @@ static struct history_policy policy_of(struct tally_client *client, struct arena
     return policy;
 }
 
-/* What a rule of a policy asks for: "2 approvals ...; and ...". Returns `to`. */
+/* Formats a policy rule's requirements: "2 approvals ...; and ...". Returns `to`. */
 static const char *rule_text(const struct policy *policy, const struct policy_rule *rule,
                              char to[POLICY_TEXT_SIZE])
 {
@@ -43,7 +44,8 @@ static const char *rule_text(const struct policy *policy, const struct policy_ru
     return to;
 }
 
-/* What helps against a failed rule, of ours or, if not NULL, of the policy; NULL: not known. */
+/* Returns the remedy for a failed rule, or NULL if none is known. The policy rule is NULL for a
+ * built-in rule. */
 static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
 {
     if (rule == NULL) return rule_info(id)->remedy;
@@ -54,7 +56,7 @@ static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
     return NULL;
 }
 
-/* As out_decision, with the names that the policy gives its rules; NULL: there is none. */
+/* Like out_decision(), with the policy's names for its rules. `policy` may be NULL. */
 static const char *put_decision(const struct policy *policy,
                                 const struct tally_outcome *outcome, char *to, size_t size)
 {

@@ -26,14 +26,14 @@ struct explain {
     json_t *json;
     struct policy_misses *misses;
 
-    uint64_t asked; /* UINT64_MAX: a draft is */
+    uint64_t asked; /* a record index, or UINT64_MAX for a draft */
     enum record_kind kind;
 
-    /* Of a draft. */
+    /* These fields are used only for a draft. */
     struct arena *arena;
-    json_t *draft; /* NULL: `event` is there */
+    json_t *draft; /* NULL if `event` is already set */
     struct event event;
-    struct user_key key; /* its public half; no name: the actor's own is looked up */
+    struct user_key key; /* public key only; without a name, the actor's key is used */
     struct tally_diag diag;
 };
 
@@ -44,7 +44,7 @@ static bool is_draft(const struct explain *explain)
 
 /* ---- the decision -------------------------------------------------------------------- */
 
-/* The part of it that is the policy's. */
+/* Returns the policy's part of the decision. */
 static struct policy_why policy_part(const struct explain *explain,
                                      const struct replay_decision *decision)
 {
@@ -87,7 +87,7 @@ static void print_policy(struct cli *cli, const struct replay_decision *decision
                  out_hex(decision->policy_digest.bytes, hex));
 }
 
-/* Neither an emergency nor root keys ask the policy. */
+/* The policy does not apply to emergency actions or to events that root keys authorise. */
 static bool asks_policy(const struct replay_decision *decision)
 {
     return decision->policy != NULL && !decision->facts->emergency.used &&
@@ -308,7 +308,7 @@ enum tally_err explain_record(struct cli *cli, uint64_t index)
 
 /* ---- drafts -------------------------------------------------------------------------- */
 
-/* Nothing is signed: the public half will do. */
+/* Loads the key. The public key suffices, because nothing is signed. */
 static enum tally_err load_key(struct explain *explain)
 {
     const char *path = cli_text(explain->cli, "key");
@@ -326,7 +326,7 @@ static enum tally_err load_key(struct explain *explain)
     return TALLY_OK;
 }
 
-/* Does it name a principal, whose own key can be looked up? */
+/* Returns whether the draft names a principal whose key can be looked up. */
 static bool has_actor(const struct json_t *draft)
 {
     const char *actor = json_string_value(json_object_get(draft, "actor"));
@@ -358,7 +358,8 @@ static enum tally_err load_draft(struct explain *explain, const char *path)
     return TALLY_E_INVALID;
 }
 
-/* The state after all records is there: complete the event for this ledger, and ask. */
+/* Receives the state after the last record, completes the event for this ledger and evaluates
+ * it. */
 static enum tally_err take_state(void *context, struct ledger_replay *replay)
 {
     struct explain *explain = context;

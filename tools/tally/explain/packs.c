@@ -8,7 +8,7 @@
 #include "crypto/hash.h"
 #include "governance/policy/policy_text.h"
 
-/* Their names and texts, made by tools/CMakeLists.txt from the YAML files. */
+/* The installed policies. tools/CMakeLists.txt generates their table from the YAML files. */
 struct pack {
     const char *name;
     uint32_t level_max; /* the highest feature level that gets this edition */
@@ -17,7 +17,7 @@ struct pack {
 };
 #include "explain/packs_table.h"
 
-/* What was released and is not the newest: 'tally policy compile' prints the digest. */
+/* The digests of earlier released editions, as 'tally policy compile' prints them. */
 static const struct {
     const char *name, *digest;
 } earlier[] = {
@@ -50,9 +50,9 @@ enum tally_err packs_open(struct cli *cli, const char *name, uint32_t level,
                      name);
 }
 
-/* ---- in what two editions differ ----------------------------------------------------- */
+/* ---- differences between editions ---------------------------------------------------- */
 
-/* Do two sets of places in two lists have the same names? */
+/* Returns whether the bit sets `in_a` and `in_b` select the same names from their lists. */
 static bool same_names(const char *const *a, uint32_t a_count, uint64_t in_a,
                        const char *const *b, uint32_t b_count, uint64_t in_b)
 {

@@ -10,7 +10,7 @@ static enum tally_err failed(struct cli *cli, enum tally_err err, struct config 
     return err;
 }
 
-/* Go on with what was opened. */
+/* Loads the policy from a configuration that is already open. */
 static enum tally_err load_policy(struct cli *cli, enum tally_err err,
                                   const struct tally_diag *diag, struct policy_load *load)
 {

@@ -16,7 +16,8 @@ static bool failed(const struct policy_why *why, uint16_t id)
     return false;
 }
 
-/* Did the rule do what it is for? A PERMIT does that only when it is the one that permitted. */
+/* Returns whether the rule matched and was satisfied. A PERMIT rule counts only if it is the
+ * one that permitted the event. */
 static bool held(const struct policy_why *why, const struct policy_rule *rule)
 {
     if (why->view == NULL || failed(why, rule->id) ||
@@ -26,7 +27,7 @@ static bool held(const struct policy_why *why, const struct policy_rule *rule)
     return rule->effect == POLICY_EFFECT_REQUIRE;
 }
 
-/* What is missing of this clause; NULL: nothing, or it is not known. */
+/* Returns the unmet part of a clause, or NULL if there is none or it is unknown. */
 static const struct policy_miss *miss_of(const struct policy_why *why, uint32_t rule,
                                          uint32_t clause)
 {
@@ -38,7 +39,8 @@ static const struct policy_miss *miss_of(const struct policy_why *why, uint32_t 
     return NULL;
 }
 
-/* Is the clause to be told? Of a rule that failed those that did; of others all. */
+/* Returns whether to print a clause. A failed rule shows only its failed clauses; any other
+ * rule shows all of them. */
 static bool is_told(const struct policy_why *why, uint32_t rule, uint32_t clause)
 {
     return why->view == NULL || !failed(why, why->policy->rules[rule].id) ||
@@ -47,7 +49,7 @@ static bool is_told(const struct policy_why *why, uint32_t rule, uint32_t clause
 
 /* ---- text ---------------------------------------------------------------------------- */
 
-/* " (line 7)" of a clause, " (p.yaml:6)" of a rule; "" when no file has them. */
+/* Formats " (line 7)" for a clause or " (p.yaml:6)" for a rule; "" if there is no file. */
 static const char *clause_location(const struct policy_why *why, uint32_t rule, uint32_t clause,
                                    char to[LOCATION_SIZE])
 {
@@ -111,7 +113,7 @@ static void print_clause(struct cli *cli, const struct policy_why *why, uint32_t
         print_results(cli, why->view, &clause->evidence);
 }
 
-/* A FORBID that holds: all its clauses do. */
+/* Prints a FORBID rule that applies, which means that all its clauses hold. */
 static void print_forbid(struct cli *cli, const struct policy_why *why, uint32_t number)
 {
     const struct policy_rule *rule = &why->policy->rules[number];
@@ -155,7 +157,7 @@ void policy_why_print(struct cli *cli, const struct policy_why *why)
 
 /* ---- JSON ---------------------------------------------------------------------------- */
 
-/* What was looked at: every approval, and the results of the kind. */
+/* Returns the facts that the clause examined: every approval, and the results of its kind. */
 static json_t *json_facts(const struct policy_view *view, const struct policy_clause *clause)
 {
     json_t *list = json_array();

@@ -29,7 +29,7 @@ static void put_roles(struct text *text, const char *whose, const struct held_ro
     }
 }
 
-/* Who may append such an event, and what the actor has instead. */
+/* Writes the roles that may append such an event, and the roles that the actor has instead. */
 static void put_asked_roles(struct text *text, const struct replay_decision *why)
 {
     const char *before = "";
@@ -79,7 +79,7 @@ const char *rule_text_permit(const struct replay_decision *why, char to[POLICY_T
 
 /* ---- hashes and references ----------------------------------------------------------- */
 
-/* "before" and the hash; nothing when it is not known. */
+/* Writes the text `before` and the hash, or nothing if the hash is unknown. */
 static void put_hash(struct text *text, bool known, const char *before,
                      const struct tally_hash *hash)
 {
@@ -97,7 +97,7 @@ static void put_head(struct text *text, const struct replay_decision *why)
     put_hash(text, subject->has_head, ", but the subject's newest change is", &subject->head);
 }
 
-/* Each reference, with what it names. */
+/* Writes each reference and its target. */
 static void put_refs(struct text *text, const struct replay_decision *why)
 {
     for (uint32_t i = 0; i < why->event->refs_count; i++) {
@@ -120,7 +120,7 @@ static void put_refs(struct text *text, const struct replay_decision *why)
 
 /* ---- rules --------------------------------------------------------------------------- */
 
-/* The subject that should be there, or should have no end. */
+/* Writes the subject that is missing or has ended. */
 static void put_missing(struct text *text, const struct replay_decision *why, uint16_t rule)
 {
     const struct event *event = why->event;
@@ -183,7 +183,7 @@ const char *rule_text_found(const struct replay_decision *why, uint16_t rule,
     struct text text = text_begin(to, POLICY_TEXT_SIZE);
 
     if (rule == RULE_HEAD_MISMATCH) put_head(&text, why);
-    if (why->event->type == 0) return to; /* cut: nothing else was looked at */
+    if (why->event->type == 0) return to; /* a cut event has no further facts */
     switch (rule) {
     case RULE_TYPE_CLOSED:
         text_put(&text, "%s", event_type_info(why->event->type)->closed);
@@ -244,7 +244,7 @@ const char *rule_text_found(const struct replay_decision *why, uint16_t rule,
     case RULE_TWO_PERSONS:
         put_numbers(&text, facts, rule);
         break;
-    default: /* the rule's sentence says it all */
+    default: /* the rule's description is sufficient */
         break;
     }
     return to;

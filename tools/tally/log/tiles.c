@@ -116,8 +116,8 @@ enum tally_err tiles_finish(const struct tiles_builder *builder, tiles_visit *vi
     return TALLY_OK;
 }
 
-/* A node of the right edge. Its tile is the last one of its level, or the last but none: a node
- * above level 8l with no complete tile behind it lies in the partial tile of level l. */
+/* Reads a node on the tree's right edge from the last tile of its level. A node above level 8l
+ * that is not followed by a complete tile lies in the partial tile of level l. */
 static enum tally_err read_node(void *context, uint32_t level, uint64_t index,
                                 struct tally_hash *ret_hash)
 {

@@ -12,7 +12,7 @@
 
 enum { RESULTS_MAX = 64, VALUES_MAX = 32, TEXT_SIZE = 512 };
 
-/* A version's dossier in the making. */
+/* The state of building a version's dossier. */
 struct work {
     struct tally_client *client;
     struct arena *arena;
@@ -22,7 +22,7 @@ struct work {
 
 /* ---- payloads ------------------------------------------------------------------------ */
 
-/* A word of a payload in lower case, "adapter"; NULL: it has none. */
+/* Returns an enum field of a payload in lower case, such as "adapter"; NULL if it is absent. */
 static const char *word_of(const struct event *event, const char *field, struct arena *arena)
 {
     struct event_value values[VALUES_MAX];
@@ -97,7 +97,7 @@ static enum tally_err read_input(struct work *work, const char *subject, json_t 
     return *ret_input == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* Add an input to a list, unless it is there. */
+/* Adds an input to a list, unless the list already contains it. */
 static enum tally_err add_input(struct work *work, const char *subject, json_t *list)
 {
     json_t *input = NULL;
@@ -137,7 +137,7 @@ static enum tally_err read_sources(struct work *work, const struct event *regist
     return err;
 }
 
-/* Data sets stand in the registration, and in that of the run that made the version. */
+/* Data sets are listed in the version's registration and in that of the run that made it. */
 static enum tally_err read_inputs(struct work *work, const struct event *registered)
 {
     const char *run = registered->version_registered.run;
@@ -165,7 +165,8 @@ static enum tally_err read_inputs(struct work *work, const struct event *registe
 
 /* ---- results ------------------------------------------------------------------------- */
 
-/* Does the ledger keep it as a result about bytes, which a request may name? */
+/* Returns whether the ledger keeps the event as a result about this artifact, which a request
+ * may name. */
 static bool is_result(const struct event *event, const struct tally_hash *manifest_root)
 {
     enum { MODEL_CARD = 6, ANNEX_IV = 8, DPIA = 9 }; /* AttestationKind of event.proto */
@@ -337,7 +338,8 @@ static bool is_sibling(const char *subject, const char *version)
     return strncmp(subject, version, model) == 0 && strcmp(subject, version) != 0;
 }
 
-/* The version that became live there last; *ret_size: records of the ledger. */
+/* Finds the version that most recently became live in the environment. *ret_size is the number
+ * of records in the ledger. */
 static enum tally_err find_live(struct tally_client *client, const char *version,
                                 const char *environment, uint64_t *ret_size,
                                 json_t **ret_active, struct tally_diag *diag)
@@ -370,7 +372,8 @@ static enum tally_err find_live(struct tally_client *client, const char *version
     return TALLY_OK;
 }
 
-/* The version that was approved there last: larger and larger parts of the log from its end. */
+/* Finds the version that was most recently approved in the environment, by searching ever
+ * larger suffixes of the log. */
 static enum tally_err find_approved(struct tally_client *client, const char *version,
                                     const char *environment, uint64_t size, struct arena *arena,
                                     json_t **ret_active, struct tally_diag *diag)

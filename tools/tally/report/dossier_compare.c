@@ -5,7 +5,7 @@
 
 #include "report/dossier.h"
 
-/* A value as one text; free() it. NULL: without memory. */
+/* Formats a value as a string that the caller must free(). Returns NULL if memory runs out. */
 static char *text_of(const json_t *value)
 {
     if (value == NULL) return strdup("none");
@@ -30,7 +30,8 @@ static void add_change(json_t *changes, const char *what, const json_t *before,
 
 /* ---- configuration ------------------------------------------------------------------- */
 
-/* The members of both; digests and hints say nothing to people. */
+/* Compares the members of both configurations, except digests and hints, which do not help a
+ * reader. */
 static void compare_config(json_t *changes, const json_t *before, const json_t *after)
 {
     json_t *all = json_object();
@@ -66,7 +67,7 @@ bool dossier_has_input(const json_t *list, const char *subject)
     return false;
 }
 
-/* The inputs of `list` that the other list has not. */
+/* Adds the inputs of `list` that the other list lacks. */
 static void add_inputs(json_t *changes, const char *what, const json_t *list,
                        const json_t *other)
 {
@@ -112,7 +113,8 @@ static void compare_result(json_t *changes, const json_t *before, const json_t *
     }
 }
 
-/* Those that both have; a missing one is what the policy asks for, or not. */
+/* Compares the results that both versions have. Whether a missing result matters is left to the
+ * policy. */
 static void compare_results(json_t *changes, const json_t *before, const json_t *after)
 {
     const json_t *old = NULL, *new = NULL;

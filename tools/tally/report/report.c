@@ -75,7 +75,7 @@ bool report_allowed(const struct replay_item *item)
     return item->record.kind == RECORD_EVENT && item->record.event.decision.allowed;
 }
 
-/* ---- what is kept ---- */
+/* ---- kept records ---- */
 
 enum tally_err report_keep(struct report *report, const struct replay_item *item)
 {
@@ -136,7 +136,7 @@ static json_t *event_json(const struct replay_item *item)
     return event;
 }
 
-/* A member of an object, taken out of it; NULL when it is absent. */
+/* Removes a member from an object and returns it, or NULL if it is absent. */
 static json_t *take(json_t *object, const char *name)
 {
     json_t *value = json_incref(json_object_get(object, name));
@@ -158,7 +158,7 @@ json_t *report_payload(const struct replay_item *item)
     return payload;
 }
 
-/* All that has no column of its own. */
+/* Returns the fields that have no column of their own. */
 static json_t *details(const struct replay_item *item)
 {
     static const char *const names[] = {"artifacts", "refs", "commitments", "reason",
@@ -184,7 +184,7 @@ static json_t *details(const struct replay_item *item)
     return all;
 }
 
-/* "author:ID approve:ID"; with `keys` those whose they are in the place of the ids. */
+/* Writes "author:ID approve:ID". With `keys`, the owners of the keys replace the ids. */
 static void put_signers(const struct record *record, const json_t *keys, char to[SIGNERS_SIZE])
 {
     char hex[OUT_HEX_SIZE];
@@ -207,7 +207,7 @@ struct report_policy {
     struct policy policy;
 };
 
-/* Nobody else ever has the same key. */
+/* Stores the owner of each key. A key never has a second owner. */
 static enum tally_err learn_keys(struct report *report, const char *whose,
                                  const uint8_t (*keys)[EVENT_KEY_BYTES], uint32_t count)
 {
@@ -297,7 +297,8 @@ bool report_policy_record(const struct report *report, uint64_t version, uint64_
     return found != NULL;
 }
 
-/* The name that the policy which decided gives its rule, or the ledger its own. */
+/* Returns the name of a failed rule, from the policy that decided or from the built-in
+ * rules. */
 static const char *failed_name(const struct report *report, uint64_t version, uint16_t id)
 {
     const struct report_policy *found = find_policy(report, version);

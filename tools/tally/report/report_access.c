@@ -12,9 +12,9 @@ enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 static const char root_key[] = "root key";
 
 /* ---- access ----
- * maps[0]: name of what is open -> its number among the spans. */
+ * maps[0]: name of an open span -> its number among the spans. */
 
-/* Something that began, and may have ended. */
+/* The period during which a key, a role or a suspension applies. It may still be open. */
 struct span {
     struct span *next;
     json_t *row; /* borrowed from report->rows */
@@ -80,7 +80,7 @@ static enum tally_err begin_span(struct report *report, const char *name, json_t
     return report_add(report, row);
 }
 
-/* What is not open cannot end: nothing happens. */
+/* Ends a span; does nothing if the span is not open. */
 static void end_span(struct report *report, const char *name, const char *note)
 {
     const struct access *access = report->state;
@@ -108,7 +108,7 @@ static enum tally_err begin_principal(struct report *report, const char *princip
                       0);
 }
 
-/* `what`: "key", or "root key" of no principal. */
+/* `what` is "key", or "root key" for a key that belongs to no principal. */
 static enum tally_err begin_key(struct report *report, const char *what, const char *principal,
                                 const uint8_t public_key[SIGN_PUBLIC_BYTES])
 {
@@ -141,7 +141,7 @@ static void revoke_key(struct report *report, const struct event *event)
     end_key(report, &event->key_revoked.key_id, note);
 }
 
-/* While it holds, nothing else that the principal has counts. */
+/* A suspension disables all of the principal's keys and roles while it lasts. */
 static enum tally_err begin_suspension(struct report *report, const char *principal)
 {
     char name[KEY_SIZE];
@@ -165,7 +165,7 @@ static enum tally_err begin_role(struct report *report, const char *principal, c
     char name[KEY_SIZE];
 
     role_key(principal, role, scope, name);
-    end_span(report, name, "granted again"); /* a role that is held gets another expiry */
+    end_span(report, name, "granted again"); /* a repeated grant replaces the expiry */
     return begin_span(report, name,
                       json_pack("{s:s, s:s, s:s, s:s}", "what", "role", "principal", principal,
                                 "name", role, "scope", scope[0] == '\0' ? "everything" : scope),
@@ -283,7 +283,7 @@ static enum tally_err access_compromises(struct report *report, struct ledger_re
     return err;
 }
 
-/* Only what held at some moment of the interval. */
+/* Keeps only the spans that overlap the interval. */
 static enum tally_err access_end(struct report *report)
 {
     const struct access *access = report->state;
@@ -362,7 +362,7 @@ static bool signed_by(const struct record *record, const struct tally_hash *key_
     return false;
 }
 
-/* `stolen` is NULL when the event only rests on what such a key signed. */
+/* `compromised` is NULL if the event only depends on events that a compromised key signed. */
 static enum tally_err add_row(struct report *report, const struct replay_item *item,
                               const struct compromised *compromised, const char *why)
 {
@@ -392,7 +392,7 @@ static enum tally_err compromised_row(struct report *report,
     err = report_item(kept, arena, &item);
     if (err != TALLY_OK) return err;
     if (!revocation && !signed_by(&item.record, &compromised->key_id)) return TALLY_OK;
-    kept->compromised = false; /* it has its row */
+    kept->compromised = false; /* prevents a second row */
     return add_row(report, &item, compromised,
                    revocation ? "the revocation" : "signed in the window");
 }
@@ -415,7 +415,8 @@ static enum tally_err derived_rows(struct report *report, struct arena *arena)
     return err;
 }
 
-/* Windows [since, revocation], one after the other, and what rests on them. */
+/* Lists the events of each window [since, revocation], and then the events that depend on
+ * them. */
 static enum tally_err compromised_end(struct report *report)
 {
     struct arena *arena = NULL;

@@ -7,7 +7,7 @@
 #include "crypto/hash.h"
 #include "report/report.h"
 
-/* The action of an emergency that an event is (BreakglassAction); 0: none. */
+/* Returns the BreakglassAction that corresponds to an event type, or 0. */
 static uint32_t action_of(enum event_type type)
 {
     switch (type) {
@@ -22,7 +22,7 @@ static uint32_t action_of(enum event_type type)
     }
 }
 
-/* The interval is about openings: what became of them may be later. */
+/* The interval selects the openings of emergencies; their later events may lie outside it. */
 static enum tally_err breakglass_record(struct report *report, const struct replay_item *item)
 {
     const enum event_type type = item->event.type;
@@ -34,7 +34,7 @@ static enum tally_err breakglass_record(struct report *report, const struct repl
     return report_keep(report, item);
 }
 
-/* The event that closes or reviews it; NULL: none does. */
+/* Returns the event that closes or reviews the emergency, or NULL. */
 static const struct history_event *answer_to(const struct history *all,
                                              const struct event *opening, enum event_type type)
 {
@@ -47,7 +47,8 @@ static const struct history_event *answer_to(const struct history *all,
     return NULL;
 }
 
-/* "<record>:<event>:<subject>" of all that was done under it; NULL without memory. */
+/* Returns "<record>:<event>:<subject>" for each action under the emergency; NULL if memory runs
+ * out. */
 static json_t *done_under(const struct history *all, const struct event *opening,
                           const struct history_event *closing)
 {

@@ -63,7 +63,7 @@ static void add(json_t *row, const char *name, uint64_t value)
         row, name, out_json_number(report_number(json_object_get(row, name)) + value));
 }
 
-/* value * 10^exponent, near enough for a sum of estimates. */
+/* Returns value * 10^exponent, which is precise enough for a sum of estimates. */
 static double decimal_of(const json_t *decimal)
 {
     const json_int_t exponent = json_integer_value(json_object_get(decimal, "exponent"));
@@ -105,7 +105,7 @@ static enum tally_err run_ended(struct report *report, const struct replay_item 
     return err;
 }
 
-/* What an assessor said last, beside what the runs sum up to. */
+/* Adds the latest assessed figure, next to the sum over the runs. */
 static enum tally_err assessed(struct report *report, const struct replay_item *item)
 {
     const char *base = json_string_value(json_object_get(report->maps[3], item->event.subject));
@@ -147,7 +147,7 @@ static enum tally_err compute(struct report *report, const struct replay_item *i
     }
 }
 
-/* Six digits: the sum of what people estimate. */
+/* Six digits suffice, because the sum is of estimates. */
 static enum tally_err compute_end(struct report *report)
 {
     json_t *row;

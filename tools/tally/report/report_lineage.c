@@ -33,7 +33,7 @@ static const char *at_hash(const json_t *map, const struct tally_hash *hash)
     return json_string_value(json_object_get(map, out_hex(hash->bytes, hex)));
 }
 
-/* Does a run or version that has such a reference come from what it names? */
+/* Returns whether a reference of this kind names an origin of a run or version. */
 static bool is_origin(enum event_rel rel)
 {
     return rel == REL_BASE || rel == REL_TRAINED_ON || rel == REL_PRODUCED_BY ||
@@ -51,8 +51,8 @@ static bool run_of(const struct event *event, char to[LIMIT_SUBJECT_SIZE + 1])
                     event->version_registered.run) <= LIMIT_SUBJECT_SIZE;
 }
 
-/* Call `each` for every subject that a run or version comes from. `maps[0]` knows the subjects
- * of events. Errors: TALLY_E_NO_MEMORY, or what `each` gave. */
+/* Calls `each` for every origin of a run or version. `maps[0]` maps events to their subjects.
+ * Errors: TALLY_E_NO_MEMORY, or those of `each`. */
 static enum tally_err each_origin(struct report *report, const struct replay_item *item,
                                   enum tally_err (*each)(struct report *, const char *,
                                                          const char *))
@@ -76,9 +76,8 @@ static enum tally_err each_origin(struct report *report, const struct replay_ite
 }
 
 /* ---- derived ----
- * maps[0]: event hash -> subject, of events about what is derived; maps[1]: those subjects;
- * maps[2]: what the present event comes from; maps[3]: roots and weights of derived
- * versions. */
+ * maps[0]: event hash -> subject, for events about derived subjects; maps[1]: those subjects;
+ * maps[2]: the origins of the current event; maps[3]: roots and weights of derived versions. */
 
 static enum tally_err note_origin(struct report *report, const char *subject, const char *how)
 {
@@ -106,7 +105,7 @@ static enum tally_err derived_row(struct report *report, const struct replay_ite
     return report_add(report, row);
 }
 
-/* Did a test of a version's weights fail, under any name, and no newer one pass? */
+/* Finds versions whose weights failed a test, under any name, and passed no newer one. */
 static enum tally_err derived_state(struct report *report, struct ledger_replay *replay)
 {
     enum tally_err err = TALLY_OK;
@@ -124,8 +123,8 @@ static enum tally_err derived_state(struct report *report, struct ledger_replay 
     return err;
 }
 
-/* The hashes that identify an artifact: its root, and then its primary weights. NULL behind the
- * last one. */
+/* Returns the hashes that identify an artifact: its root, then its primary weights, then
+ * NULL. */
 static const struct tally_hash *identity_at(const struct event *event, uint32_t n)
 {
     const struct event_artifact *artifact =
@@ -195,8 +194,8 @@ const struct report_kind report_derived = {.command = "report derived",
                                            .state = derived_state};
 
 /* ---- bundle ----
- * maps[0]: event hash -> subject, of what is kept; maps[1]: subjects that belong to it;
- * maps[2]: records that belong to it by themselves; state: the version's bytes. */
+ * maps[0]: event hash -> subject, for kept events; maps[1]: the bundle's subjects; maps[2]:
+ * records that are included individually; state: the version's artifact. */
 
 struct bytes_of_version {
     struct tally_hash root, weights; /* weights: zeros when the registration names none */
@@ -237,7 +236,7 @@ static enum tally_err note_bytes(struct report *report, const struct event *even
     return TALLY_OK;
 }
 
-/* Did the version's bytes go to an endpoint, or leave it? */
+/* Returns whether the event brings the version's artifact to an endpoint or removes it. */
 static bool deploys(const struct report *report, const struct event *event)
 {
     const struct bytes_of_version *bytes = report->state;
@@ -258,7 +257,7 @@ static bool deploys(const struct report *report, const struct event *event)
     }
 }
 
-/* What failed under another name of the same weights belongs to the version, too. */
+/* A failure of the same weights under another name also belongs to the version. */
 static bool is_failure(const struct event *event)
 {
     enum { RESULT_FAILED = 2 };
@@ -266,7 +265,7 @@ static bool is_failure(const struct event *event)
     return event->type == EVENT_EVALUATION_RECORDED && event->judged.verdict == RESULT_FAILED;
 }
 
-/* incident.opened says what it is about. */
+/* An incident.opened event names the affected subject in its `about` field. */
 static enum tally_err check_about(struct report *report, const struct replay_item *item)
 {
     enum tally_err err = TALLY_OK;
@@ -313,7 +312,7 @@ static enum tally_err add_origin(struct report *report, const char *subject, con
     return put(report->maps[1], subject, how);
 }
 
-/* What a row is, for people. */
+/* Returns a human-readable category for a row. */
 static const char *part_of(const struct event *event)
 {
     switch (event->type) {
@@ -357,7 +356,7 @@ static const char *part_of(const struct event *event)
     }
 }
 
-/* Give each kept event that belongs to it, or `all`, to `each`. */
+/* Calls `each` for the kept events that belong to the bundle or, with `all`, for every one. */
 static enum tally_err each_of(struct report *report, bool all,
                               enum tally_err (*each)(struct report *,
                                                      const struct replay_item *))
@@ -388,7 +387,8 @@ static enum tally_err each_kept(struct report *report,
     return each_of(report, false, each);
 }
 
-/* Other versions with the same bytes or weights: maps[0] has their subjects, too. */
+/* Finds other versions with the same artifact or weights, and adds their subjects to
+ * maps[0]. */
 static enum tally_err find_twins(struct report *report, const struct replay_item *item)
 {
     const struct bytes_of_version *bytes = report->state;
@@ -420,13 +420,13 @@ static enum tally_err find_origins(struct report *report, const struct replay_it
     const bool made = report_allowed(item) && (item->event.type == EVENT_RUN_STARTED ||
                                                item->event.type == EVENT_VERSION_REGISTERED);
 
-    /* What merely refers to the version does not bring its own origins. */
+    /* An event that only refers to the version does not add its own origins. */
     return made && has(report->maps[1], item->event.subject)
                ? each_origin(report, item, add_origin)
                : TALLY_OK;
 }
 
-/* Data that it was tested on. */
+/* Adds the data sets that the version was tested on. */
 static enum tally_err find_tests(struct report *report, const struct replay_item *item)
 {
     enum tally_err err = TALLY_OK;

@@ -44,7 +44,8 @@ const struct report_kind report_exports = {.command = "report exports",
 
 /* ---- claimed against sequenced time ---- */
 
-/* No signed number: a field of CSV that begins with a minus sign would have to be marked. */
+/* The difference is unsigned, because a CSV field that starts with a minus sign would need
+ * escaping. */
 static const char *const times_columns[] = {REPORT_EVENT_COLUMNS, "difference_ms", "claimed",
                                             NULL};
 

@@ -158,7 +158,7 @@ static struct line line_of(const struct endpoint *served, const struct served *i
     return line;
 }
 
-/* What was observed comes first: it is the best evidence of what the endpoint serves. */
+/* Observations come first, because they are the best evidence of what the endpoint serves. */
 static enum tally_err add_target(struct report *report, struct ledger_replay *replay,
                                  const struct report_target *target)
 {

@@ -12,14 +12,14 @@
 enum { RESULT_PASSED = 1, OUTCOME_BREACH = 3, MINUTE_MS = 60 * 1000 }; /* proto/event.proto */
 enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 64 };
 
-/* Something that should have been done by then. */
+/* A task with a due time. */
 struct duty {
     const char *what, *subject, *note;
     const char *suite; /* of an evaluation; or NULL */
     uint64_t due_ms;
-    const struct report_target *target; /* that it is about; NULL: none */
+    const struct report_target *target; /* the endpoint or alias concerned, or NULL */
     const struct tally_hash *root;      /* of the artifact there */
-    const struct tally_hash *event;     /* that asks for it, or was the last of its kind */
+    const struct tally_hash *event; /* the event that requires it, or the last of its kind */
 };
 
 static enum tally_err overdue_record(struct report *report, const struct replay_item *item)
@@ -61,7 +61,7 @@ static enum tally_err add_duty(struct report *report, const struct duty *duty)
                   duty->suite == NULL ? "" : duty->suite));
 }
 
-/* ---- what is serving ---- */
+/* ---- serving artifacts ---- */
 
 /* Is it an evaluation of this artifact that was not retracted? */
 static bool is_of(const struct history *all, const struct history_event *item,
@@ -159,7 +159,7 @@ static enum tally_err check_monitoring(struct report *report,
                         .due_ms = served->time_ms + report->max_age_ms,
                         .target = target,
                         .root = &served->manifest_root};
-    uint64_t kinds = 0; /* of which a newer report was seen */
+    uint64_t kinds = 0; /* the kinds for which a newer report was seen */
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = all->count; i > 0 && err == TALLY_OK; i--) {
@@ -184,8 +184,8 @@ static enum tally_err check_monitoring(struct report *report,
                                                                   : err;
 }
 
-/* An artifact that is serving at a place in several ways is checked once: as the first of live,
- * rollout and observed. */
+/* An artifact that is serving at a target in several ways is checked once: as the first of
+ * live, rollout and observed. */
 static bool is_checked_otherwise(const struct endpoint *served, const struct served *item)
 {
     const struct tally_hash *root = &item->manifest_root;

@@ -11,8 +11,8 @@ enum { REASON_SIZE = 160, BRIEF_SIZE = LIMIT_SUBJECT_SIZE };
 
 /* ---- values as text ---- */
 
-/* "a=1 b.c=2": the leaves of a value, each with its path. `brief`: of what nobody reads, such
- * as a compiled policy, only the beginning. */
+/* Writes the leaves of a value with their paths: "a=1 b.c=2". `brief` truncates long opaque
+ * values, such as a compiled policy. */
 static void put_flat(FILE *to, const char *path, const json_t *value, bool brief, bool *first)
 {
     char longer[256];
@@ -89,7 +89,8 @@ static bool is_control(const char *text)
 
 /* ---- CSV: RFC 4180 ---- */
 
-/* Spreadsheets take a field for a formula that begins so, also behind spaces. */
+/* Spreadsheets evaluate a field as a formula if it starts with one of these characters, even
+ * after spaces. */
 static bool is_formula(const char *text)
 {
     const char *first = text + strspn(text, " ");
@@ -110,8 +111,8 @@ void report_csv_field(FILE *out, const char *text)
 
 enum { COLUMNS_MAX = 32 };
 
-/* The columns in the order of CSV: one that a later release added stands last, since programs
- * may count. */
+/* Orders the columns for CSV. Columns that a later release added come last, because programs
+ * may select columns by position. */
 static uint32_t order_csv(const struct report_kind *kind, const char *to[COLUMNS_MAX])
 {
     uint32_t count = 0;
@@ -155,7 +156,7 @@ static enum tally_err print_csv(struct report *report)
 
 /* ---- text ---- */
 
-/* Nothing of a log steers a terminal. */
+/* Replaces control characters, so that text from a log cannot control the terminal. */
 static void put_clean(FILE *out, const char *text)
 {
     for (const char *c = text; *c != '\0'; c++) {
@@ -189,10 +190,11 @@ static enum tally_err print_row(const struct report *report, const json_t *row)
     return TALLY_OK;
 }
 
-/* ---- what it covers ---- */
+/* ---- coverage ---- */
 
-/* Why more may belong to the report than it says; NULL when nothing can. Records never go back
- * in time: once one is at or behind the end of the interval, no later one lies in it. */
+/* Returns why the report may be incomplete, or NULL if it is complete. Record times never
+ * decrease, so once a record is at or after the end of the interval, no later record lies
+ * inside it. */
 static const char *incomplete(const struct report *report, const struct source *source,
                               char to[REASON_SIZE])
 {
@@ -209,8 +211,8 @@ static const char *incomplete(const struct report *report, const struct source *
     return to;
 }
 
-/* By what it is proven that nothing is missing. Of what the ledger was never told it has no
- * record. */
+/* Describes the proof that no record is missing. It cannot cover events that were never
+ * submitted to the ledger. */
 static const char *proof_of(const struct report *report, const struct audit_result *result,
                             char to[REASON_SIZE])
 {
@@ -264,7 +266,8 @@ static json_t *json_covers(const struct report *report, const struct source *sou
         "proven_by", why == NULL ? proof_of(report, result, proof) : NULL);
 }
 
-/* After the rows; beside CSV, which has no place for it, on standard error. */
+/* Prints the coverage after the rows. CSV has no field for it, so there it goes to standard
+ * error. */
 static void print_covers(const struct report *report, const struct source *source,
                          const struct audit_result *result, FILE *to)
 {

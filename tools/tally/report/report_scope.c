@@ -23,7 +23,7 @@ static bool belongs(const struct report_scope *scope, const char *text)
     return is_below(text, scope->subject) || json_object_get(scope->known, text) != NULL;
 }
 
-/* Does some text in it belong to the scope? */
+/* Returns whether any string in the value belongs to the scope. */
 static bool names(const struct report_scope *scope, const json_t *value)
 {
     const char *key;
@@ -50,10 +50,10 @@ static bool is_about(const struct report_scope *scope, const struct replay_item 
     json_t *payload;
 
     if (about) return true;
-    if (of_model && is_below(event->subject, "model")) return false; /* another one */
+    if (of_model && is_below(event->subject, "model")) return false; /* another model */
     if (!of_model && event->environment != NULL && event->environment[0] != '\0')
         return strcmp(event->environment, strchr(scope->subject, '/') + 1) == 0;
-    if (item->record.event.cut) return true; /* nobody can say */
+    if (item->record.event.cut) return true; /* its payload is unknown */
     payload = report_payload(item);
     about = payload == NULL || names(scope, payload);
     json_decref(payload);
@@ -92,7 +92,8 @@ enum tally_err report_scope_learn(struct report *report, const struct replay_ite
     return err;
 }
 
-/* Only by its own columns: details name what others have, too. */
+/* Checks only the row's own columns, because details can name things that other scopes
+ * share. */
 static bool is_row_about(const struct report_scope *scope, const json_t *row)
 {
     const char *environment = json_string_value(json_object_get(row, "environment"));

@@ -83,7 +83,7 @@ static void print_active(struct cli *cli, const json_t *active)
     }
 }
 
-/* What there is to know of it without a look at the version. */
+/* Prints the facts of the request that need no look-up of the version. */
 static void print_asked(struct cli *cli, const json_t *row)
 {
     out_line(cli, "request", "%s for %s", text_in(row, "version"), text_in(row, "environment"));
@@ -91,8 +91,7 @@ static void print_asked(struct cli *cli, const json_t *row)
              text_in(row, "expires")[0] == '\0' ? "" : ", until ", text_in(row, "expires"));
 }
 
-/* A released node gives no warnings, so the version's own rejections are shown in their
- * place. */
+/* An older node returns no warnings, so the version's own rejections are shown instead. */
 static void print_warnings(struct cli *cli, const json_t *row)
 {
     const json_t *item = NULL;

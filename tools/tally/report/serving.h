@@ -24,14 +24,14 @@ TALLY_NODISCARD enum tally_err report_serving_learn(struct report *report,
 typedef enum tally_err report_target_visitor(struct report *report,
                                              struct ledger_replay *replay,
                                              const struct report_target *target);
-/* Visit the endpoints and then the aliases, each by name. A place lives in report->arena.
+/* Visit the endpoints and then the aliases, each by name. Targets live in report->arena.
  * Errors: TALLY_E_NO_MEMORY, or those of `visit`. */
 TALLY_NODISCARD enum tally_err report_serving_visit(struct report *report,
                                                     struct ledger_replay *replay,
                                                     report_target_visitor *visit);
 
-/* May this item of the place run there at the report's moment? The result lives until the
- * replay is used again. Errors: as replay_eligibility. */
+/* Answer whether this item of the target may run there at the report's moment. The result is
+ * valid until the replay is used again. Errors: as replay_eligibility. */
 TALLY_NODISCARD enum tally_err report_serving_answer(struct report *report,
                                                      struct ledger_replay *replay,
                                                      const struct report_target *target,

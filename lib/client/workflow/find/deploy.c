@@ -72,7 +72,7 @@ enum tally_err find_under_way(struct workflow_run *run)
     return err;
 }
 
-/* ---- what runs ----------------------------------------------------------------------- */
+/* ---- serving artifacts --------------------------------------------------------------- */
 
 enum tally_err find_end_now(struct workflow_run *run)
 {

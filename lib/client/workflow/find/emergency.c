@@ -63,7 +63,7 @@ enum tally_err find_uses(struct workflow_run *run)
         return TALLY_OK;
     enum tally_err err = history_event(run->cluster, &opening, run->arena, &opened, &diag);
     if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
-    query.from = opened.index; /* nobody could use it before */
+    query.from = opened.index; /* it cannot be used before it was opened */
     for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
         struct history history;
 

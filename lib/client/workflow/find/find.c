@@ -13,7 +13,7 @@
 #include "crypto/hash.h"
 #include "formats/note/export_checkpoint.h"
 
-/* ---- for all ------------------------------------------------------------------------- */
+/* ---- shared helpers ------------------------------------------------------------------ */
 
 enum tally_err find_history(struct workflow_run *run, const char *subject, uint32_t type,
                             struct history *ret_history)
@@ -156,7 +156,7 @@ enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
     return workflow_set(run, field, list);
 }
 
-/* ---- who and what -------------------------------------------------------------------- */
+/* ---- principals and subjects --------------------------------------------------------- */
 
 enum tally_err find_organisation_kind(struct workflow_run *run)
 {
@@ -253,7 +253,7 @@ enum tally_err find_refer(struct workflow_run *run, const char *rel, const char 
     return TALLY_OK;
 }
 
-/* Refer to all subjects of an option, with commas between them. */
+/* Adds a reference to each subject in an option's comma-separated list. */
 static enum tally_err refer_all(struct workflow_run *run, const char *option, const char *rel,
                                 enum event_subject_kind kind, json_t *refs)
 {
@@ -285,7 +285,7 @@ enum tally_err find_tested_on(struct workflow_run *run)
         run, refer_all(run, "tested-on", "REL_TESTED_ON", SUBJECT_DATASET, refs), refs);
 }
 
-/* Could the options mean this event? */
+/* Returns whether the event is an unretracted evaluation that matches --suite and --event. */
 static bool may_be_meant(const struct workflow_run *run, const struct history *history,
                          const struct event *event)
 {

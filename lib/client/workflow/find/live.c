@@ -10,8 +10,8 @@
 /* The deployment name with which an artifact that was only observed is retired. */
 static const char observed[] = "observed";
 
-/* Is it live, with the root in the payload's field `field`, the name of --deployment and this
- * version, as far as these are given? */
+/* Returns whether the item is live and matches the root in the payload's `field`, the name of
+ * --deployment and `version`. A value that is absent matches any item. */
 static bool fits(const struct workflow_run *run, const char *field, const char *version,
                  const struct tally_serving *item)
 {

@@ -43,7 +43,7 @@ static bool is_override(const struct event *event, const char *kind)
            strcmp(event->correction_recorded.field, kind) == 0;
 }
 
-/* How much of a finding is left, in ascending order. */
+/* How much of a finding is still in effect, in ascending order. */
 enum remainder { NOTHING_LEFT, PARTLY_LEFT, ALL_LEFT };
 
 static enum remainder left_by(const struct event *later, const struct event *finding,
@@ -78,7 +78,7 @@ static enum remainder left_of(const struct history *history, const struct event 
     return left;
 }
 
-/* The events that the options can mean. Findings go before everything else. */
+/* Lists the events that match the options. Findings take precedence over other events. */
 static void list_candidates(const struct workflow_run *run, const struct history *history,
                             uint32_t level, struct find_choice *ret_choice)
 {
@@ -120,7 +120,7 @@ static enum tally_err refer_to_version(struct workflow_run *run, json_t *refs)
     return err == TALLY_OK ? find_refer(run, "REL_APPROVES", subject, refs) : err;
 }
 
-/* An earlier try for another version is another event, whose references must not be reused. */
+/* Discards an earlier attempt for another version, whose references must not be reused. */
 static enum tally_err forget_other_version(struct workflow_run *run)
 {
     const json_t *earlier = json_object_get(run->earlier, "refs");

@@ -62,7 +62,8 @@ static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *
     return workflow_set(run, "policy", hex == NULL ? NULL : json_string(hex));
 }
 
-/* The newest one once more: is it in force, and does not only wait for its day? */
+/* Handles a repeated publication of the newest policy. Nothing needs recording if that version
+ * is already in force, rather than only scheduled. */
 static enum tally_err find_unchanged(struct workflow_run *run, uint64_t version)
 {
     struct tally_diag diag = {""};

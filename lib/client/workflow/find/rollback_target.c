@@ -50,7 +50,7 @@ enum tally_err rollback_target_find(struct cluster cluster, const struct tally_s
     static const enum event_type types[] = {
         EVENT_DEPLOYMENT_STARTED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK, 0};
     struct history history;
-    bool earlier = false; /* than the last event that made `from` live */
+    bool earlier = false; /* before the last event that made `from` live */
     const enum tally_err err =
         history_read_types(cluster, from->subject, types, arena, &history, diag);
 

@@ -75,7 +75,7 @@ static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest
                : err;
 }
 
-/* ---- asking -------------------------------------------------------------------------- */
+/* ---- requesting approval ------------------------------------------------------------- */
 
 /* Suggest the next step, given the number of missing approvals. */
 static void tell_missing(struct workflow_run *run, const char *environment, uint32_t missing)
@@ -132,9 +132,9 @@ enum tally_err find_request(struct workflow_run *run)
     return err;
 }
 
-/* ---- answering ----------------------------------------------------------------------- */
+/* ---- approving and rejecting --------------------------------------------------------- */
 
-/* Do the options mean this request? */
+/* Returns whether the request matches the options. */
 static bool is_meant(const struct workflow_run *run, const struct tally_approval *row)
 {
     const char *chosen =
@@ -237,7 +237,7 @@ enum tally_err find_rejected(struct workflow_run *run)
     return err == TALLY_OK ? workflow_set_hash(run, "manifest_root", row->manifest_root) : err;
 }
 
-/* ---- taking back --------------------------------------------------------------------- */
+/* ---- withdrawing --------------------------------------------------------------------- */
 
 /* Add the signer's vote on an open request, or else the request if the signer made it. */
 static enum tally_err add_given(struct workflow_run *run, const struct tally_approval *row,
@@ -294,7 +294,7 @@ enum tally_err find_withdrawn(struct workflow_run *run)
     return err == TALLY_OK ? workflow_set_hash(run, "withdrawn", found->event.hash.bytes) : err;
 }
 
-/* ---- carrying out -------------------------------------------------------------------- */
+/* ---- promoting ----------------------------------------------------------------------- */
 
 static enum tally_err set_votes(struct workflow_run *run, const struct tally_approval *row)
 {
@@ -306,7 +306,7 @@ static enum tally_err set_votes(struct workflow_run *run, const struct tally_app
     return find_set_hashes(run, "approvals", events, count);
 }
 
-/* Without a request the policy must ask for no approvals. */
+/* Promotion without a request is possible only if the policy requires no approvals. */
 static enum tally_err promote_unasked(struct workflow_run *run)
 {
     const struct tally_approval *row = without_request(run);

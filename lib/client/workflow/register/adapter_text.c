@@ -61,7 +61,7 @@ json_t *adapter_json_config(const struct adapter_view *view, uint32_t modules_ma
     return config;
 }
 
-/* What no event has a field for. */
+/* Returns the properties that no event has a field for. */
 static json_t *json_more(const struct adapter_view *view)
 {
     json_t *more = json_object(), *settings = json_object();
@@ -142,7 +142,7 @@ json_t *adapter_json(const struct tally_manifest *manifest, const struct adapter
     return object;
 }
 
-/* ---- what people should know --------------------------------------------------------- */
+/* ---- warnings ------------------------------------------------------------------------ */
 
 void adapter_warn_calls(const struct command_context *context, const char *file,
                         const struct adapter_call *calls, uint32_t count)

@@ -64,7 +64,7 @@ bool differences_add_aliases(const struct tally_manifest *manifest, struct json_
     return true;
 }
 
-/* ---- what was registered ------------------------------------------------------------- */
+/* ---- the registered files ------------------------------------------------------------ */
 
 /* The checksums among the aliases of the event's artifact. */
 static enum tally_err read_aliases(const struct event *event,
@@ -104,7 +104,7 @@ static enum tally_err read_aliases(const struct event *event,
     return failed ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* The same from a list of files in the folder, if one has the registered root. */
+/* Reads the checksums from a file list in the folder, if one has the registered root. */
 static void read_list(const char *directory, const struct tally_manifest *manifest,
                       const struct tally_hash *root, struct arena *arena,
                       struct checksums *checksums)

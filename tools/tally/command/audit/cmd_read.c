@@ -18,7 +18,7 @@
 
 enum {
     ARENA_SIZE_MAX = 32 * 1024 * 1024,
-    PAGE = 500, /* records in one answer: their 64 KiB at most each stay below the limit */
+    PAGE = 500, /* records per response; 500 times 64 KiB fits its size limit */
     FOLLOW_WAIT_MS = 20 * 1000,
     TEXT_SIZE = 2048,
 };
@@ -96,7 +96,7 @@ static enum tally_err print_line(struct reader *reader, struct bytes bytes)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     const struct event_type_info *info = event_type_info(event->type);
     if (record->event.decision.failed_rules_count > 0)
-        reader_wait(reader); /* names of rules are asked for */
+        reader_wait(reader); /* looking up rule names needs the client */
     (void)fprintf(cli->out, "%s %s by %s: %s\n", info == NULL ? "(cut)" : info->name,
                   event->subject, out_actor(event->actor),
                   denial_recorded(&reader->names, record, decision, sizeof decision));
@@ -310,7 +310,7 @@ static enum tally_err print_log(struct reader *reader, struct tally_log_query qu
 
 /* ---- log --complete ------------------------------------------------------------------ */
 
-/* Print those records of a page that are about exactly the subject, until all are there. */
+/* Prints the page's records about exactly this subject, until `count` records are printed. */
 static enum tally_err print_told(struct reader *reader, const struct tally_log_result *result,
                                  const char *subject, uint64_t count, struct tally_story *story)
 {

@@ -82,8 +82,9 @@ static void print(struct cli *cli, const json_t *rows)
     }
 }
 
-/* The rows of the JSON field "live". Scripts take a list without a no as "everything may run",
- * so it also has whatever else is serving and may not. */
+/* Returns the rows of the JSON field "live". Scripts assume that everything may run if this
+ * list has no negative answer, so it also includes every other serving artifact that may not
+ * run. */
 static json_t *live_of(const json_t *rows)
 {
     json_t *live = json_array(), *row;

@@ -64,7 +64,7 @@ static json_t *support_of(struct cli *cli, const struct voices *voices)
     return NULL;
 }
 
-/* ---- answers that will change ---- */
+/* ---- answers that the upgrade changes ---- */
 
 static bool add_change(void *changes, const struct tally_serving *item)
 {

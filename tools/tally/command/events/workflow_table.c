@@ -102,7 +102,7 @@ static void print_row(FILE *out, const struct policy *policy, const char *name,
     const uint32_t event = policy_event_of(type);
     char who[TEXT_SIZE], needed[TEXT_SIZE];
 
-    const bool roots = type == EVENT_ROOT_ROTATED; /* they ask no policy */
+    const bool roots = type == EVENT_ROOT_ROTATED; /* the policy does not apply */
 
     (void)fprintf(
         out, "| `%s` | `%s` | `%s` | %s | %s | %s |\n", name, info->name,

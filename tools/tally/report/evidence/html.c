@@ -4,8 +4,8 @@
 #include <stdint.h>
 #include <string.h>
 
-/* The character at *at, which moves behind it; 0 at the end. Bytes that are no UTF-8 come one
- * by one as U+FFFD. */
+/* Decodes the character at *at and advances past it; returns 0 at the end. Each byte of invalid
+ * UTF-8 becomes U+FFFD. */
 static uint32_t next(const char **at)
 {
     const unsigned char *from = (const unsigned char *)*at;
@@ -24,7 +24,7 @@ static uint32_t next(const char **at)
     return size == 1 && from[0] >= 0x80 ? 0xfffd : character;
 }
 
-/* Controls, what has no width, and what turns the direction of other text. */
+/* Returns true for control, zero-width and bidirectional formatting characters. */
 static bool hides(uint32_t character)
 {
     static const uint32_t ranges[][2] = {

@@ -62,7 +62,8 @@ const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE])
 
     for (uint32_t i = 0; i < pack->subjects_count; i++)
         complete |= pack->subjects[i].complete && strcmp(pack->subjects[i].name, asked) == 0;
-    /* What happens in an environment is about its endpoints, and others can be missing. */
+    /* An environment's events are about its endpoints, and the pack may lack other
+     * endpoints. */
     if (event_subject_kind(asked, NULL) == SUBJECT_VERSION)
         (void)snprintf(to, PACK_TEXT_SIZE, "%s",
                        complete ? texts->version_complete : texts->version_incomplete);
@@ -81,7 +82,7 @@ bool pack_is(const char *path)
     return disk_exists(page) || disk_exists(receipts);
 }
 
-/* A changed file or a foreign name need not be UTF-8, which JSON has to be. */
+/* JSON requires UTF-8, but a modified file or a foreign file name may not be valid UTF-8. */
 static json_t *readable(const char *text)
 {
     char plain[MESSAGE_SIZE];
@@ -110,7 +111,7 @@ enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_er
 
 /* ---- the receipts of a folder ------------------------------------------------------------ */
 
-/* A checkpoint that some receipts have: all have the same one, unless a file was changed. */
+/* A checkpoint that some receipts contain. All have the same one unless a file was modified. */
 struct pack_note {
     struct bytes note;
     uint32_t count;
@@ -118,17 +119,17 @@ struct pack_note {
 
 struct reader {
     const char *directory;
-    struct arena *arena, *file; /* the pack's; of one file */
+    struct arena *arena, *file; /* for the whole pack; for one file */
     struct receipt_judge *judge;
     struct pack *pack;
     json_t *faults;
     enum tally_err err; /* the first one */
-    uint64_t *numbers;  /* of the receipts that are there */
+    uint64_t *numbers;  /* the record indexes of the receipts found */
     uint32_t count;
-    uint8_t *notes; /* which note each has; NOTES_MAX: none that can be read */
+    uint8_t *notes; /* each receipt's note; NOTES_MAX: unreadable */
     struct pack_note known[NOTES_MAX];
     struct pack_record *records;
-    struct bytes newest; /* the receipt that says what is complete */
+    struct bytes newest; /* the receipt that holds the completeness proof */
 };
 
 static void keep(struct reader *reader, enum tally_err err)
@@ -152,7 +153,7 @@ int pack_compare_numbers(const void *a, const void *b)
     return one < other ? -1 : one > other;
 }
 
-/* What somebody put beside the files of a pack could be taken for evidence. */
+/* Reports foreign files in a pack, because they could be mistaken for evidence. */
 static void check_foreign(struct reader *reader, const char *folder, const char *name)
 {
     char path[PATH_SIZE];
@@ -163,7 +164,7 @@ static void check_foreign(struct reader *reader, const char *folder, const char 
                                 "the file does not belong to the pack; remove it"));
 }
 
-/* Find the receipts; `top` looks for what stands beside the page. */
+/* Lists the receipts or, with `top`, the files next to the page. */
 static void list(struct reader *reader, bool top)
 {
     char path[PATH_SIZE];
@@ -195,7 +196,7 @@ static void list(struct reader *reader, bool top)
         qsort(reader->numbers, reader->count, sizeof *reader->numbers, pack_compare_numbers);
 }
 
-/* Which of the notes it is. A file has the one form that tlogproof_put() writes. */
+/* Identifies the receipt's note. The file must be exactly as tlogproof_put() writes it. */
 static enum tally_err find_note(struct reader *reader, struct bytes file, uint8_t *ret_note,
                                 struct tally_diag *diag)
 {
@@ -271,7 +272,7 @@ static void read_receipt(struct reader *reader, uint32_t position)
                             diag.text[0] == '\0' ? "" : ": ", diag.text));
 }
 
-/* A line that nobody's signature covers can only be told by the other files. */
+/* A change to an unsigned line can be detected only by comparison with the other receipts. */
 static void check_notes(struct reader *reader)
 {
     char name[PACK_PATH_SIZE];
@@ -288,7 +289,7 @@ static void check_notes(struct reader *reader)
                      "its checkpoint differs from the checkpoint of the other receipts"));
 }
 
-/* ---- what they are about ----------------------------------------------------------------- */
+/* ---- subjects ---------------------------------------------------------------------------- */
 
 static enum tally_err learn_subjects(struct reader *reader)
 {
@@ -329,7 +330,8 @@ static enum tally_err learn_subjects(struct reader *reader)
     return err;
 }
 
-/* Does the newest record's receipt show this subject? Its key is 's' and the path. */
+/* Returns whether the newest record's receipt proves this subject's entry, whose key is 's'
+ * followed by the path. */
 static bool is_shown(const struct proof_extra *extra, const char *subject)
 {
     const size_t size = strlen(subject);

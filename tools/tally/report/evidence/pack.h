@@ -49,7 +49,7 @@ struct pack_record {
 
 struct pack_subject {
     const char *name;
-    struct tally_story story; /* over the records that are here */
+    struct tally_story story; /* computed over the records in the pack */
     bool complete;            /* proven: the pack has all its records */
 };
 

@@ -40,7 +40,7 @@ static const char *asked_environment(const struct report *report)
     return strchr(report->scopes[REPORT_ENVIRONMENT].subject, '/') + 1;
 }
 
-/* What began to serve after the interval is not part of the question. */
+/* Artifacts that started serving after the interval are excluded. */
 static enum tally_err choose_for_target(struct report *report, struct ledger_replay *replay,
                                         const struct report_target *target)
 {

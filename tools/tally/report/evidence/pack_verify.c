@@ -25,9 +25,9 @@ struct check {
     json_t *faults;
 };
 
-/* ---- the page's question ----------------------------------------------------------------- */
+/* ---- the page's subject and interval ----------------------------------------------------- */
 
-/* The next word of a line; *at moves behind it. */
+/* Returns the next word of a line, and advances *at past it. */
 static struct bytes next_word(const char **at)
 {
     const char *from = *at + strspn(*at, " ");
@@ -92,14 +92,14 @@ static enum tally_err read_page(struct check *check, struct arena *arena)
     return take_question(check);
 }
 
-/* ---- does it say what the records say? --------------------------------------------------- */
+/* ---- comparing the page with the records ------------------------------------------------- */
 
 struct numbers {
     uint64_t *items;
     size_t count;
 };
 
-/* The numbers behind each `mark` of the page, ascending; free() the items. */
+/* Returns the number after each `mark` in the page, in ascending order; free() the items. */
 static struct numbers numbers_behind(struct bytes page, const char *mark)
 {
     const char *at = (const char *)page.data, *end = at + page.size;
@@ -130,8 +130,9 @@ static bool has(const struct numbers *numbers, uint64_t number)
                                          pack_compare_numbers) != NULL;
 }
 
-/* Is a receipt missing, or one too many? The page has the number of each record twice, as its
- * row and as a link: if one of them was changed, the page is to blame and no receipt. */
+/* Detects missing and surplus receipts. The page has each record's number twice, in its row and
+ * in a link. If only one of them was changed, the fault is in the page and not in the
+ * receipts. */
 static enum tally_err compare_receipts(struct check *check)
 {
     const struct pack *pack = &check->pack;
@@ -156,7 +157,7 @@ static enum tally_err compare_receipts(struct check *check)
     return err;
 }
 
-/* What stands on a line from the first byte on that differs. */
+/* Copies the rest of the line from the first byte that differs. */
 static void excerpt(struct bytes page, size_t at, char to[EXCERPT_SIZE])
 {
     const size_t left = page.size - at;
@@ -188,7 +189,7 @@ static enum tally_err compare_page(struct check *check)
                              says, should);
 }
 
-/* ---- telling ----------------------------------------------------------------------------- */
+/* ---- output ------------------------------------------------------------------------------ */
 
 static enum tally_err print_json(const struct check *check, enum tally_err err)
 {

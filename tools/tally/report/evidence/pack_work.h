@@ -17,7 +17,7 @@ struct pack_work {
     struct json_t *environments; /* a list of the names of all of them */
     struct json_t *upgrades;     /* a list of the records that set the feature level */
     struct arena *item, *other;
-    struct proof_extra extra; /* of the newest record: what is complete */
+    struct proof_extra extra; /* for the newest record: the completeness proof */
     struct tally_diag diag;
 };
 

@@ -16,7 +16,7 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
     return to;
 }
 
-/* ---- what the records are ---------------------------------------------------------------- */
+/* ---- indexing the records ---------------------------------------------------------------- */
 
 enum tally_err page_item(struct page *page, uint32_t position, struct replay_item *ret_item)
 {
@@ -129,7 +129,7 @@ static enum tally_err page_open(struct cli *cli, const struct pack *pack, FILE *
     return err;
 }
 
-/* ---- the beginning ----------------------------------------------------------------------- */
+/* ---- the top of the page ----------------------------------------------------------------- */
 
 static void put_limit(FILE *to, bool has, uint64_t time_ms)
 {
@@ -324,7 +324,7 @@ static enum tally_err put_records(struct page *page, bool people)
     return err;
 }
 
-/* ---- what is proven ---------------------------------------------------------------------- */
+/* ---- completeness and the checkpoint ----------------------------------------------------- */
 
 static void put_complete(struct page *page)
 {

@@ -32,7 +32,8 @@ static int compare_positions(const void *a, const void *b)
     return one < other ? -1 : one > other;
 }
 
-/* The records of these events, as far as they are here, in their order, below a word. */
+/* Writes the label `word`, followed by those of the events that the pack contains, in record
+ * order. */
 static enum tally_err put_authorisation(struct page *page, const char *word,
                                         const struct tally_hash *events, uint32_t events_count,
                                         struct replay_item *item)
@@ -57,7 +58,7 @@ static enum tally_err put_authorisation(struct page *page, const char *word,
     return err;
 }
 
-/* A list that outlives the scratch arena. */
+/* Copies the transition's approvals, so that they outlive the scratch arena. */
 static enum tally_err copy(const struct event_transition *from, struct tally_hash **ret_events)
 {
     *ret_events = malloc((from->named_count + 1) * sizeof **ret_events);
@@ -67,7 +68,7 @@ static enum tally_err copy(const struct event_transition *from, struct tally_has
     return TALLY_OK;
 }
 
-/* The request, what it asked others to judge by, and the approvals. */
+/* Writes a transition's request, the evidence that the request cited, and the approvals. */
 static enum tally_err put_transition(struct page *page, struct replay_item *item)
 {
     const struct event_transition transition = item->event.transition;

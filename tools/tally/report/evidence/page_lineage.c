@@ -32,12 +32,12 @@ struct picture {
         const struct node *from, *to;
     } edges[EDGES_MAX];
     uint32_t edges_count;
-    json_t *known;   /* subject -> its node, or -1: no room */
+    json_t *known;   /* subject -> its node, or -1 if it did not fit */
     json_t *brought; /* endpoint and deployment -> version */
     struct page *page;
 };
 
-/* ---- what leads where -------------------------------------------------------------------- */
+/* ---- building the graph ------------------------------------------------------------------ */
 
 static uint32_t column_of(const char *subject)
 {
@@ -53,7 +53,7 @@ static uint32_t column_of(const char *subject)
     }
 }
 
-/* NULL: there is no room for it. */
+/* Returns NULL if the node does not fit in the diagram. */
 static const struct node *node_of(struct picture *picture, const char *subject, uint32_t column)
 {
     const json_t *known = json_object_get(picture->known, subject);
@@ -81,7 +81,7 @@ static void lead(struct picture *picture, const char *from, const char *to)
 {
     const uint32_t column = column_of(to);
     const struct node *end = node_of(picture, to, column);
-    /* A version that is merged into another one stands before it. */
+    /* A version that is merged into another one is drawn in an earlier column. */
     const struct node *begin =
         node_of(picture, from, column_of(from) < column ? column_of(from) : column - 1);
 

@@ -55,7 +55,7 @@ static struct page_event *referred(struct page *page, const struct event *event,
     return ref == NULL ? NULL : event_of(page, &ref->event_hash);
 }
 
-/* The same field makes an ordinary correction at a level that does not know it. */
+/* At a feature level that does not support this field, the event is an ordinary correction. */
 static enum meaning of_correction(struct page *page, const struct event *event,
                                   struct page_event *to)
 {
@@ -123,7 +123,8 @@ static enum meaning meaning_of(struct page *page, const struct event *event,
     }
 }
 
-/* Does it change what may run, although edition 1 does not list it among the decisions? */
+/* Returns whether the event changes what may run, although edition 1 does not list it among the
+ * decisions. */
 static bool decides(const struct event *event, enum meaning meaning)
 {
     enum { RESULT_FAILED = 2 };

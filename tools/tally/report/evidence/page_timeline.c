@@ -85,7 +85,8 @@ static void put_cell(FILE *to, const struct timeline *timeline, const struct cel
         (void)fprintf(to, "<title>%u, %u of them denied</title></a>\n", count, cell->denied);
 }
 
-/* Below: the numbers of single records; else four times. */
+/* Labels the axis with record numbers if each column is one record, and otherwise with four
+ * times. */
 static void put_axis(FILE *to, const struct timeline *timeline)
 {
     const uint32_t y = TOP + LANES * LANE_HEIGHT;

@@ -19,7 +19,7 @@ static const struct page_words *words_of(const struct page *page, enum event_typ
     return NULL;
 }
 
-/* What the page has learnt about an event; NULL if it has not learnt it. */
+/* Returns the page's entry for an event, or NULL if it has none. */
 static const struct page_event *learnt(const struct page *page, const struct event *event)
 {
     const uint32_t position = page_find(page, &event->hash);
@@ -93,7 +93,7 @@ static void put_value(FILE *to, const struct values *values, const char *name, s
     }
 }
 
-/* Is the field of an optional part there? */
+/* Returns whether the field of an optional part is present. */
 static bool has_part(const struct values *values, const char *part)
 {
     const char *name = strchr(part, '{') + 1;
@@ -162,7 +162,7 @@ void page_sentence(struct page *page, const struct replay_item *item)
     (void)fputc('.', page->to);
 }
 
-/* ---- the rest ---- */
+/* ---- the remaining fields ---- */
 
 /* Return whether the sentence already contains the field. */
 static bool is_told(const struct page_words *words, const char *name)
@@ -247,7 +247,7 @@ static bool is_time(const char *name)
     return end != NULL && strcmp(end, "_ms") == 0;
 }
 
-/* "report digest 1a2b...", with all that is in it. */
+/* Writes a field with all its nested values, such as "report digest 1a2b...". */
 static void put_json(struct page *page, const char *name, const json_t *value)
 {
     const char *text = json_string_value(value);

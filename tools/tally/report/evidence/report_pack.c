@@ -57,7 +57,7 @@ static void pack_close(struct report *report)
     report->work = NULL;
 }
 
-/* ---- what was asked for ------------------------------------------------------------------ */
+/* ---- the requested records --------------------------------------------------------------- */
 
 static bool is_chosen(const struct pack_work *work, uint64_t index)
 {
@@ -131,9 +131,10 @@ static enum tally_err choose_bundle(struct report *report)
     return err;
 }
 
-/* ---- what it rests on -------------------------------------------------------------------- */
+/* ---- supporting records ------------------------------------------------------------------ */
 
-/* The records that are of this event, or (`subject` given) that say what the subject is. */
+/* Selects the records of this event or, if `subject` is given, the records that describe the
+ * subject. */
 static enum tally_err choose_named(struct pack_work *work, const struct tally_hash *hash,
                                    const char *subject)
 {
@@ -155,8 +156,8 @@ static enum tally_err choose_named(struct pack_work *work, const struct tally_ha
     return err;
 }
 
-/* What went to an environment comes with its whole story: a test that failed need not be named.
- */
+/* An environment's pack includes every record about its versions, because no other record may
+ * refer to a failed test. */
 static enum tally_err choose_subject(struct pack_work *work, const char *subject)
 {
     const bool all =
@@ -167,7 +168,7 @@ static enum tally_err choose_subject(struct pack_work *work, const char *subject
     return choose_named(work, &about, subject);
 }
 
-/* Every event and subject that a payload names somewhere. */
+/* Selects every event and subject that a payload names at any depth. */
 static enum tally_err choose_all(struct pack_work *work, const json_t *value)
 {
     const char *text = json_string_value(value), *key;
@@ -252,9 +253,9 @@ static enum tally_err follow(struct pack_work *work, uint64_t index)
     return err == TALLY_OK ? choose_authority(work, item) : err;
 }
 
-/* ---- what is complete -------------------------------------------------------------------- */
+/* ---- completeness ------------------------------------------------------------------------ */
 
-/* The subjects of which all records are chosen: that can be proven of a few. */
+/* Proves completeness for up to PACK_SUBJECTS_MAX subjects whose records are all selected. */
 static enum tally_err prove_complete(struct pack_work *work, struct ledger_replay *replay)
 {
     const char *complete[PACK_SUBJECTS_MAX], *subject;
@@ -290,13 +291,13 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
     if (err == TALLY_OK && work->count == 0) {
         const bool known = report->found || report->scopes[REPORT_ENVIRONMENT].found;
 
-        if (!known) return TALLY_OK; /* the command says it */
+        if (!known) return TALLY_OK; /* the command reports this */
         tally_diag_set(&report->refusal,
                        "the subject has no records in this interval; check --from and --to");
         return TALLY_E_NOT_FOUND;
     }
     if (err == TALLY_OK) err = pack_choose_answers(work, replay);
-    /* It comes first among those that can be proven to be complete. */
+    /* Put the pack's own subject first among the candidates for a completeness proof. */
     (void)json_object_set_new(work->subjects, subject_of(report), json_integer(0));
     for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++)
         err = follow(work, work->records[i]);
@@ -329,8 +330,7 @@ static enum tally_err make_folder(const char *path, struct tally_diag *diag)
     return TALLY_E_IO;
 }
 
-/* Thousands of small files: pack_read() looks at each again, so none needs to be synced alone.
- */
+/* The thousands of small files are not synced one by one; pack_read() reads each again. */
 static enum tally_err write_file(const char *path, struct bytes data, struct tally_diag *diag)
 {
     FILE *file = fopen(path, "wbx");
@@ -397,7 +397,7 @@ static enum tally_err add_rows(struct report *report, const struct pack *pack)
     return err;
 }
 
-/* The page comes from the files, as it will when somebody checks them. */
+/* Generates the page from the written files, exactly as a verifier will. */
 static enum tally_err write_page(struct report *report, const char *out)
 {
     struct pack pack = {.edition = PACK_EDITION};
