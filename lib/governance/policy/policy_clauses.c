@@ -87,10 +87,10 @@ static bool counts(const struct policy_evidence_need *need, const struct policy_
 
 /* What the results of one suite say: its newest failure against its newest pass that counts.
  * At the same time and index the failure wins. */
-enum suite_says { SUITE_NOTHING, SUITE_HOLDS, SUITE_FAILS };
+enum suite_outcome { SUITE_NOTHING, SUITE_HOLDS, SUITE_FAILS };
 
-static enum suite_says ask_suite(const struct policy_evidence_need *need,
-                                 const struct policy_view *view, const char *suite)
+static enum suite_outcome ask_suite(const struct policy_evidence_need *need,
+                                    const struct policy_view *view, const char *suite)
 {
     const struct policy_result *pass = NULL, *failure = NULL;
 

@@ -5,7 +5,7 @@
 #include "policy.pb-c.h"
 
 /* All messages that a clause may need; only one of the parts is used. */
-struct clause_room {
+struct clause_messages {
     Tally__PolicyClause clause;
     union {
         Tally__PolicyActorRole actor_role;
@@ -20,7 +20,7 @@ struct clause_room {
     };
 };
 
-static void put_approvals(const struct policy_approvals *from, struct clause_room *to)
+static void put_approvals(const struct policy_approvals *from, struct clause_messages *to)
 {
     tally__policy_approvals__init(&to->approvals);
     to->approvals.roles = from->roles;
@@ -33,7 +33,7 @@ static void put_approvals(const struct policy_approvals *from, struct clause_roo
     to->clause.approvals = &to->approvals;
 }
 
-static void put_evidence(const struct policy_evidence_need *from, struct clause_room *to)
+static void put_evidence(const struct policy_evidence_need *from, struct clause_messages *to)
 {
     tally__policy_evidence__init(&to->evidence);
     to->evidence.kind = from->kind;
@@ -46,7 +46,7 @@ static void put_evidence(const struct policy_evidence_need *from, struct clause_
     to->clause.evidence = &to->evidence;
 }
 
-static void put_field(const struct policy_field_need *from, struct clause_room *to)
+static void put_field(const struct policy_field_need *from, struct clause_messages *to)
 {
     tally__policy_field__init(&to->field);
     to->field.name = (char *)from->name;
@@ -57,7 +57,7 @@ static void put_field(const struct policy_field_need *from, struct clause_room *
     to->clause.field = &to->field;
 }
 
-static void put_clause(const struct policy_clause *from, struct clause_room *to)
+static void put_clause(const struct policy_clause *from, struct clause_messages *to)
 {
     tally__policy_clause__init(&to->clause);
     to->clause.clause_case = (Tally__PolicyClause__ClauseCase)from->type;
@@ -126,14 +126,14 @@ static bool put_match(const struct policy_match *from, Tally__PolicyMatch *to)
 }
 
 /* What one rule needs. */
-struct rule_room {
+struct rule_messages {
     Tally__PolicyRule rule;
     Tally__PolicyMatch match;
     Tally__PolicyClause *pointers[POLICY_CLAUSES_MAX];
-    struct clause_room clauses[POLICY_CLAUSES_MAX];
+    struct clause_messages clauses[POLICY_CLAUSES_MAX];
 };
 
-static void put_rule(const struct policy_rule *from, struct rule_room *to)
+static void put_rule(const struct policy_rule *from, struct rule_messages *to)
 {
     tally__policy_rule__init(&to->rule);
     to->rule.id = from->id;
@@ -151,13 +151,13 @@ static void put_rule(const struct policy_rule *from, struct rule_room *to)
 struct bytes policy_encode(const struct policy *policy, struct arena *arena)
 {
     Tally__Policy encoded = TALLY__POLICY__INIT;
-    struct rule_room *rooms = arena_alloc(arena, policy->rules_count * sizeof *rooms);
+    struct rule_messages *messages = arena_alloc(arena, policy->rules_count * sizeof *messages);
     Tally__PolicyRule **pointers = arena_zalloc(arena, policy->rules_count, sizeof(void *));
 
-    if (rooms == NULL || pointers == NULL) return (struct bytes){0};
+    if (messages == NULL || pointers == NULL) return (struct bytes){0};
     for (uint32_t i = 0; i < policy->rules_count; i++) {
-        put_rule(&policy->rules[i], &rooms[i]);
-        pointers[i] = &rooms[i].rule;
+        put_rule(&policy->rules[i], &messages[i]);
+        pointers[i] = &messages[i].rule;
     }
     encoded.name = (char *)policy->name;
     encoded.n_roles = policy->roles_count;

@@ -110,7 +110,7 @@ static bool actor_found(const struct gate *gate)
 }
 
 /* Roles that nobody at all has. */
-static void say_roles(const struct gate *gate)
+static void report_roles(const struct gate *gate)
 {
     for (uint32_t i = 0; i < gate->policy->rules_count; i++) {
         const struct policy_rule *rule = &gate->policy->rules[i];
@@ -225,7 +225,7 @@ static void say_short(struct gate *gate)
 }
 
 /* A result whose role nobody has, or nobody but whoever is left out. */
-static bool evidence_possible(const struct gate *gate, uint64_t left_out, bool say)
+static bool evidence_possible(const struct gate *gate, uint64_t left_out, bool report)
 {
     bool possible = true;
 
@@ -245,14 +245,14 @@ static bool evidence_possible(const struct gate *gate, uint64_t left_out, bool s
             possible = false;
             const struct policy_finding finding =
                 finding_of(gate, POLICY_FINDING_GATE_EVIDENCE, i, k);
-            if (say) policy_finding_add(gate->findings, &finding);
+            if (report) policy_finding_add(gate->findings, &finding);
         }
     }
     return possible;
 }
 
 /* Which rule's gate is narrow? The first one that excludes somebody. */
-static void say_narrow(const struct gate *gate, uint64_t persons)
+static void report_narrow(const struct gate *gate, uint64_t persons)
 {
     for (uint32_t i = 0; i < gate->policy->rules_count; i++) {
         const struct policy_rule *rule = &gate->policy->rules[i];
@@ -284,7 +284,7 @@ bool policy_gate_passable(const struct policy *policy, const uint64_t *rules,
     uint32_t least = UINT32_MAX;
     const bool needs_author = excludes(&gate);
 
-    say_roles(&gate);
+    report_roles(&gate);
     const bool actor = actor_found(&gate);
     for (uint32_t i = 0; i < (needs_author ? persons_count : 1); i++) {
         const uint64_t left_out = needs_author ? UINT64_C(1) << i : 0;
@@ -299,7 +299,7 @@ bool policy_gate_passable(const struct policy *policy, const uint64_t *rules,
         best = left_out;
     }
     if (least == 0) {
-        if (closed != 0) say_narrow(&gate, closed);
+        if (closed != 0) report_narrow(&gate, closed);
         return actor;
     }
     (void)empty_seats(&gate, best);

@@ -50,7 +50,8 @@ static enum tally_err gather_duties(const struct entries *entries, const struct 
 /* Which of the commitments of `target` the event names; they stay in facts->commitments. */
 static enum tally_err gather_commitments(const struct entries *entries,
                                          const struct tally_hash *target,
-                                         const struct event_erasure *said, struct facts *facts)
+                                         const struct event_erasure *payload,
+                                         struct facts *facts)
 {
     struct decide_erasure *erasure = &facts->facts.erasure;
     uint32_t known = 0;
@@ -62,14 +63,14 @@ static enum tally_err gather_commitments(const struct entries *entries,
     for (uint32_t i = 0; i < facts->commitments_count; i++) {
         const struct commitment *one = &facts->commitments[i];
 
-        for (uint32_t k = 0; k < said->commitments_count; k++) {
-            if (!hash_equal(&said->commitments[k], &one->hash)) continue;
+        for (uint32_t k = 0; k < payload->commitments_count; k++) {
+            if (!hash_equal(&payload->commitments[k], &one->hash)) continue;
             known++;
             if (one->erased) erasure->there = false;
             if (facts->facts.time_ms < one->erase_not_before_ms) erasure->early = true;
         }
     }
-    erasure->known = known >= said->commitments_count;
+    erasure->known = known >= payload->commitments_count;
     return TALLY_OK;
 }
 
@@ -175,8 +176,8 @@ static enum tally_err erase(const struct entries *entries, const struct event *e
                            facts->commitments_count);
 }
 
-static enum tally_err position_hold(const struct entries *entries, const struct event *event,
-                                    struct facts *facts)
+static enum tally_err place_hold(const struct entries *entries, const struct event *event,
+                                 struct facts *facts)
 {
     const char *scope = event->hold_placed.scope;
     struct hold_list *holds = &facts->holds;
@@ -224,7 +225,7 @@ enum tally_err erasures_change(struct govern *govern, const struct event *event,
     case EVENT_ERASURE_EXECUTED:
         return erase(entries, event, facts);
     case EVENT_HOLD_PLACED:
-        return position_hold(entries, event, facts);
+        return place_hold(entries, event, facts);
     case EVENT_HOLD_RELEASED:
         return release_hold(entries, event, facts);
     case EVENT_RETENTION_SET:

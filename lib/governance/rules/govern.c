@@ -95,8 +95,8 @@ static enum tally_err gather_actor(const struct entries *entries, const struct b
 }
 
 /* Each module ignores the events that it is not responsible for. */
-static enum tally_err gather_rooms(struct govern *govern, const struct batch *batch,
-                                   const struct event *event, struct facts *facts)
+static enum tally_err gather_modules(struct govern *govern, const struct batch *batch,
+                                     const struct event *event, struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     enum tally_err err = references_gather(entries, event, facts);
@@ -147,7 +147,7 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
                                  &facts->subject_found, &facts->subject);
     if (err == TALLY_OK) err = subjects_gather(entries, event, facts);
     if (err != TALLY_OK || event->type == 0) return err; /* it was cut: nothing is left */
-    return gather_rooms(govern, batch, event, facts);
+    return gather_modules(govern, batch, event, facts);
 }
 
 /* ---- what it changes ---- */

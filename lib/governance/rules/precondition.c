@@ -49,13 +49,13 @@ static enum tally_err policy_precondition_failure(const struct decide_governed *
     *ret_precondition_failure = false;
     for (uint32_t i = 0; i < decision.failed_count; i++) {
         const struct policy_rule *rule = policy_rule_of(policy, decision.failed[i]);
-        const bool slip = rule != NULL && rule->effect != POLICY_EFFECT_FORBID &&
-                          !grave[rule - policy->rules];
+        const bool precondition_only = rule != NULL && rule->effect != POLICY_EFFECT_FORBID &&
+                                       !grave[rule - policy->rules];
 
         if (rule != NULL && rule->effect == POLICY_EFFECT_PERMIT) {
             permit_failed = true;
-            permit_precondition_failure |= slip;
-        } else if (!slip) {
+            permit_precondition_failure |= precondition_only;
+        } else if (!precondition_only) {
             return TALLY_OK;
         }
     }

@@ -75,7 +75,7 @@ static void check_refs(const struct decide_facts *facts, const struct event *eve
 }
 
 /* The manifest root that the event states for its subject; NULL if it states none. */
-static const struct tally_hash *root_said(const struct event *event)
+static const struct tally_hash *stated_root(const struct event *event)
 {
     switch (event->type) {
     case EVENT_EVALUATION_RECORDED:
@@ -96,7 +96,7 @@ static const struct tally_hash *root_said(const struct event *event)
 static void check_bytes(const struct decide_facts *facts, const struct event *event,
                         struct failures *failures)
 {
-    const struct tally_hash *root = root_said(event);
+    const struct tally_hash *root = stated_root(event);
     const struct decide_subject *subject = &facts->subject;
     size_t rules_count;
     const struct event_ref_rule *rules = event_ref_rules(event->type, &rules_count);

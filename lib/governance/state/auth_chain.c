@@ -16,18 +16,18 @@ static bool decode_auth_chain(struct bytes value, void *ret)
     return bytes_reader_done(&reader);
 }
 
-static enum tally_err get(const struct entries *entries, char letter, uint64_t index,
+static enum tally_err get(const struct entries *entries, char tag, uint64_t index,
                           struct auth_chain *ret_auth_chain)
 {
     struct entry_key key;
 
     ret_auth_chain->count = 0;
-    entry_key_numbered(letter, NULL, 0, index, 8, &key);
+    entry_key_numbered(tag, NULL, 0, index, 8, &key);
     return entry_read(entries, &key, "authorisation chain of a record", decode_auth_chain,
                       ret_auth_chain, NULL);
 }
 
-static enum tally_err put(const struct entries *entries, char letter, uint64_t index,
+static enum tally_err put(const struct entries *entries, char tag, uint64_t index,
                           const struct auth_chain *auth_chain)
 {
     const size_t size = 2 + auth_chain->count * (size_t)(4 + 8);
@@ -42,7 +42,7 @@ static enum tally_err put(const struct entries *entries, char letter, uint64_t i
         bytes_put_u64(&writer, auth_chain->items[i].index);
     }
     ASSERT(!writer.bad && writer.at == size);
-    entry_key_numbered(letter, NULL, 0, index, 8, &key);
+    entry_key_numbered(tag, NULL, 0, index, 8, &key);
     return entry_put(entries, &key, bytes_of(value, size));
 }
 

@@ -2,12 +2,12 @@
 
 #include "base/assert.h"
 
-void entry_key_numbered(char letter, const void *data, size_t size, uint64_t number,
+void entry_key_numbered(char tag, const void *data, size_t size, uint64_t number,
                         size_t number_size, struct entry_key *ret_key)
 {
     struct bytes_writer writer = bytes_writer(ret_key->data, sizeof ret_key->data);
 
-    bytes_put_u8(&writer, (uint8_t)letter);
+    bytes_put_u8(&writer, (uint8_t)tag);
     bytes_put(&writer, data, size);
     if (number_size > 0) bytes_put_number(&writer, number, number_size);
     ASSERT(!writer.bad);
@@ -15,17 +15,17 @@ void entry_key_numbered(char letter, const void *data, size_t size, uint64_t num
     ret_key->size = writer.at;
 }
 
-void entry_key_make(char letter, const void *data, size_t size, struct entry_key *ret_key)
+void entry_key_make(char tag, const void *data, size_t size, struct entry_key *ret_key)
 {
-    entry_key_numbered(letter, data, size, 0, 0, ret_key);
+    entry_key_numbered(tag, data, size, 0, 0, ret_key);
 }
 
-void entry_key_parts(char letter, const struct bytes *parts, size_t count,
+void entry_key_parts(char tag, const struct bytes *parts, size_t count,
                      struct entry_key *ret_key)
 {
     struct bytes_writer writer = bytes_writer(ret_key->data, sizeof ret_key->data);
 
-    bytes_put_u8(&writer, (uint8_t)letter);
+    bytes_put_u8(&writer, (uint8_t)tag);
     for (size_t i = 0; i < count; i++) {
         if (i > 0) bytes_put_u8(&writer, 0);
         bytes_put(&writer, parts[i].data, parts[i].size);

@@ -74,13 +74,13 @@ struct entries {
 };
 
 /* Build a key from a letter followed by `data`. */
-void entry_key_make(char letter, const void *data, size_t size, struct entry_key *ret_key);
+void entry_key_make(char tag, const void *data, size_t size, struct entry_key *ret_key);
 /* The same, followed by a number of `number_size` bytes. */
-void entry_key_numbered(char letter, const void *data, size_t size, uint64_t number,
+void entry_key_numbered(char tag, const void *data, size_t size, uint64_t number,
                         size_t number_size, struct entry_key *ret_key);
 /* Build a key from parts separated by zero bytes. No part contains a zero byte, so different
  * lists give different keys. */
-void entry_key_parts(char letter, const struct bytes *parts, size_t count,
+void entry_key_parts(char tag, const struct bytes *parts, size_t count,
                      struct entry_key *ret_key);
 /* A key of ENTRY_META. */
 void entry_key_meta(const char *name, struct entry_key *ret_key);

@@ -127,7 +127,7 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
 {
     uint8_t value[1 + 2 * 32 + 2 * 8 + 2 + LIMIT_SUBJECT_SIZE], position[32 + 2];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct bytes_writer placer = bytes_writer(position, sizeof position);
+    struct bytes_writer position_writer = bytes_writer(position, sizeof position);
     struct entry_key key;
     enum tally_err err;
 
@@ -140,8 +140,8 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
     ASSERT(!writer.bad);
     entry_key_numbered('q', request->bytes, sizeof request->bytes, number, 2, &key);
     err = entry_put(entries, &key, bytes_of(value, writer.at));
-    bytes_put(&placer, request->bytes, sizeof request->bytes);
-    bytes_put_u16(&placer, (uint16_t)number);
+    bytes_put(&position_writer, request->bytes, sizeof request->bytes);
+    bytes_put_u16(&position_writer, (uint16_t)number);
     entry_key_make('c', approval->event.bytes, sizeof approval->event.bytes, &key);
     return err == TALLY_OK ? entry_put(entries, &key, bytes_of(position, sizeof position))
                            : err;
@@ -150,12 +150,12 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
 /* ---- stages ---- */
 
 /* Of what is kept of a version in an environment. */
-static void key_there(char letter, struct bytes version, struct bytes environment,
+static void key_there(char tag, struct bytes version, struct bytes environment,
                       struct entry_key *ret_key)
 {
     const struct bytes parts[] = {version, environment};
 
-    entry_key_parts(letter, parts, 2, ret_key);
+    entry_key_parts(tag, parts, 2, ret_key);
 }
 
 static bool decode_stage(struct bytes value, void *ret)
@@ -250,10 +250,11 @@ enum tally_err consent_get(const struct entries *entries, const char *version,
 enum tally_err consent_put(const struct entries *entries, const char *version,
                            struct bytes environment, const struct consent *consent)
 {
-    const size_t room = 4 + consent->votes_count * (size_t)(32 + 8 + 2 + LIMIT_SUBJECT_SIZE) +
-                        consent->evidence_count * (size_t)32;
-    uint8_t *value = arena_alloc(entries->arena, room);
-    struct bytes_writer writer = bytes_writer(value, room);
+    const size_t capacity = 4 +
+                            consent->votes_count * (size_t)(32 + 8 + 2 + LIMIT_SUBJECT_SIZE) +
+                            consent->evidence_count * (size_t)32;
+    uint8_t *value = arena_alloc(entries->arena, capacity);
+    struct bytes_writer writer = bytes_writer(value, capacity);
     struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;

@@ -20,20 +20,20 @@ static enum tally_err count_answers(const struct entries *entries,
                                     uint64_t owning_subject, struct owner_assertion *by_owner)
 {
     struct governance governance = {0};
-    struct override *asides = NULL;
+    struct override *overrides = NULL;
     uint32_t count = 0;
     struct compromises compromises;
     enum tally_err err = governance_get(entries, &governance);
 
     compromises = compromises_of(&governance);
     if (err == TALLY_OK && compromises.from > 0)
-        err = asides_get(entries, weights, &count, &asides);
+        err = asides_get(entries, weights, &count, &overrides);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         bool compromised = false;
 
-        if (reach == REACH_OWNER && asides[i].owning_subject != owning_subject) continue;
-        err = compromise_check_record(entries, &compromises, asides[i].index, &compromised);
-        if (compromised) count_again(&asides[i], by_owner);
+        if (reach == REACH_OWNER && overrides[i].owning_subject != owning_subject) continue;
+        err = compromise_check_record(entries, &compromises, overrides[i].index, &compromised);
+        if (compromised) count_again(&overrides[i], by_owner);
     }
     return err;
 }

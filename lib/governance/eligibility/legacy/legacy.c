@@ -32,7 +32,7 @@ struct asking {
 
 /* ---- adverse status assertions ---- */
 
-static enum tally_err judge_bytes(struct asking *asking)
+static enum tally_err judge_artifact(struct asking *asking)
 {
     struct owner_assertion about;
     const enum tally_err err =
@@ -163,7 +163,7 @@ static bool is_listed(const struct consent *consent, const struct tally_hash *ev
 }
 
 /* A result that the approvers relied on was taken back, and no newer one takes its place. */
-static void judge_authorisation(struct asking *asking)
+static void judge_evidence(struct asking *asking)
 {
     struct legacy_result *legacy_result = asking->legacy_result;
 
@@ -232,7 +232,7 @@ static enum tally_err judge_approval(struct asking *asking)
     if (err != TALLY_OK || asking->reach == REACH_ARTIFACT) return err;
     err = judge_transition(asking);
     if (err == TALLY_OK && legacy_result->answer == LEGACY_APPROVED && !asking->question->back)
-        judge_authorisation(asking);
+        judge_evidence(asking);
     return err;
 }
 
@@ -255,7 +255,7 @@ static enum tally_err begin(struct asking *asking)
 }
 
 typedef enum tally_err judge(struct asking *asking);
-static judge *const steps[] = {judge_bytes, judge_inputs, judge_results, judge_approval};
+static judge *const steps[] = {judge_artifact, judge_inputs, judge_results, judge_approval};
 enum { STEPS = sizeof steps / sizeof steps[0] };
 
 static enum tally_err judge_all(struct asking *asking, size_t count)

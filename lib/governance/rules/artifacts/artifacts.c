@@ -167,8 +167,8 @@ bool artifacts_revokes(const struct event *event)
 }
 
 /* A status assertion must be consistent with the artifact's current status. */
-static void check_said(const struct decide_assertion *assertion, const struct event *event,
-                       struct failures *failures)
+static void check_assertion(const struct decide_assertion *assertion, const struct event *event,
+                            struct failures *failures)
 {
     switch (event->type) {
     case EVENT_DATASET_QUARANTINED:
@@ -207,7 +207,7 @@ void artifacts_decide(const struct decide_assertion *assertion, const struct eve
     fail_if(failures, assertion->named_absent, RULE_NAMED_ABSENT);
     fail_if(failures, artifacts_revokes(event) && assertion->persons < PERSONS_TO_REVOKE,
             RULE_TWO_PERSONS);
-    check_said(assertion, event, failures);
+    check_assertion(assertion, event, failures);
 }
 
 /* ---- what it changes ---- */

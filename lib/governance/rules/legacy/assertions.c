@@ -219,9 +219,9 @@ static enum tally_err change_own_assertions(struct govern *govern, const struct 
 }
 
 /* As what it is taken back. */
-static enum event_type undoes(enum event_type own_assertions)
+static enum event_type undoes(enum event_type type)
 {
-    switch (own_assertions) {
+    switch (type) {
     case EVENT_DATASET_QUARANTINED:
     case EVENT_VERSION_QUARANTINED:
         return EVENT_VERSION_RELEASED;
@@ -235,8 +235,8 @@ static enum event_type undoes(enum event_type own_assertions)
 
 /* Flag the marks as overridden, so that governance/eligibility/legacy/applicable.c also reads
  * their overrides. */
-static enum tally_err say_answered(const struct entries *entries,
-                                   const struct tally_hash *weights, uint64_t owning_subject)
+static enum tally_err flag_overridden(const struct entries *entries,
+                                      const struct tally_hash *weights, uint64_t owning_subject)
 {
     struct assertion assertion;
     struct owner_assertion by_owner;
@@ -253,26 +253,25 @@ static enum tally_err say_answered(const struct entries *entries,
 /* The first override removes the assertion from the marks. It can be repeated if the earlier
  * override depends on a compromised key. */
 enum tally_err assertions_take_back(struct govern *govern, const struct event *event,
-                                    const struct tally_hash *own_assertions,
-                                    struct facts *facts)
+                                    const struct tally_hash *overridden, struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     const struct tally_hash *root = &facts->subject.manifest_root;
     const struct event undone = {.type = undoes(facts->objection), .subject = event->subject};
-    struct override *asides = NULL, *override;
+    struct override *overrides = NULL, *override;
     struct tally_hash weights;
     struct own_assertions before;
     struct owner_assertion by_owner;
     uint32_t count = 0, at = 0;
     enum tally_err err = weights_in(entries, root, &weights);
 
-    if (err == TALLY_OK) err = asides_get(entries, &weights, &count, &asides);
+    if (err == TALLY_OK) err = asides_get(entries, &weights, &count, &overrides);
     if (err != TALLY_OK) return err;
-    while (at < count && !hash_equal(&asides[at].event, own_assertions)) at++;
-    override = &asides[at];
+    while (at < count && !hash_equal(&overrides[at].event, overridden)) at++;
+    override = &overrides[at];
     override->index = govern->index;
-    if (at < count) return asides_put(entries, &weights, asides, count);
-    override->event = *own_assertions;
+    if (at < count) return asides_put(entries, &weights, overrides, count);
+    override->event = *overridden;
     override->withdrawn = undone.type == EVENT_CORRECTION_RECORDED;
     override->quarantined = undone.type == EVENT_VERSION_RELEASED;
     err = owning_subject_of(entries, event->subject, &override->owning_subject);
@@ -282,9 +281,9 @@ enum tally_err assertions_take_back(struct govern *govern, const struct event *e
     if (err != TALLY_OK) return err;
     override->withdrawn_ms = by_owner.withdrawn_ms;
     if (undone.type == EVENT_BASE_MODEL_STATUS) override->status = before.status;
-    err = asides_put(entries, &weights, asides, count + 1);
+    err = asides_put(entries, &weights, overrides, count + 1);
     if (err == TALLY_OK) err = change_own_assertions(govern, &undone, root, facts);
-    return err == TALLY_OK ? say_answered(entries, &weights, override->owning_subject) : err;
+    return err == TALLY_OK ? flag_overridden(entries, &weights, override->owning_subject) : err;
 }
 
 enum tally_err assertions_change(struct govern *govern, const struct event *event,

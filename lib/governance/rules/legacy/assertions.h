@@ -28,7 +28,7 @@ enum reach assertions_reach(const struct facts *facts, const struct event *event
  * compromised key. */
 TALLY_NODISCARD enum tally_err assertions_take_back(struct govern *govern,
                                                     const struct event *event,
-                                                    const struct tally_hash *own_assertions,
+                                                    const struct tally_hash *overridden,
                                                     struct facts *facts);
 
 /* Gather struct decide_assertion, and apply an allowed event. Errors: those of the entries. */

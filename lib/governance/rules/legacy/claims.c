@@ -36,8 +36,9 @@ static enum tally_err weights_of(const struct entries *entries, const struct eve
 
 /* Add the declared inputs of this artifact. When gathering all declarations, include those of
  * other artifacts with the same weights. */
-static enum tally_err add_own_assertions(struct claims *claims, const struct event *event,
-                                         const struct tally_hash *root, uint64_t owning_subject)
+static enum tally_err add_declared_inputs(struct claims *claims, const struct event *event,
+                                          const struct tally_hash *root,
+                                          uint64_t owning_subject)
 {
     struct tally_hash name;
     enum tally_err err =
@@ -59,7 +60,7 @@ static enum tally_err add_root(struct claims *claims, const struct ancestor *anc
 
     lineage_add(claims->lineage, ancestor, &claims->full);
     if (!ancestor->made && claims->level >= LEVEL_STATUS_PROOFS) return TALLY_OK;
-    return add_own_assertions(claims, NULL, &ancestor->root, owning_subject);
+    return add_declared_inputs(claims, NULL, &ancestor->root, owning_subject);
 }
 
 /* Add the artifact that the referenced event registered, if it registered one. */
@@ -111,7 +112,7 @@ static enum tally_err add_begun(struct claims *claims, const struct event *event
         err = lineage_add_run(claims->entries, run, claims->owning_subject, claims->lineage,
                               &claims->full);
     if (err != TALLY_OK || root == NULL) return err; /* a run has no artifact yet */
-    return add_own_assertions(claims, event, root, claims->owning_subject);
+    return add_declared_inputs(claims, event, root, claims->owning_subject);
 }
 
 /* The output of a run is built on what the run was, whoever registers it, and as what. */

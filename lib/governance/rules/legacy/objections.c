@@ -22,10 +22,10 @@ static enum tally_err has_failed(const struct entries *entries, const struct tal
 }
 
 /* Does this event's assertion still apply to the subject's artifact? */
-static enum tally_err authorised(const struct entries *entries,
-                                 const struct subject_state *subject,
-                                 const struct tally_hash *event, enum event_type type,
-                                 bool *ret_authorised)
+static enum tally_err still_applies(const struct entries *entries,
+                                    const struct subject_state *subject,
+                                    const struct tally_hash *event, enum event_type type,
+                                    bool *ret_applies)
 {
     struct own_assertions now;
     enum tally_err err =
@@ -34,18 +34,18 @@ static enum tally_err authorised(const struct entries *entries,
     switch (type) {
     case EVENT_DATASET_QUARANTINED:
     case EVENT_VERSION_QUARANTINED:
-        *ret_authorised = hash_equal(&now.quarantine, event);
+        *ret_applies = hash_equal(&now.quarantine, event);
         return err;
     case EVENT_BASE_MODEL_STATUS:
     case EVENT_VERSION_REVOKED:
-        *ret_authorised = now.status != ASSERTION_NONE && hash_equal(&now.stated, event);
+        *ret_applies = now.status != ASSERTION_NONE && hash_equal(&now.stated, event);
         return err;
     case EVENT_DATASET_CONSENT_WITHDRAWN:
-        *ret_authorised = true;
+        *ret_applies = true;
         return err;
     case EVENT_EVALUATION_RECORDED:
     case EVENT_ATTESTATION_ATTACHED:
-        return has_failed(entries, &subject->manifest_root, event, ret_authorised);
+        return has_failed(entries, &subject->manifest_root, event, ret_applies);
     default:
         return TALLY_OK;
     }
@@ -63,18 +63,18 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
         facts->governance.level < LEVEL_STATUS_PROOFS ||
         strcmp(event->correction_recorded.field, EVENT_OVERRIDE) != 0)
         return TALLY_OK;
-    const struct tally_hash *own_assertions = &event_ref(event, REL_CORRECTS)->event_hash;
+    const struct tally_hash *overridden = &event_ref(event, REL_CORRECTS)->event_hash;
 
-    err = event_position_get(&govern->entries, own_assertions, &found, &position);
-    if (err == TALLY_OK) err = retracted_get(&govern->entries, own_assertions, &answered, NULL);
+    err = event_position_get(&govern->entries, overridden, &found, &position);
+    if (err == TALLY_OK) err = retracted_get(&govern->entries, overridden, &answered, NULL);
     if (err == TALLY_OK)
-        err = compromise_check_retracted(&govern->entries, &facts->compromises, own_assertions,
+        err = compromise_check_retracted(&govern->entries, &facts->compromises, overridden,
                                          &retracted);
     facts->objection = (enum event_type)position.type;
     /* An assertion applies again if its override depends on a compromised key. */
     if (err == TALLY_OK && position.allowed && !answered)
-        err = authorised(&govern->entries, &facts->subject, own_assertions, facts->objection,
-                         &holds);
+        err = still_applies(&govern->entries, &facts->subject, overridden, facts->objection,
+                            &holds);
     if (answered && !retracted) holds = true;
     if (err != TALLY_OK) return err;
     objection->answered = true;
@@ -87,14 +87,14 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
 enum tally_err objections_change(struct govern *govern, const struct event *event,
                                  struct facts *facts)
 {
-    const struct tally_hash *own_assertions;
+    const struct tally_hash *overridden;
     enum tally_err err;
 
     if (!facts->facts.objection.answered) return TALLY_OK;
-    own_assertions = &event_ref(event, REL_CORRECTS)->event_hash;
-    err = retracted_put(&govern->entries, own_assertions, govern->index);
+    overridden = &event_ref(event, REL_CORRECTS)->event_hash;
+    err = retracted_put(&govern->entries, overridden, govern->index);
     if (err != TALLY_OK || facts->objection == EVENT_EVALUATION_RECORDED ||
         facts->objection == EVENT_ATTESTATION_ATTACHED)
         return err;
-    return assertions_take_back(govern, event, own_assertions, facts);
+    return assertions_take_back(govern, event, overridden, facts);
 }

@@ -342,8 +342,8 @@ static enum tally_err revoke_key(struct govern *govern, bool rotated, struct fac
 }
 
 /* Mark the signatures of these keys as compromised from record `since` on. */
-static enum tally_err steal(struct govern *govern, uint32_t line, uint64_t since,
-                            struct governance *governance)
+static enum tally_err mark_compromised(struct govern *govern, uint32_t line, uint64_t since,
+                                       struct governance *governance)
 {
     enum tally_err err;
 
@@ -369,7 +369,8 @@ static enum tally_err change_key(struct govern *govern, const struct event *even
     if (err != TALLY_OK) return err;
     if (event->type == EVENT_KEY_ROTATED) return put_new_key(govern, event, facts->key.line);
     if (!event->key_revoked.compromised) return TALLY_OK;
-    return steal(govern, facts->key.line, event->key_revoked.compromised_since, governance);
+    return mark_compromised(govern, facts->key.line, event->key_revoked.compromised_since,
+                            governance);
 }
 
 /* A role that is renewed before its end began when it did. */

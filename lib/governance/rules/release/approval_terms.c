@@ -36,9 +36,8 @@ static bool is_listed(const struct request *request, const struct tally_hash *ev
 
 /* A pass under another model is no ground, or that model's team could end this approval by
  * retracting it. */
-static enum tally_err add_authorisation(const struct entries *entries,
-                                        const struct event *event,
-                                        const struct request *request, struct terms *terms)
+static enum tally_err add_evidence(const struct entries *entries, const struct event *event,
+                                   const struct request *request, struct terms *terms)
 {
     const struct tally_hash *root = &event->transition.manifest_root;
     uint32_t count = 0;
@@ -77,7 +76,7 @@ enum tally_err approval_terms_put(const struct govern *govern, const struct even
 
     if (err == TALLY_OK && !hash_is_zero(&event->transition.request)) {
         err = add_voters(entries, event, &facts->request, &terms);
-        if (err == TALLY_OK) err = add_authorisation(entries, event, &facts->request, &terms);
+        if (err == TALLY_OK) err = add_evidence(entries, event, &facts->request, &terms);
     }
     if (err == TALLY_OK && governed->policy != NULL) {
         terms.tier = (uint8_t)governed->view->tier;

@@ -39,18 +39,18 @@ static enum tally_err gather_version(const struct entries *entries, struct bytes
 static enum tally_err gather_alias(const struct entries *entries, const struct event *event,
                                    struct facts *facts)
 {
-    const struct event_alias *said = &event->alias;
+    const struct event_alias *payload = &event->alias;
     static const struct tally_hash any;
     struct served pointed;
     const enum tally_err err =
-        alias_get(entries, event->subject, event->environment, said->alias, &pointed);
+        alias_get(entries, event->subject, event->environment, payload->alias, &pointed);
 
     if (err != TALLY_OK) return err;
-    facts->facts.deploy.position_same = hash_equal(&pointed.manifest_root, &said->old_root);
+    facts->facts.deploy.position_same = hash_equal(&pointed.manifest_root, &payload->old_root);
     facts->facts.deploy.position_free = true;
     facts->environment = text_bytes(event->environment);
     if (event->type == EVENT_ALIAS_SET)
-        return gather_version(entries, text_bytes(said->version), &said->new_root,
+        return gather_version(entries, text_bytes(payload->version), &payload->new_root,
                               text_bytes(event->environment), &any, facts);
     /* Taking a name away asks nothing of what it pointed to. */
     facts->facts.deploy.version_known = facts->facts.deploy.bytes_same = true;
@@ -64,7 +64,7 @@ static enum tally_err gather_alias(const struct entries *entries, const struct e
  * artifact that was only observed can be retired, too. */
 static const struct served *find_named(const struct event *event, const struct facts *facts)
 {
-    const struct event_deployment *said = &event->deployment;
+    const struct event_deployment *payload = &event->deployment;
     const struct endpoint *endpoint = &facts->endpoint;
     const bool ends_rollout =
         event->type == EVENT_DEPLOYMENT_ACTIVATED || event->type == EVENT_DEPLOYMENT_FAILED;
@@ -73,27 +73,27 @@ static const struct served *find_named(const struct event *event, const struct f
         const struct served *item = &endpoint->items[i - 1];
 
         if (item->how == (ends_rollout ? SERVED_ROLLOUT : SERVED_LIVE) &&
-            strcmp(item->name, said->deployment) == 0 &&
-            hash_equal(&item->manifest_root, &said->manifest_root))
+            strcmp(item->name, payload->deployment) == 0 &&
+            hash_equal(&item->manifest_root, &payload->manifest_root))
             return item;
     }
     if (event->type != EVENT_DEPLOYMENT_RETIRED || facts->governance.level < LEVEL_ELIGIBILITY)
         return NULL;
-    return endpoint_find(endpoint, SERVED_OBSERVED, &said->manifest_root);
+    return endpoint_find(endpoint, SERVED_OBSERVED, &payload->manifest_root);
 }
 
 /* Would one more item in this state pass the limit? */
 static bool is_full(const struct endpoint *endpoint, enum served_how how, const char *version,
-                    const struct event_deployment *said)
+                    const struct event_deployment *payload)
 {
     for (uint32_t i = 0; i < endpoint->count; i++) {
         const struct served *item = &endpoint->items[i];
 
         if (item->how == how && strcmp(item->version, version) == 0 &&
-            hash_equal(&item->manifest_root, &said->manifest_root))
+            hash_equal(&item->manifest_root, &payload->manifest_root))
             return false;
     }
-    return said->mode != 0 && endpoint_count(endpoint, how) >= ENDPOINT_SERVED_MAX;
+    return payload->mode != 0 && endpoint_count(endpoint, how) >= ENDPOINT_SERVED_MAX;
 }
 
 /* Find the target of a rollback: the version with this artifact that was approved in the
@@ -127,7 +127,7 @@ static enum tally_err gather_endpoint(const struct entries *entries, const struc
 static enum tally_err gather_deployment(const struct entries *entries,
                                         const struct event *event, struct facts *facts)
 {
-    const struct event_deployment *said = &event->deployment;
+    const struct event_deployment *payload = &event->deployment;
     struct decide_deploy *deploy = &facts->facts.deploy;
     static const struct tally_hash any;
     const struct served *named;
@@ -137,21 +137,21 @@ static enum tally_err gather_deployment(const struct entries *entries,
                             endpoint_find(&facts->endpoint, SERVED_ROLLOUT, NULL) == NULL;
     if (event->type == EVENT_DEPLOYMENT_STARTED) {
         deploy->position_same = true;
-        return gather_version(entries, text_bytes(said->version), &said->manifest_root,
-                              facts->environment, &said->transition, facts);
+        return gather_version(entries, text_bytes(payload->version), &payload->manifest_root,
+                              facts->environment, &payload->transition, facts);
     }
     named = find_named(event, facts);
     deploy->position_same = named != NULL;
     if (named == NULL) return TALLY_OK;
     facts->deployed = *named;
-    deploy->full = is_full(&facts->endpoint, SERVED_LIVE, named->version, said);
+    deploy->full = is_full(&facts->endpoint, SERVED_LIVE, named->version, payload);
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
         return gather_earlier(entries, event, facts->environment, facts);
     if (named->how == SERVED_OBSERVED) {
         deploy->version_known = deploy->bytes_same = deploy->approved = true;
         return TALLY_OK;
     }
-    err = gather_version(entries, text_bytes(named->version), &said->manifest_root,
+    err = gather_version(entries, text_bytes(named->version), &payload->manifest_root,
                          facts->environment, &any, facts);
     if (event->type != EVENT_DEPLOYMENT_ACTIVATED) {
         deploy->version_ended = false; /* what ended can and must be taken away */

@@ -19,7 +19,7 @@ static bool is_over(const struct emergency *emergency, uint64_t now_ms)
 static enum tally_err gather_opened(const struct entries *entries, const struct event *event,
                                     struct facts *facts)
 {
-    const struct event_breakglass *said = &event->breakglass;
+    const struct event_breakglass *payload = &event->breakglass;
     const uint64_t now_ms = facts->facts.time_ms;
     struct decide_emergency *emergency = &facts->facts.emergency;
     struct emergency other;
@@ -27,10 +27,10 @@ static enum tally_err gather_opened(const struct entries *entries, const struct 
     enum tally_err err =
         subject_environment(entries, event->environment, &emergency->environment_known);
 
-    emergency->too_long = said->expires_ms <= now_ms ||
-                          said->expires_ms - now_ms > EMERGENCY_MS_MAX ||
-                          said->review_due_ms - said->expires_ms > EMERGENCY_REVIEW_MS_MAX ||
-                          said->uses_max > EMERGENCY_USES_MAX;
+    emergency->too_long =
+        payload->expires_ms <= now_ms || payload->expires_ms - now_ms > EMERGENCY_MS_MAX ||
+        payload->review_due_ms - payload->expires_ms > EMERGENCY_REVIEW_MS_MAX ||
+        payload->uses_max > EMERGENCY_USES_MAX;
     if (err == TALLY_OK) err = open_emergencies_get(entries, event->environment, &facts->open);
     for (uint32_t i = 0; i < facts->open.count && err == TALLY_OK; i++) {
         err = emergency_get(entries, &facts->open.openings[i], &found, &other);
@@ -151,12 +151,12 @@ void emergencies_decide(const struct decide_emergency *emergency, const struct e
 static enum tally_err open_emergency(struct govern *govern, const struct event *event,
                                      struct facts *facts)
 {
-    const struct event_breakglass *said = &event->breakglass;
+    const struct event_breakglass *payload = &event->breakglass;
     const struct emergency emergency = {.list = facts->subject.list,
-                                        .actions = said->actions,
-                                        .uses_max = said->uses_max,
-                                        .expires_ms = said->expires_ms,
-                                        .review_due_ms = said->review_due_ms,
+                                        .actions = payload->actions,
+                                        .uses_max = payload->uses_max,
+                                        .expires_ms = payload->expires_ms,
+                                        .review_due_ms = payload->review_due_ms,
                                         .environment = text_bytes(event->environment),
                                         .by = facts->parties};
     enum tally_err err = emergency_put(&govern->entries, &event->hash, &emergency);

@@ -114,36 +114,37 @@ static enum tally_err take_down(const struct change *change, const struct served
 static enum tally_err change_endpoint(const struct change *change, const struct event *event,
                                       const struct facts *facts)
 {
-    const struct event_deployment *said = &event->deployment;
+    const struct event_deployment *payload = &event->deployment;
     enum tally_err err = TALLY_OK;
 
     switch (event->type) {
     case EVENT_DEPLOYMENT_STARTED:
         return add_item(change, (struct served){.how = SERVED_ROLLOUT,
-                                                .version = said->version,
-                                                .name = said->deployment,
-                                                .manifest_root = said->manifest_root});
+                                                .version = payload->version,
+                                                .name = payload->deployment,
+                                                .manifest_root = payload->manifest_root});
     case EVENT_DEPLOYMENT_ACTIVATED:
-        return activate(change, facts->deployed, said->mode != 0);
+        return activate(change, facts->deployed, payload->mode != 0);
     case EVENT_DEPLOYMENT_FAILED:
         err = remove_items(change, SERVED_ROLLOUT, NULL, NULL);
-        return err == TALLY_OK ? update_service(change, &said->manifest_root, -1, false) : err;
+        return err == TALLY_OK ? update_service(change, &payload->manifest_root, -1, false)
+                               : err;
     case EVENT_DEPLOYMENT_ROLLED_BACK:
         err = take_down(change, &facts->deployed);
         if (err != TALLY_OK) return err;
         return add_item(change, (struct served){.how = SERVED_LIVE,
                                                 .version = facts->version,
-                                                .name = said->deployment,
-                                                .manifest_root = said->to_root});
+                                                .name = payload->deployment,
+                                                .manifest_root = payload->to_root});
     case EVENT_DEPLOYMENT_RETIRED:
         return take_down(change, &facts->deployed);
     default: /* deployment.observed */
-        if (said->mode == 0) err = remove_items(change, SERVED_OBSERVED, NULL, NULL);
+        if (payload->mode == 0) err = remove_items(change, SERVED_OBSERVED, NULL, NULL);
         if (err != TALLY_OK) return err;
         return add_item(change, (struct served){.how = SERVED_OBSERVED,
                                                 .version = "",
                                                 .name = "",
-                                                .manifest_root = said->manifest_root});
+                                                .manifest_root = payload->manifest_root});
     }
 }
 

@@ -22,14 +22,14 @@ static bool is_over(const struct request *request, uint64_t now_ms)
  * is. */
 static bool same_request(const struct request *request, const struct event *event)
 {
-    const struct event_transition *said = &event->transition;
+    const struct event_transition *payload = &event->transition;
 
-    if (!hash_equal(&request->manifest_root, &said->manifest_root)) return false;
+    if (!hash_equal(&request->manifest_root, &payload->manifest_root)) return false;
     if (event->environment == NULL) return true; /* approval.rejected */
     return bytes_equal(request->environment, text_bytes(event->environment)) &&
-           hash_equal(&request->policy_digest, &said->policy_digest) &&
-           strcmp(said->from_stage, STAGE_REGISTERED) == 0 &&
-           strcmp(said->to_stage, STAGE_APPROVED) == 0;
+           hash_equal(&request->policy_digest, &payload->policy_digest) &&
+           strcmp(payload->from_stage, STAGE_REGISTERED) == 0 &&
+           strcmp(payload->to_stage, STAGE_APPROVED) == 0;
 }
 
 /* The newest approval of a person takes the place of the one before: so nobody can fill all. */
@@ -95,17 +95,17 @@ static enum tally_err gather_request(const struct govern *govern, const struct e
                                      struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    const struct event_transition *said = &event->transition;
+    const struct event_transition *payload = &event->transition;
     struct decide_stage *stage = &facts->facts.stage;
     bool found = false, outdated = false, superseded = false;
     enum tally_err err;
 
-    if (hash_is_zero(&said->request)) return TALLY_OK;
+    if (hash_is_zero(&payload->request)) return TALLY_OK;
     stage->request = DECIDE_REQUEST_ABSENT;
-    err = request_get(entries, &said->request, &found, &facts->request);
+    err = request_get(entries, &payload->request, &found, &facts->request);
     if (err != TALLY_OK || !found) return err;
     if (!facts->subject_found || facts->request.list != facts->subject.list) return TALLY_OK;
-    err = is_outdated(govern, &said->request, facts, &outdated);
+    err = is_outdated(govern, &payload->request, facts, &outdated);
     if (err == TALLY_OK) err = is_superseded(entries, event, facts, &superseded);
     if (err != TALLY_OK) return err;
     if (superseded || is_over(&facts->request, facts->facts.time_ms))
@@ -193,21 +193,21 @@ static enum tally_err gather_withdrawal(const struct govern *govern, const struc
 static enum tally_err gather_evidence(const struct entries *entries, const struct event *event,
                                       struct facts *facts)
 {
-    const struct event_transition *said = &event->transition;
+    const struct event_transition *payload = &event->transition;
     uint32_t count = 0, known = 0;
-    enum tally_err err = results_count(entries, &said->manifest_root, &count);
+    enum tally_err err = results_count(entries, &payload->manifest_root, &count);
 
-    for (uint32_t i = 0; i < count && err == TALLY_OK && known < said->named_count; i++) {
+    for (uint32_t i = 0; i < count && err == TALLY_OK && known < payload->named_count; i++) {
         struct result result;
         bool retracted = false;
 
-        err = compromise_check_result(entries, &facts->compromises, &said->manifest_root, i,
+        err = compromise_check_result(entries, &facts->compromises, &payload->manifest_root, i,
                                       &result, &retracted);
-        for (uint32_t k = 0; err == TALLY_OK && k < said->named_count; k++) {
-            if (!retracted && hash_equal(&said->named[k], &result.event)) known++;
+        for (uint32_t k = 0; err == TALLY_OK && k < payload->named_count; k++) {
+            if (!retracted && hash_equal(&payload->named[k], &result.event)) known++;
         }
     }
-    facts->facts.stage.evidence_known = known == said->named_count;
+    facts->facts.stage.evidence_known = known == payload->named_count;
     return err;
 }
 
@@ -215,21 +215,21 @@ static enum tally_err gather_evidence(const struct entries *entries, const struc
 static enum tally_err gather_approvals(const struct entries *entries, const struct event *event,
                                        struct facts *facts)
 {
-    const struct event_transition *said = &event->transition;
-    bool known = said->named_count <= REQUEST_APPROVALS_MAX;
+    const struct event_transition *payload = &event->transition;
+    bool known = payload->named_count <= REQUEST_APPROVALS_MAX;
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; known && err == TALLY_OK && i < said->named_count; i++) {
+    for (uint32_t i = 0; known && err == TALLY_OK && i < payload->named_count; i++) {
         struct tally_hash request = {{0}};
         bool found = false, retracted = false;
 
-        err = approval_get(entries, &said->named[i], &found, &request, &facts->approvals[i]);
-        if (err == TALLY_OK) err = retracted_get(entries, &said->named[i], &retracted, NULL);
+        err = approval_get(entries, &payload->named[i], &found, &request, &facts->approvals[i]);
+        if (err == TALLY_OK) err = retracted_get(entries, &payload->named[i], &retracted, NULL);
         if (err == TALLY_OK && found && !retracted)
             err = retracted_get(entries, &facts->approvals[i].event, &retracted, NULL);
-        known = found && !retracted && hash_equal(&request, &said->request);
+        known = found && !retracted && hash_equal(&request, &payload->request);
     }
-    if (known) facts->approvals_count = said->named_count;
+    if (known) facts->approvals_count = payload->named_count;
     facts->facts.stage.approvals_known = known;
     return err;
 }
@@ -237,7 +237,7 @@ static enum tally_err gather_approvals(const struct entries *entries, const stru
 static enum tally_err gather_step(const struct entries *entries, const struct event *event,
                                   struct facts *facts)
 {
-    const struct event_transition *said = &event->transition;
+    const struct event_transition *payload = &event->transition;
     const bool renewable = facts->governance.level >= LEVEL_ELIGIBILITY;
     enum tally_err err =
         subject_environment(entries, event->environment, &facts->facts.stage.environment_known);
@@ -245,8 +245,8 @@ static enum tally_err gather_step(const struct entries *entries, const struct ev
     if (err == TALLY_OK)
         err = stage_get(entries, event->subject, text_bytes(event->environment), &facts->stage);
     facts->facts.stage.stage_same = (renewable || !facts->stage.approved) &&
-                                    strcmp(said->from_stage, STAGE_REGISTERED) == 0 &&
-                                    strcmp(said->to_stage, STAGE_APPROVED) == 0;
+                                    strcmp(payload->from_stage, STAGE_REGISTERED) == 0 &&
+                                    strcmp(payload->to_stage, STAGE_APPROVED) == 0;
     return err;
 }
 
@@ -312,17 +312,17 @@ void stages_decide(const struct decide_stage *stage, const struct event *event,
 static enum tally_err begin_request(struct govern *govern, const struct event *event,
                                     struct facts *facts)
 {
-    const struct event_transition *said = &event->transition;
+    const struct event_transition *payload = &event->transition;
     const struct request request = {.state = REQUEST_OPEN,
                                     .list = facts->subject.list,
                                     .time_ms = govern->time_ms,
-                                    .expires_ms = said->expires_ms,
-                                    .manifest_root = said->manifest_root,
-                                    .policy_digest = said->policy_digest,
+                                    .expires_ms = payload->expires_ms,
+                                    .manifest_root = payload->manifest_root,
+                                    .policy_digest = payload->policy_digest,
                                     .environment = text_bytes(event->environment),
                                     .by = facts->parties,
-                                    .evidence_count = said->named_count,
-                                    .evidence = said->named};
+                                    .evidence_count = payload->named_count,
+                                    .evidence = payload->named};
     const enum tally_err err = request_put(&govern->entries, &event->hash, &request);
 
     facts->stage.request = event->hash;

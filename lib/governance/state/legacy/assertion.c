@@ -112,18 +112,18 @@ enum tally_err own_assertions_put(const struct entries *entries, const struct ta
 
 static bool decode_override(struct bytes_reader *reader, struct override *ret_override)
 {
-    uint8_t own_assertions, status;
+    uint8_t flags, status;
 
     bytes_get_copy(reader, ret_override->event.bytes, sizeof ret_override->event.bytes);
     ret_override->index = bytes_get_u64(reader);
     ret_override->owning_subject = bytes_get_u64(reader);
     ret_override->withdrawn_ms = bytes_get_u64(reader);
-    own_assertions = bytes_get_u8(reader);
+    flags = bytes_get_u8(reader);
     status = bytes_get_u8(reader);
-    ret_override->withdrawn = (own_assertions & 1) != 0;
-    ret_override->quarantined = (own_assertions & 2) != 0;
+    ret_override->withdrawn = (flags & 1) != 0;
+    ret_override->quarantined = (flags & 2) != 0;
     ret_override->status = (enum assertion_status)status;
-    return !reader->bad && own_assertions <= 2 && status <= ASSERTION_REVOKED;
+    return !reader->bad && flags <= 2 && status <= ASSERTION_REVOKED;
 }
 
 static void key_of_asides(const struct tally_hash *weights, struct entry_key *ret_key)
@@ -132,7 +132,7 @@ static void key_of_asides(const struct tally_hash *weights, struct entry_key *re
 }
 
 enum tally_err asides_get(const struct entries *entries, const struct tally_hash *weights,
-                          uint32_t *ret_count, struct override **ret_asides)
+                          uint32_t *ret_count, struct override **ret_overrides)
 {
     struct entry_key key;
     struct bytes value;
@@ -144,11 +144,11 @@ enum tally_err asides_get(const struct entries *entries, const struct tally_hash
     if (err != TALLY_OK) return err;
     *ret_count = (uint32_t)(value.size / OVERRIDE_SIZE);
     /* With place for one more. */
-    *ret_asides = arena_zalloc(entries->arena, *ret_count + 1, sizeof **ret_asides);
-    if (*ret_asides == NULL) return TALLY_E_NO_MEMORY;
+    *ret_overrides = arena_zalloc(entries->arena, *ret_count + 1, sizeof **ret_overrides);
+    if (*ret_overrides == NULL) return TALLY_E_NO_MEMORY;
     reader = bytes_reader(value.data, value.size);
     for (uint32_t i = 0; i < *ret_count; i++) {
-        if (!decode_override(&reader, &(*ret_asides)[i]))
+        if (!decode_override(&reader, &(*ret_overrides)[i]))
             return entry_damaged(entries, "list of overrides for a set of weights");
     }
     return bytes_reader_done(&reader)
@@ -157,7 +157,7 @@ enum tally_err asides_get(const struct entries *entries, const struct tally_hash
 }
 
 enum tally_err asides_put(const struct entries *entries, const struct tally_hash *weights,
-                          const struct override *asides, uint32_t count)
+                          const struct override *overrides, uint32_t count)
 {
     const size_t size = (size_t)count * OVERRIDE_SIZE;
     uint8_t *value = arena_alloc(entries->arena, size);
@@ -166,7 +166,7 @@ enum tally_err asides_put(const struct entries *entries, const struct tally_hash
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count; i++) {
-        const struct override *override = &asides[i];
+        const struct override *override = &overrides[i];
 
         bytes_put(&writer, override->event.bytes, sizeof override->event.bytes);
         bytes_put_u64(&writer, override->index);
@@ -185,11 +185,10 @@ enum tally_err asides_put(const struct entries *entries, const struct tally_hash
 
 /* The keys cannot collide: a path has no zero bytes, and an owning subject's number begins with
  * one. */
-static void key_of_lineage(char letter, const void *name, size_t size, uint64_t owning_subject,
+static void key_of_lineage(char tag, const void *name, size_t size, uint64_t owning_subject,
                            struct entry_key *ret_key)
 {
-    entry_key_numbered(letter, name, size, owning_subject, owning_subject == 0 ? 0 : 8,
-                       ret_key);
+    entry_key_numbered(tag, name, size, owning_subject, owning_subject == 0 ? 0 : 8, ret_key);
 }
 
 static bool decode_ancestor(struct bytes value, void *ret)

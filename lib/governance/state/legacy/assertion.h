@@ -72,10 +72,10 @@ struct override {
 };
 TALLY_NODISCARD enum tally_err asides_get(const struct entries *entries,
                                           const struct tally_hash *weights, uint32_t *ret_count,
-                                          struct override **ret_asides);
+                                          struct override **ret_overrides);
 TALLY_NODISCARD enum tally_err asides_put(const struct entries *entries,
                                           const struct tally_hash *weights,
-                                          const struct override *asides, uint32_t count);
+                                          const struct override *overrides, uint32_t count);
 
 /* An input of an artifact: a base, a version or a data set. */
 struct ancestor {
