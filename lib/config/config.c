@@ -14,15 +14,16 @@
 #include "config/config_yaml.h"
 
 enum {
-    FAULTS_MAX = 64,  /* more are counted, not kept */
-    FAULT_SIZE = 320, /* of one text, longer ones are cut */
+    FAULTS_MAX = 64,  /* further errors are counted but not stored */
+    FAULT_SIZE = 320, /* size of one message; longer ones are truncated */
     PATH_SIZE = 4096,
-    TEXT_SIZE = 1024, /* of the texts in a list */
+    TEXT_SIZE = 1024, /* maximum size of a string in a list */
 
-    /* What reading may use, whatever the file says: the structs of a policy's clauses are large
-     * beside their text, and so many that the limits of lists bound them. */
+    /* The memory limit for reading is a flat amount plus a multiple of the file size. The flat
+     * part covers a policy's clauses, whose structs are much larger than their text and whose
+     * number is bounded by the list limits. */
     ARENA_FLAT = 4 * 1024 * 1024,
-    ARENA_FACTOR = 96, /* times the text: "{}," makes a struct */
+    ARENA_FACTOR = 96, /* bytes per byte of text: "{}," creates a whole struct */
 };
 
 struct fault {
@@ -32,14 +33,15 @@ struct fault {
 
 struct config {
     struct arena *arena;
-    struct config_yaml *yaml; /* NULL when the file is no YAML document */
+    struct config_yaml *yaml; /* NULL if the file is not a valid YAML document */
     char path[PATH_SIZE];
     uint32_t faults_count, faults_lost;
-    struct fault faults[FAULTS_MAX];              /* by place */
-    char report[FAULTS_MAX * (FAULT_SIZE + 320)]; /* what config_faults() made last */
+    struct fault faults[FAULTS_MAX];              /* sorted by location */
+    char report[FAULTS_MAX * (FAULT_SIZE + 320)]; /* the last result of config_faults() */
 };
 
-/* One mapping that is still to be read. A list, not recursion: depth costs no stack. */
+/* A mapping that has not been read yet. A work list replaces recursion, so nesting uses no
+ * stack. */
 struct job {
     struct job *next;
     const struct config_table *table;
@@ -63,7 +65,7 @@ void config_fault(struct config *config, struct config_location location, const 
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    for (uint32_t i = 0; i < config->faults_count; i++) /* said once is enough */
+    for (uint32_t i = 0; i < config->faults_count; i++) /* drop duplicates */
         if (memcmp(&config->faults[i].location, &location, sizeof location) == 0 &&
             strcmp(config->faults[i].text, text) == 0)
             return;
@@ -181,7 +183,7 @@ static void wrong_type(struct config *config, const struct config_yaml_node *nod
     config_fault(config, node->location, "'%s' must be %s", field->key, type_text(field->type));
 }
 
-/* A plain scalar with one of YAML's words for nothing. */
+/* Is the node one of YAML's unquoted spellings of null? */
 static bool is_null(const struct config_yaml_node *node)
 {
     return !node->quoted &&
@@ -267,7 +269,7 @@ static void read_bool(struct config *config, const struct config_yaml_node *node
     to->value = is_true ? 1 : 0;
 }
 
-/* Is it a list of an allowed length? Otherwise a fault. */
+/* Check that the node is a list of an allowed length, and add a fault if it is not. */
 static bool list_valid(struct config *config, const struct config_yaml_node *node,
                        const struct config_field *field)
 {
@@ -305,7 +307,7 @@ static enum tally_err read_texts(struct config *config, const struct config_yaml
 
 /* ---- mappings ------------------------------------------------------------------------ */
 
-/* Put one mapping on the list of what is to be read. Errors: TALLY_E_NO_MEMORY. */
+/* Add a mapping to the work list. Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err job_add(struct config *config, struct job **jobs,
                               const struct config_yaml_node *node,
                               const struct config_field *field, uint8_t *to)
@@ -346,7 +348,7 @@ static enum tally_err read_value(struct config *config, struct job **jobs,
                                  const struct config_yaml_node *node,
                                  const struct config_field *field, uint8_t *to)
 {
-    /* Every target struct begins with its place. */
+    /* Every target struct begins with its location. */
     *(struct config_location *)(void *)to = node->location;
     switch (field->type) {
     case CONFIG_TEXT:
@@ -396,8 +398,8 @@ static void unknown_key(struct config *config, const struct config_table *table,
                  key->kind == CONFIG_YAML_SCALAR ? key->text : "(not a string)", known);
 }
 
-/* Was `key` there before pair number `pair`? Mappings are short: their number of pairs is
- * limited. */
+/* Does `key` occur before pair number `pair`? A linear search is enough, because the number of
+ * pairs is limited. */
 static bool key_seen(struct config *config, const struct config_yaml_node *map, uint32_t pair,
                      const char *key)
 {

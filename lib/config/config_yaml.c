@@ -21,7 +21,7 @@ static struct config_location location_of(yaml_mark_t mark)
     return (struct config_location){(uint32_t)mark.line + 1, (uint32_t)mark.column + 1};
 }
 
-/* What one pass over the events found. */
+/* The result of one pass over the parser's events. */
 struct scan {
     struct config *config;
     uint32_t documents, nodes, depth;
@@ -93,7 +93,7 @@ static bool parser_open(yaml_parser_t *parser, struct bytes text)
     return true;
 }
 
-/* libyaml knows no place of bytes that are no characters, but how many it had read. */
+/* For an invalid character libyaml reports only a byte offset, so compute the line. */
 static void reader_fault(struct scan *scan, const yaml_parser_t *parser, struct bytes text)
 {
     yaml_mark_t mark = {0};
@@ -106,8 +106,8 @@ static void reader_fault(struct scan *scan, const yaml_parser_t *parser, struct 
                    : "the text is not valid UTF-8; save the file as UTF-8");
 }
 
-/* The document API neither reports aliases nor further documents: look at the events first.
- * Errors: TALLY_E_NO_MEMORY. */
+/* The document API reports neither aliases nor further documents, so scan the parser's events
+ * first. Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err scan_text(struct scan *scan, struct bytes text)
 {
     yaml_parser_t parser;
@@ -133,7 +133,7 @@ static enum tally_err scan_text(struct scan *scan, struct bytes text)
     return no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* Mappings with more keys than any table has. */
+/* Reject mappings that have more keys than any table. */
 static void check_sizes(struct config *config, yaml_document_t *document, uint32_t *faults)
 {
     for (yaml_node_t *node = document->nodes.start; node < document->nodes.top; node++) {

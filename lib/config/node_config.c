@@ -14,7 +14,7 @@ static const char scheme_tcp[] = "tcp://";
 static const char *const profiles[] = {"lan", "wan", NULL};
 static const char *const log_levels[] = {"debug", "info", "warning", "error", NULL};
 
-/* The file as its tables have it. */
+/* The structs that the tables fill from the file. */
 struct listen_section {
     struct config_location location;
     struct config_text peers, clients;
@@ -176,8 +176,7 @@ static void check_url(struct config *config, const struct config_text *url)
                      url->text);
 }
 
-/* Both URLs, when there are two, must agree on TLS: one side would never understand the other.
- */
+/* If both URLs are given, they must agree on TLS, or the two sides could not communicate. */
 static void check_same_scheme(struct config *config, const struct config_text *own,
                               const struct config_text *other)
 {
@@ -188,7 +187,8 @@ static void check_same_scheme(struct config *config, const struct config_text *o
                      own->text, other->text);
 }
 
-/* A section of certificates is for a URL that says tls+tcp; the ledger may make it needless. */
+/* A certificate section requires a tls+tcp URL. Such a URL does not always need the section,
+ * depending on the ledger. */
 static void check_tls(struct config *config, const struct config_text *url,
                       const struct node_config_tls *tls, const char *name)
 {
@@ -236,7 +236,7 @@ bool node_config_everywhere(const char *url)
     return strspn(host, "[]0.:*") >= (size_t)(port - host) || strtoull(port + 1, NULL, 10) == 0;
 }
 
-/* The first URL that clients are told and that leads nowhere, or NULL. */
+/* Return the first advertised client URL that is a wildcard address, or NULL. */
 static const char *find_nowhere(const struct node_file *file, const char *advertise)
 {
     const struct node_config_peer *peers = file->peers.items;
@@ -249,7 +249,7 @@ static const char *find_nowhere(const struct node_file *file, const char *advert
     return NULL;
 }
 
-/* The place of a text in a list of choices that it is known to be in; `absent` for NULL. */
+/* Return the index of `text` in `choices`, or `absent` if it is NULL. */
 static uint32_t choice(const char *text, const char *const *choices, uint32_t absent)
 {
     if (text == NULL) return absent;
@@ -288,7 +288,7 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
     return TALLY_OK;
 }
 
-/* A text as a double-quoted YAML scalar. */
+/* Print a string as a double-quoted YAML scalar. */
 static void print_text(FILE *out, const char *text)
 {
     (void)fputc('"', out);

@@ -8,7 +8,7 @@
 #include "config/policy_yaml.h"
 #include "formats/event/event_types.h"
 
-/* The time of every decision; all ages fit before it. */
+/* The time of every decision. It is large enough to subtract any age from it. */
 #define NOW_MS (2 * DURATION_MAX_MS)
 
 static const char *const facts[] = {"environment", "tier", "kind", "data_class", "actor_kind"};
@@ -61,7 +61,7 @@ static enum tally_err put_persons(struct work *work, const struct config_maps *m
     return TALLY_OK;
 }
 
-/* The place of a person; POLICY_NOBODY after a fault, or when the text is absent. */
+/* Return the index of a person; POLICY_NOBODY after a fault or if the text is absent. */
 static uint8_t person_of(struct work *work, const struct config_text *text)
 {
     if (!policy_yaml_given(text)) return POLICY_NOBODY;
@@ -91,7 +91,7 @@ static uint64_t time_of(struct work *work, const struct config_text *age)
     return NOW_MS - policy_yaml_span(work->config, age);
 }
 
-/* Append the approvals of one list; both lists together fit `to`. */
+/* Append the approvals of one list. `to` has capacity for both lists. */
 static void put_approvals(struct work *work, const struct config_maps *maps,
                           struct policy_approval *to, uint32_t *count)
 {
@@ -299,7 +299,8 @@ static size_t target_size(enum config_type type)
     return 0; /* a case has none */
 }
 
-/* Every key that `to` does not have, from the template that it names among `count`. */
+/* Copy every key that `to` lacks from the template that it names, which must be among the first
+ * `count`. */
 static void inherit(struct work *work, const struct raw_case *templates, uint32_t count,
                     struct raw_case *to)
 {
@@ -312,7 +313,7 @@ static void inherit(struct work *work, const struct raw_case *templates, uint32_
                      "the template '%.60s' is not defined before this entry", to->from.text);
         return;
     }
-    for (size_t i = 1; i < policy_cases_template_table.count; i++) { /* not its name */
+    for (size_t i = 1; i < policy_cases_template_table.count; i++) { /* skip the name */
         const struct config_field *field = &policy_cases_template_table.fields[i];
         uint8_t *into = (uint8_t *)to + field->offset;
 

@@ -29,7 +29,7 @@ struct raw_field {
     struct config_number number;
 };
 
-/* A case, or a template, which has `template` in place of `case`. */
+/* A case, or a template, which has the key `template` instead of `case`. */
 struct raw_case {
     struct config_location location;
     struct config_text name, from, event, subject, environment, tier, kind, data_class, actor;

@@ -49,7 +49,7 @@ static const struct config_field policy_fields[] = {
 static const struct config_table policy_table =
     POLICY_YAML_TABLE(policy_fields, struct raw_policy);
 
-/* What a reading works with. */
+/* The state of reading one policy file. */
 struct work {
     struct config *config;
     struct arena *arena;
@@ -198,7 +198,7 @@ static void check_twins(struct work *work, const struct raw_rule *raw,
     }
 }
 
-/* Rules by id, their places with them. */
+/* Sort the rules by id, together with their locations. */
 static void sort_rules(struct policy_rule *rules, struct policy_rule_location *locations,
                        uint32_t count)
 {
@@ -258,7 +258,7 @@ static enum tally_err put_names(struct work *work, const struct config_texts *te
     return to->names == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* The bytes, decoded again: what is published is what the ledger will take. */
+/* Encode the policy and decode it again, to make sure that the ledger will accept it. */
 static enum tally_err encode(struct work *work, const struct raw_policy *raw,
                              struct policy_file *file)
 {

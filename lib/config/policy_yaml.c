@@ -18,9 +18,9 @@ uint32_t policy_yaml_word(enum policy_word kind, const struct config_text *text,
     return policy_yaml_given(text) ? policy_word_value(kind, text->text) : absent;
 }
 
-/* ---- what somebody may have meant ---------------------------------------------------- */
+/* ---- spelling suggestions ------------------------------------------------------------ */
 
-/* Letters to change, add or drop to make one text of the other; both below LIKE_SIZE. */
+/* The edit distance of two strings, both shorter than LIKE_SIZE. */
 static size_t distance(const char *a, const char *b)
 {
     const size_t a_size = strlen(a), b_size = strlen(b);
@@ -83,7 +83,7 @@ uint32_t policy_yaml_words(struct config *config, enum policy_word kind,
         const struct config_text *text = &texts->items[i];
         const uint32_t value = policy_word_value(kind, text->text);
 
-        if (text->text[0] == '\0') continue; /* was at fault already */
+        if (text->text[0] == '\0') continue; /* already reported */
         if (value == 0) {
             list_words(policy_words[kind], POLICY_WORDS_MAX, known);
             config_fault(config, text->location, "unknown value '%.60s'; valid values: %s",

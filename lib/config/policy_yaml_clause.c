@@ -108,7 +108,7 @@ static const struct config_field clause_fields[] = {
 const struct config_table policy_yaml_clause_table =
     POLICY_YAML_TABLE(clause_fields, struct raw_clause);
 
-/* ---- meaning ------------------------------------------------------------------------- */
+/* ---- conversion ---------------------------------------------------------------------- */
 
 static void put_approvals(struct config *config, const struct raw_approvals *raw,
                           const struct policy_yaml_names *roles, struct policy_approvals *to)
@@ -217,7 +217,7 @@ static void put_open(struct config *config, const struct raw_open *raw, bool neg
     to->open.negated = negated;
 }
 
-/* Which clause is it? More or less than one is a fault. */
+/* Determine the clause's type. It is a fault unless exactly one is given. */
 static enum policy_clause_type type_of(struct config *config, const struct raw_clause *raw)
 {
     const struct {

@@ -117,7 +117,8 @@ enum tally_err compromise_check_result(const struct entries *entries,
     else
         err =
             compromise_check_retracted(entries, compromises, &ret_result->event, ret_retracted);
-    /* A failure counts, whoever gave it: taking it away would allow something. */
+    /* A failure counts even if its key is compromised, because ignoring it would allow
+     * something. */
     if (err != TALLY_OK || *ret_retracted || ret_result->verdict != POLICY_VERDICT_PASSED)
         return err;
     return compromise_check_record(entries, compromises, ret_result->index, ret_retracted);

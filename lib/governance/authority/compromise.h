@@ -1,7 +1,7 @@
 /* compromise - Determines whether a record depends on a signature by a compromised key.
  *
  * Every key belongs to a key rotation chain, identified by a number (`line`) that the key's
- * replacement inherits. Every record has an authorisation chain (state/basis.h). For each
+ * replacement inherits. Every record has an authorisation chain (state/auth_chain.h). For each
  * rotation chain, it holds the newest record that a key of the chain signed and that this
  * record depends on: the record itself for its own signers, and otherwise the records that
  * established the signers' registrations, keys and roles.

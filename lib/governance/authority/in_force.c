@@ -1,6 +1,6 @@
 #include "governance/authority/in_force.h"
 
-/* ---- what every event asks of it ---- */
+/* ---- facts that are needed for every event ---- */
 
 static bool names_event(const struct policy_rule *rule, uint32_t event)
 {
@@ -16,7 +16,7 @@ static void add_events(const struct policy_rule *rule, uint64_t events[2])
     events[1] |= every ? UINT64_MAX : rule->match.events[1];
 }
 
-/* Taint is what became of the inputs, too. */
+/* The tainted state also depends on the status of the inputs. */
 static bool asks_inputs(const struct policy_clause *clause)
 {
     return clause->type == POLICY_CLAUSE_BASE_OK || clause->type == POLICY_CLAUSE_DATA_OK ||
@@ -24,7 +24,7 @@ static bool asks_inputs(const struct policy_clause *clause)
             (clause->state.states >> POLICY_STATE_TAINTED & 1) != 0);
 }
 
-/* Look once at what every event would ask of the policy. */
+/* Precompute the properties of the policy that every decision needs. */
 static void survey(struct in_force *in_force)
 {
     in_force->quorum_roles = 0;
@@ -71,7 +71,7 @@ static enum tally_err load(const struct entries *entries, uint64_t version,
     return TALLY_OK;
 }
 
-/* ---- which one ---- */
+/* ---- selecting the version ---- */
 
 enum tally_err in_force_compromise(const struct entries *entries,
                                    const struct compromises *compromises, uint64_t version,
@@ -101,7 +101,7 @@ enum tally_err in_force_stand_in(const struct entries *entries,
     return err;
 }
 
-/* As far as times go. */
+/* The version in force at this time, ignoring compromised keys. */
 static uint64_t newest_at(const struct governance *governance, uint64_t time_ms)
 {
     const bool waits = governance->newest > 0 && time_ms < governance->effective_ms;

@@ -7,7 +7,7 @@
 #include "crypto/sign.h"
 #include "formats/event/event_types.h"
 
-/* ---- what roles let it do ---- */
+/* ---- permissions of roles ---- */
 
 bool role_covers(struct bytes scope, const char *subject)
 {
@@ -73,9 +73,9 @@ bool roles_may(const struct held_role *roles, uint32_t count, const struct event
     return live;
 }
 
-/* ---- what an event makes of it ---- */
+/* ---- applying events ---- */
 
-/* Granting a role that is held moves its expiry. */
+/* Granting a role that is already held changes its expiry. */
 static void grant(const struct event *event, uint64_t index, struct principal *principal)
 {
     const struct held_role *held = role_find(principal->roles, principal->roles_count,
@@ -115,7 +115,7 @@ static void take_key(const struct tally_hash *key_id, struct principal *principa
     principal->keys_count = kept;
 }
 
-/* It may be there: then this confirms it. */
+/* If the principal already has the key, this confirms it. */
 static void add_key(const struct event *event, struct principal *principal)
 {
     struct tally_hash key_id;

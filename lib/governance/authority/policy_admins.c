@@ -7,7 +7,7 @@
 
 /* ---- rosters ---- */
 
-/* Does a role with this scope hold for some policy? */
+/* Does this scope cover at least one policy? */
 static bool holds_for_policies(struct bytes scope)
 {
     static const char first[] = "policy";
@@ -59,18 +59,18 @@ enum tally_err policy_admins_keep(const struct entries *entries, const char *sub
     return roster_put(entries, role, roster);
 }
 
-/* ---- who is on them ---- */
+/* ---- the persons on the rosters ---- */
 
 struct policy_admins {
     const struct entries *entries;
-    const struct policy_admins_change *change; /* is tried; NULL: nothing is */
-    const struct policy *policy;               /* NULL: admins of everything */
+    const struct policy_admins_change *change; /* a hypothetical change; NULL: none */
+    const struct policy *policy;               /* NULL: the admins without a scope */
     char subject[sizeof "policy/" + LIMIT_NAME_SIZE];
     struct compromises compromises;
     uint64_t now_ms; /* UINT64_MAX: only roles that never expire hold */
     uint32_t count;
     struct policy_person persons[POLICY_PERSONS_MAX];
-    struct principal principal; /* the one that is looked at */
+    struct principal principal; /* the one being examined */
 };
 
 static uint64_t roles_of(const struct policy_admins *policy_admins)
@@ -99,7 +99,7 @@ static char *copy_text(const struct policy_admins *policy_admins, struct bytes t
     return copy;
 }
 
-/* Has the one that is looked at a key that counts? */
+/* Does the principal being examined have a valid key? */
 static enum tally_err has_key(const struct policy_admins *policy_admins, bool *ret_has)
 {
     const struct principal *principal = &policy_admins->principal;
@@ -151,7 +151,7 @@ static enum tally_err add_policy_admin(struct policy_admins *policy_admins, stru
     return TALLY_OK;
 }
 
-/* One person of each roster after the other, so that none is left out for a long one. */
+/* Take persons from the rosters in turn, so that a long roster cannot crowd out another. */
 static enum tally_err add_policy_admins(struct policy_admins *policy_admins,
                                         const struct bytes *roles, uint32_t count)
 {
@@ -190,7 +190,7 @@ static enum tally_err find_policy_admins(struct policy_admins *policy_admins)
     return add_policy_admins(policy_admins, roles, count);
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 static struct policy_admins *policy_admins_of(const struct entries *entries,
                                               const struct compromises *compromises,

@@ -11,7 +11,7 @@ struct search {
     const struct provenance_item *version; /* the first item of the provenance */
 };
 
-/* ---- what a finding means for an item ---- */
+/* ---- the effect of a finding on an item ---- */
 
 static bool applies(const struct search *search, const struct provenance_item *item,
                     const struct finding *finding)
@@ -69,7 +69,7 @@ static bool is_binding(const struct search *search, const struct provenance_item
     return item->link == LINK_BY_MAKER && authority_covers(authority, search->version->subject);
 }
 
-/* ---- how it ends ---- */
+/* ---- how a finding ends ---- */
 
 /* Is there a newer pass of this artifact whose authority covers `subject` (NULL: any pass)? */
 static enum tally_err find_pass(struct search *search, const struct finding *failure,
@@ -147,7 +147,7 @@ static enum tally_err has_ended(struct search *search, struct concern *concern, 
     return inquiry_ended(inquiry, finding, ENDING_FOR_SERVED, "", &concern->spares_served);
 }
 
-/* ---- all of them ---- */
+/* ---- collecting concerns ---- */
 
 static enum tally_err add_concern(struct search *search, const struct provenance_item *item,
                                   const struct finding *finding)

@@ -33,11 +33,11 @@ static const struct {
 /* The answer for the artifact as one version. */
 struct candidate {
     struct verdict verdict; /* its version is NULL if no version has the artifact */
-    bool fits;              /* the version is one that the question asks about */
+    bool fits;              /* the version matches the question */
     enum reason reason;
     const char *why;
     struct warnings warnings;
-    struct tally_check_result check; /* has only what describes the approval */
+    struct tally_check_result check; /* only the fields that describe the approval are set */
 };
 
 /* ---- one version ---- */
@@ -144,7 +144,7 @@ static int rank(const struct candidate *candidate)
     return (candidate->verdict.reasons & REASON(RETIRED)) == 0 ? 1 : 0;
 }
 
-/* No version that fits the question was ever approved there. */
+/* Handle the case that no matching version was ever approved in the environment. */
 static enum tally_err judge_unapproved(struct inquiry *inquiry,
                                        const struct eligibility_question *question,
                                        const char *first, struct candidate *ret_candidate)
@@ -192,7 +192,8 @@ static enum tally_err choose(struct inquiry *inquiry,
 
 /* ---- levels 1 to 3 ---- */
 
-/* The old rules give the verdict. What the state of level 4 knows is added to it. */
+/* The rules of levels 1 to 3 give the verdict. Details from the level 4 state are added to
+ * it. */
 static enum tally_err enrich_legacy(struct inquiry *inquiry,
                                     const struct eligibility_question *question,
                                     struct candidate *candidate)
@@ -288,7 +289,8 @@ static const char *join(struct inquiry *inquiry, const struct warnings *warnings
     return inquiry_text(inquiry, "%s", joined);
 }
 
-/* A version with one of the question's weights; one that is approved there, if there is one. */
+/* Find a version that has one of the question's weight digests, preferring one that is approved
+ * in the environment. */
 static enum tally_err find_same_weights(const struct entries *entries,
                                         const struct eligibility_question *question,
                                         const char **ret_version)
@@ -348,7 +350,7 @@ static int compare_indexes(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* Each once and ascending; 0 was noted where there is no record. */
+/* Sort the record indexes and remove duplicates and zeros (0 means no record). */
 static void put_records(struct inquiry *inquiry, struct eligibility *eligibility)
 {
     uint64_t *records = inquiry->records, last = 0;

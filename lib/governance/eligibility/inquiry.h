@@ -49,7 +49,7 @@ static inline uint64_t time_earlier(uint64_t a_ms, uint64_t b_ms)
     return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
 }
 
-/* A sum that stops at the largest time that JSON and `time_t` can hold. */
+/* An addition that saturates at the largest time that JSON and `time_t` can hold. */
 static inline uint64_t time_after(uint64_t time_ms, uint64_t span_ms)
 {
     const uint64_t last_ms = UINT64_C(253402300799000); /* the end of the year 9999 */

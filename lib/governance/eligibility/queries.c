@@ -1,4 +1,4 @@
-/* The smaller questions of eligibility.h. */
+/* Implements the smaller queries of eligibility.h. */
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/legacy/bridge.h"
 #include "governance/eligibility/warnings.h"

@@ -2,8 +2,8 @@
 
 #include "crypto/hash.h"
 
-/* Fingerprints are stored in the state tree, so what goes into them must never change. Roles go
- * in by name, because their bits differ from policy to policy. */
+/* Fingerprints are stored in the state tree, so their inputs must never change. Roles are
+ * hashed by name, because their bits differ from policy to policy. */
 static uint64_t fingerprint_of(const struct policy *policy, uint64_t roles, const char *suite,
                                const uint8_t settings[5])
 {

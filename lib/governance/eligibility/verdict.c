@@ -146,7 +146,7 @@ static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *ve
     return err;
 }
 
-/* ---- all of it ---- */
+/* ---- the complete verdict ---- */
 
 /* The record that ended a version or a model; 0 if it has not ended. */
 static enum tally_err find_end(struct inquiry *inquiry, const char *subject,

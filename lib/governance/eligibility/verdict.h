@@ -28,8 +28,8 @@ struct verdict {
     uint64_t valid_until_ms; /* 0: no end is known */
 };
 
-/* The version must be registered. An empty environment stands for a new approval: every
- * finding counts, and REASON_NOT_APPROVED is among the reasons. */
+/* The version must be registered. An empty environment means a new approval: every finding
+ * counts, and REASON_NOT_APPROVED is among the reasons. */
 TALLY_NODISCARD enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
                                             struct bytes environment,
                                             struct verdict *ret_verdict);

@@ -183,7 +183,7 @@ static void add_tier(struct inquiry *inquiry, const struct verdict *verdict, uin
                               policy_word_text(POLICY_WORD_TIER, tier)));
 }
 
-/* What this version of the policy would require of the same approval. */
+/* Read the requirements that this version of the policy would set for the same approval. */
 static enum tally_err read_requirements(const struct inquiry *inquiry,
                                         const struct verdict *verdict, uint64_t policy_version,
                                         uint8_t environment_kind,

@@ -6,7 +6,7 @@
 
 /* ---- approvals ----------------------------------------------------------------------- */
 
-/* Is a thing of `time_ms` not in the future and not older than `max_age_ms` (0: any age)? */
+/* Is `time_ms` neither in the future nor older than `max_age_ms` (0: any age)? */
 static bool fresh(uint64_t now_ms, uint64_t time_ms, uint64_t max_age_ms)
 {
     return time_ms <= now_ms && (max_age_ms == 0 || now_ms - time_ms <= max_age_ms);
@@ -70,7 +70,8 @@ static bool newer(const struct policy_result *a, const struct policy_result *b)
     return a->time_ms > b->time_ms || (a->time_ms == b->time_ms && a->index > b->index);
 }
 
-/* A result that reaches the verdict, of somebody and of an age that the clause takes. */
+/* Does the result reach the required verdict, and does the clause accept its age and the person
+ * who recorded it? */
 static bool counts(const struct policy_evidence_need *need, const struct policy_view *view,
                    const struct policy_result *result)
 {
@@ -79,14 +80,14 @@ static bool counts(const struct policy_evidence_need *need, const struct policy_
     if (need->by_roles != 0 && (result->by == POLICY_NOBODY ||
                                 (view->persons[result->by].roles & need->by_roles) == 0))
         return false;
-    /* Whoever is not known may be the author. */
+    /* An unknown person could be the author. */
     return !need->exclude_author ||
            (result->by != POLICY_NOBODY && (view->authors >> result->by & 1) == 0 &&
             (view->authors & result->behind) == 0);
 }
 
-/* What the results of one suite say: its newest failure against its newest pass that counts.
- * At the same time and index the failure wins. */
+/* The outcome of one suite: its newest failure is compared with its newest pass that counts. If
+ * time and index are equal, the failure wins. */
 enum suite_outcome { SUITE_NOTHING, SUITE_HOLDS, SUITE_FAILS };
 
 static enum suite_outcome ask_suite(const struct policy_evidence_need *need,
@@ -145,7 +146,7 @@ static bool evidence_holds(const struct policy_evidence_need *need,
     return false;
 }
 
-/* ---- the others ---------------------------------------------------------------------- */
+/* ---- other clauses ------------------------------------------------------------------- */
 
 static bool lacks(struct policy_miss *miss, enum policy_lack lack)
 {
@@ -206,13 +207,14 @@ static bool delay_holds(uint64_t delay_ms, const struct policy_view *view,
     return miss->have >= delay_ms ? true : lacks(miss, POLICY_LACK_DELAY);
 }
 
-/* An open incident of at least this severity, or with 0 an unreviewed break-glass. */
+/* Is there an open incident of at least this severity or, for severity 0, an unreviewed
+ * break-glass? */
 static bool is_open(uint32_t severity, const struct policy_view *view)
 {
     return severity == 0 ? view->unreviewed_breakglass : view->incidents >> severity != 0;
 }
 
-/* A suspended actor is let through nothing, and escapes nothing either. */
+/* The roles of a suspended actor satisfy no PERMIT or REQUIRE, but still trigger a FORBID. */
 static bool actor_holds(uint64_t roles, enum policy_effect effect,
                         const struct policy_view *view, struct policy_miss *miss)
 {

@@ -6,12 +6,12 @@
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_seats.h"
 
-/* A decision in the making. */
+/* The state of one decision. */
 struct work {
     const struct policy *policy;
     const struct policy_view *view;
     struct policy_decision *decision;
-    struct policy_misses *misses; /* NULL: nobody asks */
+    struct policy_misses *misses; /* NULL if the caller does not need them */
     struct policy_seats seats;    /* of the REQUIREs */
     bool seats_begun;
     bool matched[POLICY_RULES_MAX]; /* PERMITs */
@@ -67,7 +67,7 @@ bool policy_view_valid(const struct policy_view *view)
 
 /* ---- match --------------------------------------------------------------------------- */
 
-/* Does a rule that names a fact match? What is not known is taken as whatever is stricter. */
+/* Does a rule that names a fact match? An unknown fact gives the stricter result. */
 static bool fact_matches(const struct policy_rule *rule, const struct policy_view *view,
                          enum event_fact fact, bool matches)
 {
@@ -154,7 +154,7 @@ static void add_miss(struct work *work, uint32_t rule, const struct policy_miss 
     work->misses->items[work->misses->count++].rule = (uint16_t)rule;
 }
 
-/* Do all clauses hold that are not about approvals? Those that do not are missed. */
+/* Do all clauses other than APPROVALS hold? Those that do not are recorded as misses. */
 static bool plain_hold(struct work *work, uint32_t number)
 {
     const struct policy_rule *rule = &work->policy->rules[number];
@@ -171,7 +171,7 @@ static bool plain_hold(struct work *work, uint32_t number)
     return hold;
 }
 
-/* Add the places that a rule asks for. Returns how many stay empty. */
+/* Add the approval seats that a rule requires. Returns how many stay empty. */
 static uint32_t add_seats(struct work *work, struct policy_seats *seats, uint32_t number)
 {
     const struct policy_rule *rule = &work->policy->rules[number];
@@ -210,8 +210,8 @@ static void add_seat_miss(struct work *work, const struct policy_seats *seats,
 
 /* ---- rules --------------------------------------------------------------------------- */
 
-/* FORBIDs, REQUIREs, and which PERMITs match; a PERMIT whose plain clauses do not hold fails.
- */
+/* Evaluate the FORBIDs and REQUIREs, and find the matching PERMITs. A PERMIT fails if one of
+ * its clauses other than APPROVALS does not hold. */
 static void look_at_rules(struct work *work)
 {
     for (uint32_t i = 0; i < work->policy->rules_count; i++) {
@@ -236,7 +236,7 @@ static void look_at_rules(struct work *work)
     }
 }
 
-/* The REQUIREs whose approvals are missing. */
+/* Fail the REQUIREs that lack approvals. */
 static void look_at_seats(struct work *work)
 {
     if (!work->seats_begun || policy_seats_short(&work->seats) == 0) return;
@@ -249,7 +249,7 @@ static void look_at_seats(struct work *work)
     }
 }
 
-/* Does a PERMIT find its approvals besides those that the REQUIREs take? */
+/* Can a PERMIT's seats be filled in addition to those of the REQUIREs? */
 static bool permit_filled(struct work *work, uint32_t number)
 {
     const bool begun = work->seats_begun;
@@ -317,7 +317,7 @@ static void conclude(struct work *work)
     ASSERT(!decision->allowed || decision->permitted_by != 0);
 }
 
-/* What a PERMIT lacks is of no interest when another one holds. */
+/* The misses of PERMITs are irrelevant if another PERMIT holds. */
 static void drop_misses_of_permits(struct work *work)
 {
     struct policy_misses *misses = work->misses;

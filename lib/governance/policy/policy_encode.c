@@ -4,7 +4,7 @@
 #include "governance/policy/policy.h"
 #include "policy.pb-c.h"
 
-/* All messages that a clause may need; only one of the parts is used. */
+/* Storage for the messages of one clause. Only one member of the union is used. */
 struct clause_messages {
     Tally__PolicyClause clause;
     union {
@@ -74,7 +74,7 @@ static void put_clause(const struct policy_clause *from, struct clause_messages 
         put_evidence(&from->evidence, to);
         return;
     case POLICY_CLAUSE_BASE_OK:
-    case POLICY_CLAUSE_DATA_OK: /* one type of message, one place in the union of the oneof */
+    case POLICY_CLAUSE_DATA_OK: /* same message type, same storage in the oneof's union */
         tally__policy_inputs__init(&to->inputs);
         to->inputs.needed = from->input_needed;
         to->clause.base_ok = &to->inputs;
@@ -108,7 +108,7 @@ static void put_clause(const struct policy_clause *from, struct clause_messages 
     }
 }
 
-/* True when it says anything. */
+/* Returns true if the match is not empty. */
 static bool put_match(const struct policy_match *from, Tally__PolicyMatch *to)
 {
     tally__policy_match__init(to);
@@ -125,7 +125,7 @@ static bool put_match(const struct policy_match *from, Tally__PolicyMatch *to)
     return tally__policy_match__get_packed_size(to) > 0;
 }
 
-/* What one rule needs. */
+/* Storage for the messages of one rule. */
 struct rule_messages {
     Tally__PolicyRule rule;
     Tally__PolicyMatch match;

@@ -5,7 +5,7 @@
 
 #include "governance/policy/policy_seats.h"
 
-/* One combination, and who is excluded in it. */
+/* One combination of facts, the rules that match it, and the persons available. */
 struct gate {
     const struct policy *policy;
     const uint64_t *rules;
@@ -38,7 +38,7 @@ static struct policy_finding finding_of(const struct gate *gate, enum policy_fin
 
 /* ---- the actor ----------------------------------------------------------------------- */
 
-/* The persons who are actors of this kind and have the roles that a rule asks of one.
+/* Return the persons in `among` who have the roles that the rule requires of an actor.
  * *ret_clause is the first clause that leaves nobody. */
 static uint64_t actors_of(const struct gate *gate, uint32_t rule, uint64_t among,
                           uint32_t *ret_clause)
@@ -56,7 +56,7 @@ static uint64_t actors_of(const struct gate *gate, uint32_t rule, uint64_t among
     return among;
 }
 
-/* A FORBID that looks at roles only forbids those who have them. */
+/* A FORBID that has only role clauses excludes everyone with those roles. */
 static bool forbids_by_role(const struct policy_rule *rule)
 {
     for (uint32_t i = 0; i < rule->clauses_count; i++)
@@ -64,7 +64,7 @@ static bool forbids_by_role(const struct policy_rule *rule)
     return rule->effect == POLICY_EFFECT_FORBID && rule->clauses_count > 0;
 }
 
-/* Those who may act as far as REQUIREs and FORBIDs go. */
+/* Return the persons whom the REQUIREs and FORBIDs allow to act. */
 static uint64_t actors_left(const struct gate *gate)
 {
     const enum policy_actor kind = gate->view->persons[0].kind; /* 0: any */
@@ -84,8 +84,8 @@ static uint64_t actors_left(const struct gate *gate)
     return among;
 }
 
-/* Is there somebody whom some PERMIT lets act? When no kind of actor is left out, that there is
- * nobody is said of every PERMIT. */
+/* Does some PERMIT allow some person to act? If not, and the combination is for any kind of
+ * actor, a finding is added for every PERMIT. */
 static bool actor_found(const struct gate *gate)
 {
     const uint64_t among = actors_left(gate);
@@ -99,7 +99,7 @@ static bool actor_found(const struct gate *gate)
         if (found || gate->view->persons[0].kind != 0 || !matches(gate, i) ||
             gate->policy->rules[i].effect != POLICY_EFFECT_PERMIT)
             continue;
-        clause = POLICY_CLAUSES_MAX; /* the whole rule, when it asks for no role */
+        clause = POLICY_CLAUSES_MAX; /* the whole rule, if it requires no role */
         (void)actors_of(gate, i, among, &clause);
         const struct policy_finding finding =
             finding_of(gate, POLICY_FINDING_GATE_ROLE, i, clause);
@@ -109,7 +109,7 @@ static bool actor_found(const struct gate *gate)
     return found;
 }
 
-/* Roles that nobody at all has. */
+/* Report required roles that nobody has. */
 static void report_roles(const struct gate *gate)
 {
     for (uint32_t i = 0; i < gate->policy->rules_count; i++) {
@@ -150,7 +150,7 @@ static uint64_t could_approve(const struct gate *gate, const struct policy_appro
     return clause->exclude != 0 ? persons & ~left_out : persons;
 }
 
-/* Add the places of one rule. Returns how many stay empty. */
+/* Add the approval seats of one rule. Returns how many stay empty. */
 static uint32_t fill(struct gate *gate, uint32_t number, uint64_t left_out)
 {
     const struct policy_rule *rule = &gate->policy->rules[number];
@@ -171,8 +171,8 @@ static uint32_t fill(struct gate *gate, uint32_t number, uint64_t left_out)
     return empty;
 }
 
-/* Places that stay empty with these persons left out: those of the REQUIREs, and of the PERMIT
- * that asks least. */
+/* Count the seats that stay empty without these persons: those of the REQUIREs, and those of
+ * the PERMIT with the fewest empty seats. */
 static uint32_t empty_seats(struct gate *gate, uint64_t left_out)
 {
     uint32_t empty = 0, least = UINT32_MAX;
@@ -224,7 +224,7 @@ static void say_short(struct gate *gate)
     }
 }
 
-/* A result whose role nobody has, or nobody but whoever is left out. */
+/* Could someone other than the persons in `left_out` record each required result? */
 static bool evidence_possible(const struct gate *gate, uint64_t left_out, bool report)
 {
     bool possible = true;
@@ -251,7 +251,7 @@ static bool evidence_possible(const struct gate *gate, uint64_t left_out, bool r
     return possible;
 }
 
-/* Which rule's gate is narrow? The first one that excludes somebody. */
+/* Report POLICY_FINDING_NARROW for the first rule that excludes someone. */
 static void report_narrow(const struct gate *gate, uint64_t persons)
 {
     for (uint32_t i = 0; i < gate->policy->rules_count; i++) {

@@ -6,13 +6,13 @@
 
 enum { NOBODY = UINT8_MAX };
 
-/* One search for a person who is free, breadth first over persons. A person that was reached
- * would take a place of clause via[p]; the place is empty when from[p] is NOBODY, else the one
- * that person from[p] then leaves. */
+/* A breadth-first search over persons for an augmenting path that ends at a free person. A
+ * reached person p would take a seat of clause via[p]. That seat is empty if from[p] is NOBODY;
+ * otherwise person from[p] vacates it. */
 struct search {
     struct policy_seats *seats;
     uint64_t seen;
-    uint64_t opened[POLICY_APPROVALS_MAX / 64]; /* clauses whose empty places were offered */
+    uint64_t opened[POLICY_APPROVALS_MAX / 64]; /* clauses whose empty seats were offered */
     uint16_t via[POLICY_PERSONS_MAX];
     uint8_t from[POLICY_PERSONS_MAX];
     uint8_t queue[POLICY_PERSONS_MAX];
@@ -42,8 +42,8 @@ void policy_seats_begin(struct policy_seats *seats, const struct policy_person *
     for (uint32_t i = 0; i < POLICY_PERSONS_MAX; i++) seats->holds[i] = POLICY_SEATS_FREE;
 }
 
-/* Find out who shares a unit or site with whom: only of those for whom it matters, because that
- * compares texts. */
+/* Find the persons who share a unit or site. This compares strings, so it is done only for the
+ * persons who are eligible for the clause. */
 static void know_groups(struct policy_seats *seats, const struct policy_seats_clause *clause)
 {
     uint64_t left = clause->eligible & ~seats->known[clause->distinct];
@@ -77,8 +77,8 @@ static void reach(struct search *search, uint64_t persons, uint32_t via, uint32_
     }
 }
 
-/* Offer a place of a clause, one that is empty or that `from` leaves, to whoever may have it
- * beside those who stay. */
+/* Offer a seat of a clause, either an empty one or the one that `from` vacates, to everyone who
+ * may hold it together with the remaining holders. */
 static void open_clause(struct search *search, uint32_t number, uint32_t from)
 {
     const struct policy_seats *seats = search->seats;
@@ -93,7 +93,7 @@ static void open_clause(struct search *search, uint32_t number, uint32_t from)
     reach(search, clause->eligible & ~taken, number, from);
 }
 
-/* What a person who holds a place makes possible by leaving it. */
+/* Continue the search with the moves that become possible if this person vacates a seat. */
 static void leave(struct search *search, uint32_t person)
 {
     const struct policy_seats *seats = search->seats;
@@ -107,7 +107,7 @@ static void leave(struct search *search, uint32_t person)
     open_clause(search, number, person);
 }
 
-/* Everybody moves up by one, from the free person back to the empty place. */
+/* Apply the augmenting path, from the free person back to the empty seat. */
 static void move_up(struct search *search, uint32_t person)
 {
     for (;;) {
@@ -119,7 +119,7 @@ static void move_up(struct search *search, uint32_t person)
     }
 }
 
-/* Fill one more place of clause `number`, if that is possible. */
+/* Fill one more seat of clause `number`, if that is possible. */
 static bool fill_one(struct policy_seats *seats, uint32_t number)
 {
     struct search search = {.seats = seats};
@@ -161,7 +161,7 @@ uint32_t policy_seats_short(struct policy_seats *seats)
     while (search.head < search.tail) {
         const uint32_t person = search.queue[search.head++];
 
-        /* A free person would fill a place: the flow would not be a maximum one. */
+        /* The flow is maximal, so the search cannot reach a free person. */
         ASSERT(seats->holds[person] != POLICY_SEATS_FREE);
         leave(&search, person);
     }

@@ -34,7 +34,7 @@ struct policy_seats {
 };
 enum { POLICY_SEATS_FREE = UINT16_MAX };
 
-/* Start an assignment. `persons` is borrowed for as long as `places` is used. */
+/* Start an assignment. `persons` is borrowed for as long as `seats` is used. */
 void policy_seats_begin(struct policy_seats *seats, const struct policy_person *persons,
                         uint32_t count);
 /* Add a clause and fill as many seats as possible, reassigning persons where that helps. Seats

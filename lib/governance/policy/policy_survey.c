@@ -9,7 +9,7 @@
 
 enum { SUBJECTS_MAX = 256, SEEN_MAX = 4096 };
 
-/* The rules that match one combination; a bit each. */
+/* The rules that match one combination, as a bit set. */
 struct cell {
     uint64_t rules[POLICY_RULES_MAX / 64];
 };
@@ -20,15 +20,15 @@ struct survey {
     uint32_t persons_count;
     struct policy_findings *findings;
 
-    /* Of the event type that is walked now. */
-    uint32_t facts;       /* that it has */
-    uint32_t facts_named; /* by the rules that match it */
+    /* These fields describe the event type that is being enumerated. */
+    uint32_t facts;       /* the facts that the type has */
+    uint32_t facts_named; /* the facts that its matching rules name */
     uint32_t subjects_count, cells, seen_count;
     const char *subjects[SUBJECTS_MAX];
     struct cell seen[SEEN_MAX];
-    bool passable; /* some combination can be passed */
+    bool passable; /* some combination can be allowed */
 
-    bool permits[POLICY_RULES_MAX], matched[POLICY_RULES_MAX]; /* over all */
+    bool permits[POLICY_RULES_MAX], matched[POLICY_RULES_MAX]; /* over all event types */
 };
 
 bool policy_finding_is_note(enum policy_finding_type type)
@@ -91,7 +91,7 @@ static bool subject_possible(const struct policy_match *match,
     return match->subjects_count == 0;
 }
 
-/* Root keys begin the ledger and make way for others without asking a policy. */
+/* Genesis and the rotation of root keys are not subject to a policy. */
 static bool is_asked(const struct event_type_info *info)
 {
     return info->type != EVENT_LEDGER_GENESIS && info->type != EVENT_ROOT_ROTATED;
@@ -214,7 +214,8 @@ static void look_at_cell(struct survey *survey, const struct policy_view *view)
         survey->passable = true;
 }
 
-/* Is this value of a fact to be walked? All of them when rules tell them apart, else one. */
+/* Should this value of a fact be enumerated? All values are if a rule names the fact; otherwise
+ * only one is. */
 static bool walked(const struct survey *survey, enum event_fact fact, uint32_t value)
 {
     if ((survey->facts & fact) == 0) return value == 0;
@@ -267,7 +268,7 @@ static void add_subject(struct survey *survey, const char *subject)
         survey->cells = POLICY_SURVEY_CELLS_MAX; /* too many */
 }
 
-/* Subjects that rules tell apart, and one that no rule names. */
+/* Begin an event type. Its subjects are those that rules name, and one that no rule names. */
 static void begin_event(struct survey *survey, uint32_t event)
 {
     survey->facts = policy_event_facts(event);

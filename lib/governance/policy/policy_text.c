@@ -156,7 +156,7 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
     return to;
 }
 
-/* ---- what is missing ----------------------------------------------------------------- */
+/* ---- unmet clauses ------------------------------------------------------------------- */
 
 static void put_count(struct text *text, const struct policy_miss *miss, const char *what)
 {

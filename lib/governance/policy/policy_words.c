@@ -68,7 +68,7 @@ uint32_t policy_word_bits(enum policy_word kind)
 const struct event_type_info *policy_event(uint32_t number)
 {
     ASSERT(number < POLICY_EVENTS_COUNT);
-    for (uint32_t i = 0; i < POLICY_EVENTS_COUNT; i++) { /* most stand in this order */
+    for (uint32_t i = 0; i < POLICY_EVENTS_COUNT; i++) { /* most types are in this order */
         const struct event_type_info *info = event_types[(number + i) % POLICY_EVENTS_COUNT];
 
         if (info->policy == number) return info;

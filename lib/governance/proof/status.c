@@ -6,7 +6,7 @@
 #include "governance/state/governance.h"
 #include "governance/state/shown.h"
 
-/* A decoded request has "" for what was not named. */
+/* A decoded request has "" for absent names. */
 static const char *named(const char *text)
 {
     return text == NULL || text[0] == '\0' ? NULL : text;

@@ -12,7 +12,7 @@
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
 
-/* The public struct comes first: a pointer to it is one to the whole. */
+/* The public struct comes first, so a pointer to it can be cast to this struct. */
 struct checked {
     struct tally_status status;
     struct arena *arena;
@@ -145,7 +145,8 @@ static enum tally_err check_not_ended(const struct entries *entries,
     if (answer->check.answer != TALLY_OK) return TALLY_OK;
     if (answer->valid_until_ms == 0 || now_ms < answer->valid_until_ms) {
         if (!status_outdated(then, now_ms)) return TALLY_OK;
-        /* A warning can have begun, which ends a strict yes, or another policy. */
+        /* A warning may have begun, which ends a strict yes, or another policy may have taken
+         * effect. */
         question.time_ms = now_ms;
         const enum tally_err err = status_find(entries, &question, &now);
         if (err != TALLY_OK && err != TALLY_E_PROOF) return err;
@@ -234,7 +235,7 @@ enum tally_err tally_status_verify(const void *trust, size_t trust_size, const v
                                   clock_wall_ms(), ret_status, diag);
 }
 
-/* ---- all about a subject ---- */
+/* ---- the history of a subject ---- */
 
 void tally_story_add(struct tally_story *story, const uint8_t *record, size_t size)
 {

@@ -6,7 +6,7 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/govern.h"
 
-/* False when there is no place left. */
+/* Returns false if the chain is full. */
 static bool add_item(struct auth_chain *auth_chain, const struct auth_chain_item *item)
 {
     uint32_t at = 0;
@@ -25,14 +25,14 @@ static bool add_item(struct auth_chain *auth_chain, const struct auth_chain_item
     return true;
 }
 
-/* What a basis is gathered for. */
+/* The context for gathering an authorisation chain. */
 struct rest {
     const struct entries *entries;
     const struct event *event;
     const struct policy *policy; /* NULL: the table of roles decides */
-    uint64_t asked;              /* roles that rules of the policy ask for: bits */
+    uint64_t asked;              /* bits of the roles that the policy's rules require */
     struct facts *facts;
-    struct principal principal; /* of the signer that is looked at */
+    struct principal principal; /* of the signer being examined */
     struct auth_chain other;
 };
 
@@ -80,7 +80,7 @@ static enum tally_err add_signer(struct rest *rest, const struct tally_hash *key
     return err;
 }
 
-/* Others look at these events again when they decide. */
+/* Do later decisions need this event's authorisation chain? */
 static bool is_looked_at(const struct event *event)
 {
     switch (event->type) {
@@ -102,7 +102,7 @@ static bool is_looked_at(const struct event *event)
     }
 }
 
-/* Of these it was not asked below feature level 3 what they rest on. */
+/* False for the events whose authorisation chain is not checked below feature level 3. */
 static bool was_looked_at(const struct event *event)
 {
     return event->type != EVENT_STAGE_TRANSITIONED &&
@@ -110,8 +110,8 @@ static bool was_looked_at(const struct event *event)
            event_type_info(event->type)->effect != EFFECT_RETRACTS;
 }
 
-/* Below feature level 4 the basis of a release decides nothing. It is stored for the
- * upgrade. */
+/* Below feature level 4 the authorisation chain of a release has no effect. It is stored for
+ * the upgrade. */
 static bool is_early_release(const struct event *event, const struct facts *facts)
 {
     return facts->governance.level < LEVEL_ELIGIBILITY &&
@@ -125,7 +125,7 @@ enum tally_err authorisation_gather(struct govern *govern, const struct batch *b
     struct rest *rest;
     enum tally_err err = TALLY_OK;
 
-    facts->auth_chain = NULL; /* nothing stands above the root keys */
+    facts->auth_chain = NULL; /* the root keys depend on no other key */
     if (facts->facts.root.authorised || !is_looked_at(event)) return TALLY_OK;
     facts->auth_chain = arena_alloc(govern->entries.arena, sizeof *facts->auth_chain);
     rest = arena_alloc(govern->entries.arena, sizeof *rest);
@@ -141,7 +141,7 @@ enum tally_err authorisation_gather(struct govern *govern, const struct batch *b
     for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++)
         err = add_signer(rest, &batch->signers[i].key_id);
     for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++)
-        err = add_record(rest, facts->approvals[i].index); /* what a transition relies on */
+        err = add_record(rest, facts->approvals[i].index); /* the votes of a transition */
     if (is_early_release(event, facts) ||
         (!was_looked_at(event) && facts->governance.level < LEVEL_STATUS_PROOFS))
         facts->facts.trust = trust;

@@ -1,6 +1,6 @@
 /* authorisation - Computes the authorisation chain of a new record: its signatures, and the
- * records that authorised its signers. The chain is stored (state/basis.h), and is read once a
- * key has been reported as compromised (authority/doubt.h). */
+ * records that authorised its signers. The chain is stored (state/auth_chain.h), and is read
+ * once a key has been reported as compromised (authority/compromise.h). */
 #ifndef RULES_AUTHORISATION_H
 #define RULES_AUTHORISATION_H
 
@@ -11,7 +11,7 @@ struct event;
 struct facts;
 struct govern;
 
-/* Set facts->basis, which is NULL if the chain will not be needed. Errors: those of the
+/* Set facts->auth_chain, which is NULL if the chain will not be needed. Errors: those of the
  * entries. */
 TALLY_NODISCARD enum tally_err authorisation_gather(struct govern *govern,
                                                     const struct batch *batch,

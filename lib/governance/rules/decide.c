@@ -20,12 +20,13 @@ static void check_actor(const struct decide_facts *facts, const struct event *ev
         roots_decide_may(event, failures);
         return;
     }
-    if (facts->governed.policy != NULL || facts->emergency.used) return; /* check_governed */
+    if (facts->governed.policy != NULL || facts->emergency.used)
+        return; /* see policies_decide() */
     fail_if(failures, !live && !expired, RULE_ROLE_MISSING);
     fail_if(failures, !live && expired, RULE_ROLE_EXPIRED);
 }
 
-/* The rules of the policy that fail, behind those of the ledger: their ids are larger. */
+/* Append the policy's failed rules after the built-in ones, whose ids are smaller. */
 static void ask_policy(const struct decide_governed *governed, struct decide_verdict *verdict)
 {
     struct policy_decision decision;

@@ -9,7 +9,7 @@ static const uint64_t ten_years_ms = UINT64_C(3653) * 24 * 60 * 60 * 1000;
 
 /* ---- facts ---- */
 
-/* Until when retention.set keeps what is below its subject. */
+/* The time until which retention.set retains the data below its subject. */
 static uint64_t keeps_until(const struct event *event, uint64_t now_ms)
 {
     if (event->retention_set.keep_until_ms != 0) return event->retention_set.keep_until_ms;
@@ -17,7 +17,8 @@ static uint64_t keeps_until(const struct event *event, uint64_t now_ms)
                                                                  : now_ms;
 }
 
-/* Holds on the subject and on every path above it; for an erasure also their retention. */
+/* Gather the holds on the subject and on every path above it and, for an erasure, their
+ * retention periods. */
 static enum tally_err gather_duties(const struct entries *entries, const struct event *event,
                                     struct facts *facts)
 {
@@ -47,7 +48,8 @@ static enum tally_err gather_duties(const struct entries *entries, const struct 
 
 /* ---- erasures ---- */
 
-/* Which of the commitments of `target` the event names; they stay in facts->commitments. */
+/* Match the commitments that the event names against those of `target`, which are left in
+ * facts->commitments. */
 static enum tally_err gather_commitments(const struct entries *entries,
                                          const struct tally_hash *target,
                                          const struct event_erasure *payload,
@@ -144,9 +146,9 @@ void erasures_decide(const struct decide_erasure *erasure, const struct event *e
     fail_if(failures, executes && erasure->retained, RULE_RETAINED);
 }
 
-/* ---- what it changes ---- */
+/* ---- state changes ---- */
 
-/* Keep what the event commits to, so that it can be asked to go. */
+/* Store the event's commitments, so that their erasure can be requested. */
 static enum tally_err remember(const struct entries *entries, const struct event *event)
 {
     const uint32_t count = event->commitments_count;
@@ -191,7 +193,7 @@ static enum tally_err place_hold(const struct entries *entries, const struct eve
     return err == TALLY_OK ? hold_scope_put(entries, event->subject, scope) : err;
 }
 
-/* The subject's registration is the event that placed it. */
+/* A hold's registration is the event that placed it. */
 static enum tally_err release_hold(const struct entries *entries, const struct event *event,
                                    struct facts *facts)
 {

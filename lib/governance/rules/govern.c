@@ -17,10 +17,10 @@ void govern_close(struct govern *govern)
     arena_close(govern->policy.arena);
 }
 
-/* ---- whose event it is ---- */
+/* ---- the parties of an event ---- */
 
-/* All of them signed, so that there is room for them; only a second genesis, which nobody can
- * append, may have more signers. */
+/* Every party signed, so all of them fit. Only a second genesis, which nobody can append, can
+ * have more signers. */
 static bool add_party(struct parties *parties, struct bytes party)
 {
     for (uint32_t i = 0; i < parties->count; i++) {
@@ -31,7 +31,7 @@ static bool add_party(struct parties *parties, struct bytes party)
     return true;
 }
 
-/* Whoever signs for what another one does has done it, too. */
+/* A principal that signs as responsible for another's event is a party to it. */
 static enum tally_err add_responsible(const struct entries *entries, const char *principal,
                                       struct parties *parties)
 {
@@ -46,8 +46,7 @@ static enum tally_err gather_signers(const struct entries *entries, const struct
     const uint8_t meaning = event_actor_meaning(event->type);
 
     facts->parties.count = 0;
-    if (facts->facts.root.authorised)
-        return TALLY_OK; /* nobody's: no principal stands behind it */
+    if (facts->facts.root.authorised) return TALLY_OK; /* the event has no principal */
     (void)add_party(&facts->parties, text_bytes(event->actor));
     if (event->on_behalf_of[0] != '\0')
         (void)add_party(&facts->parties, text_bytes(event->on_behalf_of));
@@ -146,13 +145,13 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
         err = subject_state_find(entries, event->subject, strlen(event->subject),
                                  &facts->subject_found, &facts->subject);
     if (err == TALLY_OK) err = subjects_gather(entries, event, facts);
-    if (err != TALLY_OK || event->type == 0) return err; /* it was cut: nothing is left */
+    if (err != TALLY_OK || event->type == 0) return err; /* a truncated event has no content */
     return gather_modules(govern, batch, event, facts);
 }
 
-/* ---- what it changes ---- */
+/* ---- state changes ---- */
 
-/* Who carries the ledger, and by which rules. */
+/* Apply the events that change the ledger's members, feature level, root keys or policy. */
 static enum tally_err change_ledger(struct govern *govern, const struct event *event,
                                     struct facts *facts)
 {
@@ -177,7 +176,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     const struct entries *entries = &govern->entries;
     enum tally_err err = TALLY_OK;
 
-    /* event_check: there is one REL_CORRECTS; decide: it was not retracted yet. */
+    /* event_check() guarantees one REL_CORRECTS, and decide() that it was not retracted yet. */
     if (event_type_info(event->type)->effect == EFFECT_RETRACTS)
         err =
             retracted_put(entries, &event_ref(event, REL_CORRECTS)->event_hash, govern->index);

@@ -101,9 +101,9 @@ struct facts {
 
     struct emergency emergency;     /* that it names, when there is one */
     struct open_emergencies open;   /* breakglass.opened: of the environment */
-    struct commitment *commitments; /* erasure.*: of the event that committed ... */
+    struct commitment *commitments; /* erasure.*: the commitments of the target event */
     uint32_t commitments_count;
-    struct tally_hash erasure_target; /* ... and erasure.executed: that event */
+    struct tally_hash erasure_target; /* erasure.executed: the target event */
     struct hold_list holds;           /* hold.placed: of the scope */
     struct facts_view view;
     struct decide_ref refs[LIMIT_REPEATED];

@@ -8,7 +8,7 @@
 #include "governance/state/governance.h"
 #include "governance/state/subject.h"
 
-/* ---- is it authentic? ---- */
+/* ---- authentication ---- */
 
 /* Check that the required principals signed the event, with the required meaning. */
 static enum tally_err event_authentic(const struct entries *entries, const struct event *event,
@@ -57,7 +57,8 @@ static enum tally_err all_by_roots(const struct entries *entries, const struct b
     return err;
 }
 
-/* The feature level that such an event begins with; of one that was cut nobody knows. */
+/* The first feature level that supports this event. The type of a truncated event is
+ * unknown. */
 static uint32_t event_begins(const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
@@ -123,7 +124,7 @@ enum tally_err ingress_authentic(const struct entries *entries, const struct bat
     return err;
 }
 
-/* ---- is it new? ---- */
+/* ---- duplicate detection ---- */
 
 static int compare_ids(const void *a, const void *b)
 {

@@ -70,8 +70,8 @@ enum tally_err precondition_failure_alone(const struct decide_facts *facts,
     *ret_precondition_failure = false;
     for (uint32_t i = 0; i < verdict->failed_count; i++) {
         if (verdict->failed[i] > RULES_OF_POLICY)
-            return policy_precondition_failure(&facts->governed, arena,
-                                               ret_precondition_failure); /* they come last */
+            return policy_precondition_failure(
+                &facts->governed, arena, ret_precondition_failure); /* policy rules come last */
         if (rule_info(verdict->failed[i])->kind != PRECONDITION) return TALLY_OK;
     }
     *ret_precondition_failure = !verdict->allowed;

@@ -31,7 +31,7 @@ enum tally_err references_gather(const struct entries *entries, const struct eve
 
 /* ---- the rules ---- */
 
-/* What the relation of a reference asks of the event that it names. */
+/* Check the requirements that a reference's relation places on the referenced event. */
 static void check_ref(const struct event *event, const struct event_ref *ref,
                       const struct decide_ref *named, struct failures *failures)
 {
@@ -62,7 +62,8 @@ static void check_refs(const struct decide_facts *facts, const struct event *eve
 
         fail_if(failures, named->state == DECIDE_REF_UNKNOWN, RULE_REF_UNKNOWN);
         fail_if(failures, named->state == DECIDE_REF_DENIED, RULE_REF_DENIED);
-        /* Of a denied event that was cut, nobody who replays the leaves knows the type. */
+        /* The type of a truncated denied event is unknown to an auditor who replays the
+         * leaves. */
         if (named->state == DECIDE_REF_ALLOWED)
             check_ref(event, &event->refs[i], named, failures);
     }
@@ -102,7 +103,7 @@ static void check_bytes(const struct decide_facts *facts, const struct event *ev
     const struct event_ref_rule *rules = event_ref_rules(event->type, &rules_count);
 
     fail_if(failures, facts->results_full, RULE_RESULT_LIMIT);
-    if (root == NULL || !subject->registered) return; /* check_subject */
+    if (root == NULL || !subject->registered) return; /* see check_subject() */
     fail_if(failures, !hash_equal(root, &subject->manifest_root), RULE_MANIFEST_MISMATCH);
     for (uint32_t i = 0; i < event->refs_count; i++) {
         for (size_t k = 0; k < rules_count; k++) {

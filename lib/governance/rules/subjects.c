@@ -7,7 +7,7 @@
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 
-/* ---- what an event names ---- */
+/* ---- the subjects that an event names ---- */
 
 bool subject_parent(const struct event *event, char ret_path[LIMIT_SUBJECT_SIZE + 1])
 {
@@ -110,7 +110,7 @@ static enum tally_err gather_version(const struct entries *entries, const struct
     return gather_path(entries, run, &facts->facts.run);
 }
 
-/* Who answers for it must be a person: a service cannot. */
+/* The responsible principal must be a person, not a service. */
 static enum tally_err gather_updated(const struct entries *entries, const struct event *event,
                                      struct facts *facts)
 {
@@ -137,7 +137,7 @@ enum tally_err subjects_gather(const struct entries *entries, const struct event
     enum tally_err err = TALLY_OK;
 
     facts->facts.subject = subject_of(&facts->subject);
-    if (event->type == 0) return TALLY_OK; /* a denied event that was cut: nothing is left */
+    if (event->type == 0) return TALLY_OK; /* a truncated denied event has no content */
     if (subject_parent(event, parent)) err = gather_path(entries, parent, &facts->facts.parent);
     if (err != TALLY_OK) return err;
     switch (event->type) {
@@ -172,7 +172,8 @@ static enum rule absent_rule(enum event_subject_kind kind)
     }
 }
 
-/* The type's closed; and what it asks of its subject and of what that belongs to. */
+/* Check that the event type is open, and check its requirements on the subject and the
+ * subject's parent. */
 static void check_subject(const struct decide_facts *facts, const struct event *event,
                           struct failures *failures)
 {
@@ -254,7 +255,7 @@ void subjects_decide(const struct decide_facts *facts, const struct event *event
     }
 }
 
-/* ---- what it changes ---- */
+/* ---- state changes ---- */
 
 void subjects_change_state(const struct event *event, uint64_t index,
                            struct subject_state *subject)
@@ -270,7 +271,7 @@ void subjects_change_state(const struct event *event, uint64_t index,
     }
     switch (info->effect) {
     case EFFECT_NONE:
-    case EFFECT_RETRACTS: /* references_change */
+    case EFFECT_RETRACTS: /* see govern_change() */
         return;
     case EFFECT_REGISTERS:
         if (info->artifact != NULL) artifact = event_artifact(event, info->artifact);
@@ -339,7 +340,8 @@ static enum tally_err describe(struct govern *govern, const struct event *event,
     }
 }
 
-/* Opened, updated or closed: how many are open of each severity. */
+/* Update the number of open incidents of each severity when one is opened, updated or
+ * closed. */
 static enum tally_err count_incidents(struct govern *govern, const struct event *event,
                                       struct facts *facts, struct about *about)
 {
@@ -373,7 +375,7 @@ enum tally_err subjects_change(struct govern *govern, const struct event *event,
     default:
         return TALLY_OK;
     }
-    if (facts->subject_found) /* of a new subject nothing is known */
+    if (facts->subject_found) /* nothing is stored for a new subject */
         err = about_get(entries, event->subject, strlen(event->subject), &about);
     if (err == TALLY_OK) err = describe(govern, event, facts, &about);
     if (err == TALLY_OK && event->type >= EVENT_INCIDENT_OPENED &&

@@ -22,7 +22,7 @@ const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_e
 
 /* ---- persons ---- */
 
-/* Is it an admin of everything at this time? */
+/* Is the principal an admin without a scope at this time? */
 static bool is_admin(const struct principal *principal, uint64_t time_ms)
 {
     for (uint32_t i = 0; i < principal->roles_count; i++) {
@@ -79,7 +79,8 @@ enum tally_err view_person(struct view_maker *maker, const char *id, uint8_t *re
 
 enum tally_err view_party(struct view_maker *maker, const char *id, uint64_t *set)
 {
-    /* Later it is who signed that answers for it, not whom others named. */
+    /* From feature level 3 on, the responsible person is the one who signed, not the one whom
+     * others named. */
     const int most = maker->facts->governance.level < LEVEL_STATUS_PROOFS ? 2 : 1;
     const char *next = id;
     enum tally_err err = TALLY_OK;
@@ -89,7 +90,7 @@ enum tally_err view_party(struct view_maker *maker, const char *id, uint64_t *se
 
         err = view_person(maker, next, &position);
         if (err != TALLY_OK) return err;
-        if (position == POLICY_NOBODY) { /* who answers for it may have one */
+        if (position == POLICY_NOBODY) { /* its responsible person may be listed */
             next = view_text(maker, maker->to->person.responsible, &err);
             continue;
         }
@@ -135,7 +136,7 @@ static enum tally_err add_signers(struct view_maker *maker, const struct batch *
     return err;
 }
 
-/* Who voted has a place before all others, whom the policy may only exclude. */
+/* Voters are listed before the other parties, which the policy can only exclude. */
 static enum tally_err add_voters(struct view_maker *maker)
 {
     const struct facts *facts = maker->facts;
@@ -176,7 +177,7 @@ static enum tally_err gather_persons(struct view_maker *maker, const struct batc
     const struct parties *whose = &maker->facts->parties;
     enum tally_err err = view_person(maker, event->actor, &view->actor);
 
-    ASSERT(err != TALLY_OK || view->actor == 0); /* the batch is authentic: it is registered */
+    ASSERT(err != TALLY_OK || view->actor == 0); /* an authenticated actor is registered */
     if (err == TALLY_OK) err = add_signers(maker, batch);
     if (err == TALLY_OK) err = add_voters(maker);
     if (err == TALLY_OK)
@@ -204,7 +205,8 @@ static bool asks(const uint64_t events[2], uint32_t number)
     return (events[number / 64] >> (number % 64) & 1) != 0;
 }
 
-/* The model that the event is about: its subject's, or that of what it names. */
+/* Find the model that the event is about: that of its subject, or of the version or model that
+ * it names. */
 static enum tally_err find_model(struct view_maker *maker, bool *ret_ended)
 {
     const struct event *event = maker->event;
@@ -277,7 +279,7 @@ static enum tally_err put_environment(struct view_maker *maker)
     return err;
 }
 
-/* The version that the event is about, and what it is. */
+/* Find the version that the event is about, and load its facts. */
 static enum tally_err find_version(struct view_maker *maker, enum event_subject_kind kind)
 {
 
@@ -290,7 +292,7 @@ static enum tally_err find_version(struct view_maker *maker, enum event_subject_
     return about_get(maker->entries, maker->version, strlen(maker->version), &maker->judged);
 }
 
-/* What findings say about the version or run, and about its inputs. */
+/* Add the findings about the version or run, and about its inputs. */
 static enum tally_err put_findings(struct view_maker *maker)
 {
     const struct in_force *policy = &maker->govern->policy;

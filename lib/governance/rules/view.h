@@ -30,8 +30,8 @@ struct view_maker {
 
 /* Copy a string into the arena. If memory runs out, set *err and return "". */
 const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_err *err);
-/* Find or add this principal in the list of persons. *ret_target is its index, or POLICY_NOBODY
- * if it is not registered or the list is full; the facts record a full list. */
+/* Find or add this principal in the list of persons. *ret_position is its index, or
+ * POLICY_NOBODY if it is not registered or the list is full; the facts record a full list. */
 TALLY_NODISCARD enum tally_err view_person(struct view_maker *maker, const char *id,
                                            uint8_t *ret_position);
 /* Add a principal and its responsible person to a set. */

@@ -55,9 +55,9 @@ enum tally_err view_results(struct view_maker *maker)
 
 /* ---- requests ---- */
 
-/* Does this result of the request's evidence still stand? Not when it was retracted, or a newer
- * one of the same kind and suite failed; from feature level 3 on also when that one was taken
- * back later: what a vote rested on is gone for good. */
+/* Does this result of the request's evidence still count? It does not if it was retracted, or
+ * if a newer result of the same kind and suite failed. From feature level 3 on, retracting that
+ * failure does not help: a vote never regains its evidence. */
 static bool stands(const struct facts *facts, uint32_t position)
 {
     const struct facts_view *view = &facts->view;
@@ -129,7 +129,7 @@ enum tally_err view_request(struct view_maker *maker)
 
     if (maker->event->type != EVENT_STAGE_TRANSITIONED || !named) return TALLY_OK;
     view->requested_ms = facts->request.time_ms;
-    view->requesters = 0; /* who asked for it; who carries it out are the deployers */
+    view->requesters = 0; /* set from the request; the executors are the deployers */
     err = view_parties(maker, by->items, by->count, &view->requesters);
     stale = !view_evidence_stands(facts);
     for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++)

@@ -1,5 +1,5 @@
 /* auth_chain - Stores the authorisation chain of each record, and the start of each key
- * compromise (entry.h). authority/doubt.h explains how they are used.
+ * compromise (entry.h). authority/compromise.h explains how they are used.
  *
  *   key               value
  *   'y' record u64    struct auth_chain
@@ -26,8 +26,9 @@ TALLY_NODISCARD enum tally_err auth_chain_get(const struct entries *entries, uin
 TALLY_NODISCARD enum tally_err auth_chain_put(const struct entries *entries, uint64_t index,
                                               const struct auth_chain *auth_chain);
 
-/* The same for a release below feature level 4. The state tree of level 3 has every key with
- * 'y' and no basis of a release, so this one has a key that only level 4 adds to the tree. */
+/* The same for a release below feature level 4. The state tree of level 3 contains every key
+ * with the tag 'y' but no authorisation chain of a release, so this chain has a key that only
+ * level 4 adds to the tree. */
 TALLY_NODISCARD enum tally_err auth_chain_of_early_release_get(
     const struct entries *entries, uint64_t index, struct auth_chain *ret_auth_chain);
 TALLY_NODISCARD enum tally_err auth_chain_of_early_release_put(

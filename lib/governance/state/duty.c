@@ -205,7 +205,8 @@ enum tally_err holds_put(const struct entries *entries, struct bytes scope,
     return entry_put(entries, &key, bytes_of(value, writer.at));
 }
 
-/* A number before a path: no scope begins with one. */
+/* Build a key from a number and a path. No scope begins with such a byte, so the keys cannot
+ * collide. */
 static void key_behind(uint8_t number, struct bytes path, struct entry_key *ret_key)
 {
     uint8_t name[1 + LIMIT_SUBJECT_SIZE];

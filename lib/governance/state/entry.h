@@ -10,7 +10,7 @@
  *            TALLY_E_NO_MEMORY. A missing value is not an error: the result is then zeros, or
  *            *ret_found is false.
  * Ownership  Pointers in a decoded struct refer to entries->arena.
- * Encoding   Numbers are big-endian. Each key of ENTRY_STATE begins with one letter:
+ * Encoding   Numbers are big-endian. Each key of ENTRY_STATE begins with a one-character tag:
  *
  *   B I N O        registration.h     what subjects were registered with
  *   F P W          content.h          findings about weights and data, and passes
@@ -22,8 +22,8 @@
  *   h o u          duty.h             emergencies, holds, retention, commitments
  *   k p z Z        people.h           keys, principals, role rosters
  *   v              results.h          results about artifacts
- *   y Y            auth_chain.h            authorisation chains and key compromises
- *   a b l n        legacy/mark.h      findings and lineage at feature levels 1 to 3
+ *   y Y            auth_chain.h       authorisation chains and key compromises
+ *   a b l n        legacy/assertion.h findings and lineage at feature levels 1 to 3
  *   f              legacy/weights.h   weights at feature level 3
  *
  * The entries of level 4 are maintained at every level, so that an upgrade only changes the
@@ -73,7 +73,7 @@ struct entries {
     struct tally_diag *diag; /* receives the name of a corrupt value; may be NULL */
 };
 
-/* Build a key from a letter followed by `data`. */
+/* Build a key from a one-character tag followed by `data`. */
 void entry_key_make(char tag, const void *data, size_t size, struct entry_key *ret_key);
 /* The same, followed by a number of `number_size` bytes. */
 void entry_key_numbered(char tag, const void *data, size_t size, uint64_t number,

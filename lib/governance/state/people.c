@@ -188,7 +188,7 @@ enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
     return entry_put(entries, &name, bytes_of(value, writer.at));
 }
 
-/* ---- who has a role ---- */
+/* ---- rosters ---- */
 
 static bool decode_roster(struct bytes value, void *ret)
 {

@@ -128,7 +128,7 @@ enum tally_err alias_put(const struct entries *entries, const char *model,
     return value_put(entries, &key, encode_served, target);
 }
 
-/* ---- since when an artifact serves ---- */
+/* ---- the time at which an artifact began to serve ---- */
 
 static void key_of_service(const struct tally_hash *root, struct bytes environment,
                            struct entry_key *ret_key)

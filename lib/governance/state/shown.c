@@ -6,16 +6,16 @@
 
 enum { HASH = 1 + TALLY_HASH_BYTES, GROUP_BYTES = 3 };
 
-/* Anybody may have made the key: what is read of it must be there. */
+/* The key is untrusted, so check its size before reading any byte. */
 static bool shown_at_level_3(struct bytes key)
 {
-    const size_t behind = key.size < HASH ? 0 : key.size - HASH; /* a hash */
+    const size_t behind = key.size < HASH ? 0 : key.size - HASH; /* bytes after the hash */
 
     if (key.size < 2) return key.size == 1 && key.data[0] == 'g';
     switch (key.data[0]) {
     case 'a': /* not 8, which is one subject's assertion about its artifact */
         return key.size >= HASH && behind <= 1;
-    case 'f': /* not with 1: who made weights */
+    case 'f': /* not with 1 byte after the hash, which lists the makers */
     case 'l':
         return key.size >= HASH && (behind == 0 || behind == 8);
     case 'v':
@@ -63,7 +63,7 @@ struct bytes shown_part(struct bytes key, struct bytes value)
 
 struct bytes shown_value(struct bytes key, struct bytes part, struct arena *arena)
 {
-    static const uint8_t no_list[8]; /* nothing is in it */
+    static const uint8_t no_list[8]; /* an empty list */
     uint8_t *value;
 
     if (key.data[0] != 's') return arena_copy(arena, part);
@@ -112,7 +112,7 @@ static struct bytes group_of(struct bytes key)
     case 'T':
         return owning_subject(name);
     case 'y':
-        if (name.size == 8) return key; /* the basis of a record */
+        if (name.size == 8) return key; /* the authorisation chain of a record */
         return bytes_of(ledger, sizeof ledger - 1);
     case 'g':
     case 'r':

@@ -18,14 +18,14 @@
  *
  * N, O and T also take their next 3 bytes from SHA-256(subgroup). For a model or a subject
  * below it, the subgroup is the key of that subject's s. For any other it is the entry's
- * letter. */
+ * tag. */
 #ifndef ENTRY_SHOWN_H
 #define ENTRY_SHOWN_H
 
 #include "formats/state_tree/state_tree_proof.h"
 #include "governance/state/entry.h"
 
-/* The letters with which the keys of these entries begin. */
+/* The tags with which the keys of these entries begin. */
 static const char shown_letters[] = "NOPTUVWXYafglrsvxy";
 /* The feature level from which the state tree has the entry with this key; 0: it never has. */
 uint32_t shown_since(struct bytes key);

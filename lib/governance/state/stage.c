@@ -91,7 +91,7 @@ enum tally_err approval_at(const struct entries *entries, const struct tally_has
     return err != TALLY_OK || found ? err : entry_damaged(entries, "approval");
 }
 
-/* Where the approval of an event is. */
+/* The request and the number under which an event's vote is stored. */
 struct approval_position {
     struct tally_hash request;
     uint16_t number;
@@ -149,7 +149,7 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
 
 /* ---- stages ---- */
 
-/* Of what is kept of a version in an environment. */
+/* Build the key of an entry about a version in an environment. */
 static void key_there(char tag, struct bytes version, struct bytes environment,
                       struct entry_key *ret_key)
 {
@@ -272,7 +272,7 @@ enum tally_err consent_put(const struct entries *entries, const char *version,
     return entry_put(entries, &key, bytes_of(value, writer.at));
 }
 
-/* The environment follows the root without a byte between them. */
+/* The environment follows the root without a separator. */
 static void key_of_approved(const struct tally_hash *root, struct bytes environment,
                             struct entry_key *ret_key)
 {
@@ -294,7 +294,8 @@ enum tally_err approved_get(const struct entries *entries, const struct tally_ha
     return entry_get(entries, &key, ret_version);
 }
 
-/* The one approved before stays behind it in a chain: each version is approved there once. */
+/* The new version links to the one approved before it. Each version is approved in an
+ * environment only once. */
 enum tally_err approved_put(const struct entries *entries, const struct tally_hash *root,
                             struct bytes environment, const char *version)
 {

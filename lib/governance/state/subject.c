@@ -12,7 +12,7 @@ enum {
     SUBJECT_STATE_FAILED = 16
 };
 
-/* ---- topics ---- */
+/* ---- subject state ---- */
 
 void subject_state_key(const char *path, size_t size, struct entry_key *ret_key)
 {
@@ -94,7 +94,7 @@ struct bytes subject_state_head(struct bytes value)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
     const uint8_t flags = bytes_get_u8(&reader);
-    size_t hashes = 1; /* of the story */
+    size_t hashes = 1; /* the chain over its records */
 
     (void)bytes_get(&reader, 2 * 8);
     if (bytes_get_u64(&reader) == 0) return (struct bytes){0};
@@ -168,7 +168,7 @@ enum tally_err owning_subject_of(const struct entries *entries, const char *subj
     return err;
 }
 
-/* ---- what else is known of a subject ---- */
+/* ---- further facts about a subject ---- */
 
 static bool decode_about(struct bytes value, void *ret)
 {
@@ -312,9 +312,9 @@ static void key_of_id(const uint8_t id[ID_SIZE], const char *actor, struct entry
     entry_key_make('i', name, ID_SIZE + who.size, ret_key);
 }
 
-/* The largest event id that the actor used; zeros when none. Ids begin with the time of their
- * making, so that nearly every new event has a larger one, and no other question is needed to
- * know that its id is new. */
+/* Read the largest event id that the actor has used; zeros if there is none. Ids begin with
+ * their creation time, so almost every new event has a larger one and needs no further look-up
+ * to prove that it is new. */
 static enum tally_err newest_get(const struct entries *entries, const char *actor,
                                  struct entry_key *ret_key, uint8_t ret_id[ID_SIZE])
 {

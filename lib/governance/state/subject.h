@@ -16,8 +16,8 @@
  *
  * The newest items of a list are stored in its struct subject_state. node/ledger stores every
  * full group of LIST_CHUNK items as one value, because one key per item would account for half
- * of all writes. Readers fetch chunks by number, and the topic holds the count, so a missing
- * chunk is detected. */
+ * of all writes. Readers fetch chunks by number, and the subject state holds the count, so a
+ * missing chunk is detected. */
 #ifndef ENTRY_SUBJECT_H
 #define ENTRY_SUBJECT_H
 
@@ -45,8 +45,8 @@ void subject_state_key_type(uint32_t type, struct entry_key *ret_key);
 size_t subject_state_encode(const struct subject_state *subject_state,
                             uint8_t ret_value[SUBJECT_STATE_SIZE_MAX]);
 entry_decode subject_state_decode; /* a struct subject_state */
-/* Return the start of an encoded topic: everything except its list. The data is NULL if no
- * record is about exactly this path, that is, if there are only subjects below it. */
+/* Return the start of an encoded subject state: everything except its list. The data is NULL if
+ * no record is about exactly this path, that is, if there are only subjects below it. */
 struct bytes subject_state_head(struct bytes value);
 /* Count a record about exactly this subject, and add it to the hash chain. */
 void subject_state_add_leaf(struct subject_state *subject_state, const struct tally_hash *leaf);
@@ -54,7 +54,7 @@ void subject_state_add_leaf(struct subject_state *subject_state, const struct ta
 TALLY_NODISCARD enum tally_err subject_state_get(const struct entries *entries,
                                                  const struct entry_key *key, bool *ret_found,
                                                  struct subject_state *ret_subject_state);
-/* Read the topic of a path of `size` characters. */
+/* Read the state of a path of `size` characters. */
 TALLY_NODISCARD enum tally_err subject_state_find(const struct entries *entries,
                                                   const char *path, size_t size,
                                                   bool *ret_found,

@@ -48,7 +48,7 @@ TALLY_NODISCARD enum tally_err terms_get(const struct entries *entries, const ch
 TALLY_NODISCARD enum tally_err terms_put(const struct entries *entries, const char *version,
                                          struct bytes environment, const struct terms *terms);
 
-/* The data of *ret_environment is NULL if the event is no allowed stage.transitioned. */
+/* The data of *ret_environment is NULL if the event is not an allowed stage.transitioned. */
 TALLY_NODISCARD enum tally_err transition_environment_get(const struct entries *entries,
                                                           const struct tally_hash *event,
                                                           struct bytes *ret_environment);

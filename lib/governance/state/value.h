@@ -17,8 +17,8 @@ struct value_reader {
 typedef void value_decode(struct value_reader *reader, void *ret);
 typedef void value_encode(struct bytes_writer *writer, const void *from);
 
-/* Decode the value of a key into *ret, which stays as it is if there is none. `what` names the
- * value in the diagnostic if it is damaged. */
+/* Decode the value of a key into *ret, which is unchanged if the key is absent. `what` names
+ * the value in the diagnostic if it is corrupt. */
 TALLY_NODISCARD enum tally_err value_get(const struct entries *entries,
                                          const struct entry_key *key, const char *what,
                                          value_decode *decode, void *ret);

@@ -62,13 +62,14 @@ enum tally_err applicable_lineage(const struct entries *entries, const struct ta
                                   enum reach reach, uint64_t owning_subject,
                                   struct lineage *ret_lineage)
 {
-    bool full = false; /* it was kept: it fits */
+    bool full = false; /* the lineage was stored, so it fits */
 
     struct tally_hash weights = *root;
     enum tally_err err = TALLY_OK;
 
     ret_lineage->count = 0;
-    if (reach == REACH_OWNER && owning_subject == 0) return TALLY_OK; /* it said nothing yet */
+    if (reach == REACH_OWNER && owning_subject == 0)
+        return TALLY_OK; /* it has declared nothing yet */
     if (reach == REACH_ANYWHERE) err = weights_in(entries, root, &weights);
     if (err == TALLY_OK && !hash_equal(&weights, root))
         err = lineage_add_of(entries, &weights, 0, ret_lineage, &full);

@@ -25,7 +25,7 @@ static inline enum reach reach_at(uint32_t level, enum reach reach)
     return level < LEVEL_STATUS_PROOFS ? REACH_ARTIFACT : reach;
 }
 
-/* Combine all assertions within `reach` into *ret_by_owner. `house` is the owning subject for
+/* Combine all assertions within `reach` into *ret_by_owner. `owning_subject` is used for
  * REACH_OWNER. Errors: those of the entries. */
 TALLY_NODISCARD enum tally_err applicable_assertions(const struct entries *entries,
                                                      const struct tally_hash *root,

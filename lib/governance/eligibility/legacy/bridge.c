@@ -39,7 +39,8 @@ enum tally_err bridge_answer(const struct entries *entries,
     return legacy_to_answer(entries, &asked, legacy_result, &ret_answer->check);
 }
 
-/* A revocation, which stops a new approval at every level. *ret_text is NULL without one. */
+/* Find a revocation, which blocks a new approval at every level. *ret_text is NULL if there is
+ * none. */
 static enum tally_err find_revocation(const struct entries *entries,
                                       const struct tally_hash *root, const char **ret_text)
 {

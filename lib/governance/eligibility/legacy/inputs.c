@@ -1,6 +1,6 @@
 #include "governance/eligibility/legacy/inputs.h"
 
-/* The worst that was said of one of them. */
+/* Convert an input's status assertions to the worst status among them. */
 static enum policy_input input_of(const struct assertion *assertion)
 {
     if (assertion->status == ASSERTION_REVOKED) return POLICY_INPUT_REVOKED;

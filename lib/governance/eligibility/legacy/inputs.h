@@ -20,8 +20,7 @@ struct inputs {
 /* Evaluate inputs->lineage, using the status assertions within `reach`. */
 TALLY_NODISCARD enum tally_err inputs_judge(const struct entries *entries, enum reach reach,
                                             struct inputs *inputs);
-/* Read and evaluate all inputs of an artifact. `house` is the owning subject for
- * REACH_OWNER. */
+/* Read and evaluate all inputs of an artifact. `owning_subject` is used for REACH_OWNER. */
 TALLY_NODISCARD enum tally_err inputs_of(const struct entries *entries,
                                          const struct tally_hash *root, enum reach reach,
                                          uint64_t owning_subject, struct inputs *ret_inputs);

@@ -14,7 +14,7 @@
 
 struct judged {
     struct result result;
-    bool retracted; /* or it does not count */
+    bool retracted; /* also set if the result does not count */
 };
 
 struct asking {
@@ -26,8 +26,8 @@ struct asking {
     struct tally_hash weights; /* whose results count; the manifest root up to level 2 */
     uint32_t results_count;
     struct judged *results;
-    struct version version; /* as which they are judged */
-    struct consent consent; /* to that */
+    struct version version; /* the version as which the artifact is evaluated */
+    struct consent consent; /* the votes and evidence for that version */
 };
 
 /* ---- adverse status assertions ---- */
@@ -45,7 +45,7 @@ static enum tally_err judge_artifact(struct asking *asking)
     return err;
 }
 
-/* When must these data be gone? 0: they may stay. */
+/* Find the time at which this data set ends the approval; 0: never. */
 static enum tally_err find_end(const struct asking *asking, const struct owner_assertion *about,
                                uint64_t *ret_ms)
 {
@@ -55,14 +55,14 @@ static enum tally_err find_end(const struct asking *asking, const struct owner_a
     *ret_ms = 0;
     if (about->assertion.withdrawals == 0 && about->assertion.quarantines == 0) return TALLY_OK;
     if (asking->question->back) return TALLY_OK;
-    *ret_ms = 1; /* at once */
+    *ret_ms = 1; /* immediately */
     if (asking->reach != REACH_OWNER) return TALLY_OK;
     err = in_force_grace(asking->entries, asking->question->time_ms, &grace_ms);
     *ret_ms = about->withdrawn_ms + grace_ms;
     return err;
 }
 
-/* The first of those that are to blame stands for all of them. */
+/* If several inputs block the artifact, only the first one is reported. */
 static enum tally_err judge_inputs(struct asking *asking)
 {
     struct lineage *lineage = arena_zalloc(asking->entries->arena, 1, sizeof *lineage);
@@ -112,7 +112,7 @@ static enum tally_err load_results(struct asking *asking)
     return err;
 }
 
-/* Does result `number` count for what is asked about? */
+/* Does result `number` apply to this question? */
 static bool reaches(const struct asking *asking, uint32_t number)
 {
     return asking->reach != REACH_OWNER ||
@@ -162,7 +162,7 @@ static bool is_listed(const struct consent *consent, const struct tally_hash *ev
     return false;
 }
 
-/* A result that the approvers relied on was taken back, and no newer one takes its place. */
+/* Detect a result that the approvers relied on and that was retracted without a newer pass. */
 static void judge_evidence(struct asking *asking)
 {
     struct legacy_result *legacy_result = asking->legacy_result;
@@ -236,9 +236,9 @@ static enum tally_err judge_approval(struct asking *asking)
     return err;
 }
 
-/* ---- all of it ---- */
+/* ---- the complete evaluation ---- */
 
-/* The question at the ledger's level, and the tests that it may be about. */
+/* Initialise the query for the ledger's feature level, and load the relevant test results. */
 static enum tally_err begin(struct asking *asking)
 {
     const struct tally_hash *root = &asking->question->root;
@@ -280,7 +280,8 @@ static enum tally_err judge_as(struct asking *asking, const struct version *vers
     return judge_all(asking, STEPS);
 }
 
-/* As the newest version that stands; else the newest that has not ended says why not. */
+/* Answer as the newest version that is eligible. If there is none, the newest version that is
+ * not retired gives the reason. */
 static enum tally_err judge_versions(struct asking *asking)
 {
     struct version next = {.name = NULL}, best = {.name = NULL};
@@ -300,7 +301,7 @@ static enum tally_err judge_versions(struct asking *asking)
     return err == TALLY_OK ? judge_as(asking, &best) : err;
 }
 
-/* People have to do something by then. */
+/* Warn of the deadline, because people must act before it. */
 static void warn_of_end(struct legacy_result *legacy_result)
 {
     const time_t end = (time_t)(legacy_result->end_ms / 1000);
@@ -313,7 +314,7 @@ static void warn_of_end(struct legacy_result *legacy_result)
                    date.tm_year + 1900, date.tm_mon + 1, date.tm_mday);
 }
 
-/* What would stop a new approval, and does not end this one. */
+/* Warn of a finding that would block a new approval but does not end this one. */
 static enum tally_err add_warning(struct asking *asking)
 {
     struct legacy_result *const found = asking->legacy_result;

@@ -41,7 +41,8 @@ static bool is_of_model(const char *version, const char *model)
     return strncmp(version, model, size) == 0 && version[size] == '/';
 }
 
-/* The one approved before *name; the newest when that is empty. Data is NULL when none was. */
+/* Replace *name with the version approved before it, or with the newest if it is empty. Its
+ * data is NULL if there is none. */
 static enum tally_err step_back(const struct entries *entries,
                                 const struct legacy_question *question, struct bytes *name)
 {

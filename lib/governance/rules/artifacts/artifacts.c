@@ -16,7 +16,7 @@ enum { STATUS_REVOKED = 3 }; /* BaseStatus */
 
 /* ---- facts ---- */
 
-/* Does the person sign this as his own will, and may he act? */
+/* Does this signature express the person's own intent, and may that person act? */
 static enum tally_err counts(const struct entries *entries, const struct batch_signer *signer,
                              const char *principal, struct facts *facts, bool *ret_counts)
 {
@@ -31,7 +31,7 @@ static enum tally_err counts(const struct entries *entries, const struct batch_s
     return err;
 }
 
-/* Has the person a role over everything that may revoke versions? */
+/* Does the person have a role without a scope that may revoke versions? */
 static bool may_revoke_all(const struct govern *govern, const struct principal *person)
 {
     const struct policy *policy = govern->policy.version == 0 ? NULL : &govern->policy.policy;
@@ -50,8 +50,8 @@ static bool may_revoke_all(const struct govern *govern, const struct principal *
     return false;
 }
 
-/* Distinct persons among the signers. While no policy says who may, each needs a role that may:
- * else one with a role makes up a second person. */
+/* Count the distinct persons among the signers. While no policy is in force, each of them needs
+ * a role that permits the event; otherwise one person with a role could invent the second. */
 enum tally_err artifacts_count_signers(const struct govern *govern, const struct batch *batch,
                                        const struct event *event, struct facts *facts,
                                        uint32_t *ret_count)
@@ -60,7 +60,7 @@ enum tally_err artifacts_count_signers(const struct govern *govern, const struct
     const struct entries *entries = &govern->entries;
     const struct principal *person = &facts->view.person;
     struct ledger_key keys[LIMIT_GENESIS_SIGNERS];
-    uint32_t count = 0; /* of keys, one of each person that counts */
+    uint32_t count = 0; /* of `keys`: one for each person who counts */
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++) {
@@ -210,7 +210,7 @@ void artifacts_decide(const struct decide_assertion *assertion, const struct eve
     check_assertion(assertion, event, failures);
 }
 
-/* ---- what it changes ---- */
+/* ---- state changes ---- */
 
 static enum tally_err change_legacy(struct govern *govern, const struct event *event,
                                     struct facts *facts)

@@ -53,7 +53,7 @@ static enum tally_err gather_retraction(struct search *search, const struct even
                          &facts->refs[ref - event->refs].retracted);
 }
 
-/* What the override says; its `version` is NULL if it should name one and does not. */
+/* Read the extent of the override. Its `version` is NULL if it should name one and does not. */
 static enum tally_err read_override(const struct entries *entries, const struct event *event,
                                     struct ending *ret_ending)
 {

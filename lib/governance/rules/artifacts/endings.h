@@ -19,12 +19,12 @@ struct govern;
 struct decide_objection {
     bool answered;    /* the event is an override */
     bool holds;       /* it names a finding that it would change */
-    uint32_t persons; /* who sign it and may revoke versions of every model */
+    uint32_t persons; /* the number of signers who may revoke versions of every model */
     bool not_own;     /* the event retracts a failure that somebody else recorded */
 };
 
-/* Feature level 4: facts->facts.objection and facts->override; and for an event that asserts a
- * status, what its subject's findings are. */
+/* Feature level 4: set facts->facts.objection and facts->override. For an event that asserts a
+ * status, also look up its subject's findings. */
 TALLY_NODISCARD enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
                                               const struct event *event, struct facts *facts);
 void endings_decide(const struct decide_objection *objection, struct failures *failures);

@@ -26,8 +26,8 @@ uint8_t evidence_kind(const struct event *event)
     }
 }
 
-/* Result and AttestationVerdict of event.proto: what is neither passed nor failed decides
- * nothing. A risk assessment has been made, or not. */
+/* Convert Result and AttestationVerdict of event.proto. Anything other than a pass or a failure
+ * is inconclusive. A risk assessment counts as passed because it was made. */
 uint8_t evidence_verdict(const struct event *event, uint32_t level)
 {
     enum { RESULT_PASSED = 1, RESULT_FAILED = 2, VERIFIED = 1, NOT_VERIFIED = 3 };
@@ -47,7 +47,7 @@ bool evidence_adds(const struct event *event)
     return evidence_kind(event) != 0 && !hash_is_zero(&event->judged.manifest_root);
 }
 
-/* ---- places ---- */
+/* ---- slots ---- */
 
 enum { RESULTS_OF_ONE_MAX = 64 };
 
@@ -60,7 +60,7 @@ struct slots {
     const struct tally_hash *about;
     const struct result *newer; /* the new one, without its event */
     uint32_t count, own;
-    uint64_t failed_index; /* of the newest of the same tests by the same actor that failed */
+    uint64_t failed_index; /* the newest failure of the same test by the same actor */
     struct slot {
         uint32_t number;
         uint64_t index;         /* UINT64_MAX: there is none */
@@ -79,7 +79,7 @@ static bool is_same_test(const struct result *a, const struct result *b)
            bytes_equal(a->suite, b->suite);
 }
 
-/* Twice: what the second pass asks, the first one found. */
+/* Called twice: the first pass finds the values that the second one needs. */
 static enum tally_err look_at_slots(struct slots *slots, bool second)
 {
     enum tally_err err = TALLY_OK;

@@ -55,7 +55,7 @@ enum tally_err findings_of_event(const struct entries *entries, const struct fin
     return err;
 }
 
-/* ---- what an event finds ---- */
+/* ---- the finding that an event records ---- */
 
 static void describe_result(const struct event *event, uint32_t level, struct finding *to)
 {
@@ -116,7 +116,7 @@ static struct test test_of(const struct event *event)
                          event->judged.suite_digest};
 }
 
-/* Does the newer finding say again what the older one said, or update it? */
+/* Does the newer finding repeat or update the older one? */
 static bool same_series(const struct finding *older, const struct finding *newer)
 {
     const bool status = older->kind == FINDING_ADVISORY || older->kind == FINDING_DEPRECATION;
@@ -184,7 +184,8 @@ static bool shorten_series(struct findings *findings, const struct finding *newe
     return findings->count < count;
 }
 
-/* Store a finding under some keys. Without `adds` it only takes the place of its series. */
+/* Store a finding under some keys. If `adds` is false, it is stored only where it replaces an
+ * earlier finding of its series. */
 static enum tally_err attach(const struct entries *entries, const struct hashes *keys,
                              const struct finding *finding, bool adds)
 {
@@ -253,7 +254,7 @@ static enum tally_err add_pass(const struct govern *govern, const struct event *
     return passes_put(entries, &event->judged.manifest_root, &test, &passes);
 }
 
-/* What an endpoint reports is about an artifact, and not about the event's subject. */
+/* An endpoint's report is about an artifact, not about the event's subject. */
 static enum tally_err add_report(const struct entries *entries, const struct event *event,
                                  struct finding *report)
 {

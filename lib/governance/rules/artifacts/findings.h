@@ -18,7 +18,8 @@ TALLY_NODISCARD enum tally_err findings_of_event(const struct entries *entries,
                                                  const struct tally_hash *event,
                                                  const struct finding **ret_finding);
 
-/* facts->authority, and the limit on failures. Call it after the policy's view was gathered. */
+/* Set facts->authority, and check the limit on failures. Call it after the policy's view was
+ * gathered. */
 TALLY_NODISCARD enum tally_err findings_gather(const struct govern *govern,
                                                const struct batch *batch,
                                                const struct event *event, struct facts *facts);

@@ -212,7 +212,7 @@ enum tally_err registrations_keys_of(const struct entries *entries,
 
 /* ---- what is stored with the content ---- */
 
-/* Some principals say that a model built some weights from some inputs. */
+/* A statement by some principals that a model built some weights from some inputs. */
 struct statement {
     const char *model; /* NULL: it is a base or a data set, which names no inputs */
     struct names authors, inputs;
@@ -269,7 +269,8 @@ static bool has_maker(const struct content *content, const struct names *authors
     return false;
 }
 
-/* Until some weights are registered, the authors of whatever produced them become makers. */
+/* Until the weights are registered, the authors of the run that produced them are added as
+ * makers. */
 static enum tally_err add_makers(struct arena *arena, struct content *content,
                                  const struct names *authors)
 {
@@ -296,8 +297,8 @@ static enum tally_err add_statement(struct arena *arena, struct content *content
     return err;
 }
 
-/* A run names its output by the manifest root. Once the weights are known, what the run said
- * holds for them. */
+/* A run names its output by the manifest root. Once the weights are known, the run's makers and
+ * inputs apply to them. */
 static enum tally_err add_from_output(struct arena *arena, struct content *content,
                                       const struct content *output)
 {

@@ -10,7 +10,7 @@
 
 /* Does the event register a base, a data set or a version, or start a run? */
 bool registrations_about(enum event_type type);
-/* For such an event: facts->registration. References that are wrong are left out. */
+/* Set facts->registration for such an event. Invalid references are left out. */
 TALLY_NODISCARD enum tally_err registrations_gather(const struct govern *govern,
                                                     const struct event *event,
                                                     struct facts *facts);

@@ -8,7 +8,7 @@
 
 struct signer {
     const char *id;
-    struct principal principal; /* without the roles that rest on a compromised key */
+    struct principal principal; /* without the roles that depend on a compromised key */
     bool acts;                  /* its signature could be that of the actor */
 };
 

@@ -1,6 +1,6 @@
 #include "governance/rules/artifacts/usage.h"
 
-/* ---- what the policy sees ---- */
+/* ---- facts for the policy ---- */
 
 static enum policy_input input_of(enum finding_kind kind)
 {
@@ -127,12 +127,13 @@ enum tally_err usage_gather_subject(const struct govern *govern, const struct ev
     return describe_subject(govern, event, facts, &concerns);
 }
 
-/* ---- what the ledger's own rules see ---- */
+/* ---- facts for the built-in rules ---- */
 
 static const uint32_t unusable_input =
     REASON(INPUT_QUARANTINED) | REASON(DATA_QUARANTINED) | REASON(DATA_WITHDRAWN);
 
-/* Recording what exists is harmless, so a registration is denied less readily than a run. */
+/* Recording an artifact that already exists is harmless, so fewer findings deny a registration
+ * than a run. */
 static enum tally_err gather_new(const struct govern *govern, const struct event *event,
                                  struct facts *facts)
 {

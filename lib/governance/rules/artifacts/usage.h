@@ -16,14 +16,14 @@ enum usage_sees {
     USAGE_SEES_NONE,    /* a deployment, for which the verdict has decided */
 };
 
-/* facts->facts.mark and facts->usage for runs, registrations and approvals. */
+/* Set facts->facts.assertion and facts->usage for runs, registrations and approvals. */
 TALLY_NODISCARD enum tally_err usage_gather(const struct govern *govern,
                                             const struct event *event, struct facts *facts);
-/* facts->usage for any other event about a registered version, when the policy asks. */
+/* Set facts->usage for any other event about a registered version, if the policy needs it. */
 TALLY_NODISCARD enum tally_err usage_gather_subject(const struct govern *govern,
                                                     const struct event *event,
                                                     struct facts *facts);
-/* facts->usage from these concerns. */
+/* Set facts->usage from these concerns. */
 TALLY_NODISCARD enum tally_err usage_describe(const struct govern *govern,
                                               const struct concerns *concerns,
                                               enum usage_sees sees, struct facts *facts);

@@ -39,8 +39,9 @@ static enum tally_err gather_own_assertions(struct govern *govern, const struct 
     return TALLY_OK;
 }
 
-/* What a new run or version starts from, as it says itself. Of withdrawn data no new run learns
- * under whatever name they have; all else is asked for when it shall be approved. */
+/* Gather the declared inputs of a new run or version. From level 3 on, a new run may not use
+ * withdrawn data under any name; other subjects' remaining assertions are checked only at
+ * approval. */
 static enum tally_err gather_start(const struct entries *entries, const struct event *event,
                                    const struct tally_hash *root, struct facts *facts)
 {
@@ -88,7 +89,7 @@ static enum tally_err gather_used(const struct entries *entries, const struct ev
     assertion->revoked = about.assertion.status == ASSERTION_REVOKED;
     assertion->quarantined = about.assertion.quarantines > 0;
     if (event->type == EVENT_VERSION_REGISTERED || event->type == EVENT_RUN_STARTED)
-        return TALLY_OK; /* gather_start() */
+        return TALLY_OK; /* see gather_start() */
     err = inputs_of(entries, root, reach, owning_subject, &facts->inputs);
     if (err != TALLY_OK || event->type != EVENT_STAGE_TRANSITIONED || reach == REACH_ARTIFACT)
         return err;
@@ -118,7 +119,7 @@ enum tally_err assertions_gather(struct govern *govern, const struct event *even
     return err;
 }
 
-/* ---- what it changes ---- */
+/* ---- state changes ---- */
 
 /* An artifact has the worst status of any subject that was registered with it. */
 static void change_status(const struct event *event, enum assertion_status status,
@@ -158,7 +159,7 @@ static void change_assertion(const struct event *event, struct assertion *assert
     case EVENT_DATASET_CONSENT_WITHDRAWN:
         assertion->withdrawals++;
         return;
-    case EVENT_CORRECTION_RECORDED: /* of such a withdrawal */
+    case EVENT_CORRECTION_RECORDED: /* overrides such a withdrawal */
         assertion->withdrawals--;
         return;
     default:
@@ -218,7 +219,7 @@ static enum tally_err change_own_assertions(struct govern *govern, const struct 
                : err;
 }
 
-/* As what it is taken back. */
+/* Return the event type that undoes an assertion of this type. */
 static enum event_type undoes(enum event_type type)
 {
     switch (type) {
@@ -227,14 +228,14 @@ static enum event_type undoes(enum event_type type)
         return EVENT_VERSION_RELEASED;
     case EVENT_BASE_MODEL_STATUS:
     case EVENT_VERSION_REVOKED:
-        return EVENT_BASE_MODEL_STATUS; /* to none */
+        return EVENT_BASE_MODEL_STATUS; /* resets the status to none */
     default:
         return EVENT_CORRECTION_RECORDED;
     }
 }
 
-/* Flag the marks as overridden, so that governance/eligibility/legacy/applicable.c also reads
- * their overrides. */
+/* Flag the stored assertions as overridden, so that governance/eligibility/legacy/applicable.c
+ * also reads their overrides. */
 static enum tally_err flag_overridden(const struct entries *entries,
                                       const struct tally_hash *weights, uint64_t owning_subject)
 {
@@ -250,8 +251,8 @@ static enum tally_err flag_overridden(const struct entries *entries,
                            : err;
 }
 
-/* The first override removes the assertion from the marks. It can be repeated if the earlier
- * override depends on a compromised key. */
+/* The first override removes the assertion from the stored status. It can be repeated if the
+ * earlier override depends on a compromised key. */
 enum tally_err assertions_take_back(struct govern *govern, const struct event *event,
                                     const struct tally_hash *overridden, struct facts *facts)
 {

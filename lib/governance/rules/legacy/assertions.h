@@ -23,7 +23,7 @@ struct govern;
 /* Return the reach of the status assertions that apply to this event. */
 enum reach assertions_reach(const struct facts *facts, const struct event *event);
 
-/* Override the assertion that the event `said`, of type facts->objection, made about the
+/* Override the assertion that the event `overridden`, of type facts->objection, made about the
  * subject's artifact. The override stops counting if `event` turns out to be signed with a
  * compromised key. */
 TALLY_NODISCARD enum tally_err assertions_take_back(struct govern *govern,

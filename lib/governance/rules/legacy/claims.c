@@ -9,7 +9,7 @@
 /* Selects whose declarations are gathered: those of one owning subject, or of all. */
 struct claims {
     const struct entries *entries;
-    uint64_t owning_subject; /* 0: of everybody */
+    uint64_t owning_subject; /* 0: all owning subjects */
     uint32_t level;
     struct lineage *lineage;
     bool full, merged_other;
@@ -115,7 +115,8 @@ static enum tally_err add_begun(struct claims *claims, const struct event *event
     return add_declared_inputs(claims, event, root, claims->owning_subject);
 }
 
-/* The output of a run is built on what the run was, whoever registers it, and as what. */
+/* The output of a run inherits the run's inputs, regardless of who registers it and under which
+ * name. */
 static enum tally_err add_output(struct claims *claims, const struct event *event)
 {
     const enum tally_err err =
@@ -152,13 +153,13 @@ enum tally_err claims_gather(const struct entries *entries, const struct event *
     return err;
 }
 
-/* The same for the weights, whatever is beside them. */
+/* Store the same lineage for the weights, regardless of the other files in the artifact. */
 static enum tally_err put_of_weights(const struct entries *entries, const struct event *event,
                                      const struct tally_hash *root, const struct facts *facts)
 {
     struct lineage *all = arena_zalloc(entries->arena, 1, sizeof *all);
     struct tally_hash name;
-    bool full = false; /* below level 3, where nobody asks for it */
+    bool full = false; /* possible only below level 3, where it is not used */
     enum tally_err err = weights_of(entries, event, root, &name);
 
     if (all == NULL) return TALLY_E_NO_MEMORY;

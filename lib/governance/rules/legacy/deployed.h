@@ -5,8 +5,8 @@
 
 #include "governance/rules/govern.h"
 
-/* facts->facts.deploy.reasons; for a rollback also the version that it returns to. Errors are
- * those of the entries. */
+/* Set facts->facts.deploy.reasons and, for a rollback, the version that it returns to. Errors
+ * are those of the entries. */
 TALLY_NODISCARD enum tally_err deployed_gather(struct govern *govern, const struct event *event,
                                                struct facts *facts);
 

@@ -83,7 +83,8 @@ enum tally_err objections_gather(struct govern *govern, const struct batch *batc
     return artifacts_count_signers(govern, batch, event, facts, &objection->persons);
 }
 
-/* Results that were retracted count no longer; of the rest the marks are taken back. */
+/* An overridden result only needs to be retracted. Other assertions are also removed from the
+ * stored status. */
 enum tally_err objections_change(struct govern *govern, const struct event *event,
                                  struct facts *facts)
 {

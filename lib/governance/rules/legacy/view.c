@@ -2,8 +2,8 @@
 
 #include "governance/rules/legacy/assertions.h"
 
-/* An approval is for weights that may have been registered before: for a stricter tier, and by
- * others who made them. */
+/* The weights of an approval may have been registered before, with a stricter tier and by other
+ * makers. */
 enum tally_err legacy_view_weights(struct view_maker *maker)
 {
     const struct decide_subject *subject = &maker->facts->facts.subject;
@@ -25,7 +25,7 @@ enum tally_err legacy_view_weights(struct view_maker *maker)
     return view_parties(maker, weights.makers, weights.makers_count, &view->authors);
 }
 
-/* What the bases and data sets of the version, or of what begins, have become. */
+/* Gather the status of the bases and data sets of the version, or of a new run or version. */
 enum tally_err legacy_view_inputs(struct view_maker *maker)
 {
     struct facts *facts = maker->facts;

@@ -4,7 +4,7 @@
 #include "governance/rules/govern.h"
 #include "governance/state/legacy/weights.h"
 
-/* Each once, as many as there is place for: the first ones count. */
+/* Add makers without duplicates. Those that do not fit are dropped. */
 static void add_makers(struct weights *weights, const struct bytes *makers, uint32_t count)
 {
     for (uint32_t i = 0; i < count && weights->makers_count < ABOUT_AUTHORS_MAX; i++) {
@@ -16,7 +16,8 @@ static void add_makers(struct weights *weights, const struct bytes *makers, uint
     }
 }
 
-/* Whoever registers them later, and as what: its authors trained them. */
+/* The run's authors are the makers of its output, regardless of who registers it later and
+ * under which name. */
 static enum tally_err keep_output(const struct entries *entries, const struct event *event)
 {
     struct tally_hash name;
@@ -46,7 +47,7 @@ static enum tally_err find_weights(const struct entries *entries,
     return weights_in_put(entries, &artifact->manifest_root, ret_name);
 }
 
-/* They are for this model, too, whose path is written to `path`. */
+/* Record that the weights also belong to this model, whose path is written to `path`. */
 static enum tally_err add_model(const struct entries *entries, const struct event *event,
                                 char path[LIMIT_SUBJECT_SIZE + 1], struct weights *weights)
 {

@@ -57,7 +57,7 @@ enum tally_err people_gather_target(const struct entries *entries, const char *p
     return TALLY_OK;
 }
 
-/* facts->key_id says which. */
+/* Look up the key facts->key_id. */
 static enum tally_err gather_key(const struct entries *entries, const struct event *event,
                                  struct facts *facts)
 {
@@ -112,7 +112,7 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
     err = people_gather_target(entries, event->subject, facts);
     if (err != TALLY_OK) return err;
     switch (event->type) {
-    case EVENT_PRINCIPAL_REGISTERED: /* again, the same: it confirms */
+    case EVENT_PRINCIPAL_REGISTERED: /* repeating a registration confirms it */
         err = compromise_check_record(entries, &facts->compromises,
                                       facts->target.registered_index, &compromised);
         if (compromised && facts->target.kind == event->principal_registered.kind)
@@ -147,7 +147,7 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
     }
 }
 
-/* ---- who would be left ---- */
+/* ---- lock-out protection ---- */
 
 /* The compromised keys as they would be after the event. */
 static struct compromises compromises_after(const struct event *event,
@@ -164,8 +164,7 @@ static struct compromises compromises_after(const struct event *event,
     return compromises;
 }
 
-/* Could a policy be published after the event, when this version or its stand-in is in force?
- */
+/* Could a policy be published after the event, if this version or its fallback is in force? */
 static enum tally_err is_left(struct govern *govern, const struct event *event,
                               const struct compromises *compromises, uint64_t version,
                               bool *ret_left)
@@ -203,7 +202,7 @@ enum tally_err people_gather_left(struct govern *govern, const struct event *eve
     case EVENT_PRINCIPAL_UPDATED:
     case EVENT_PRINCIPAL_SUSPENDED:
     case EVENT_KEY_REVOKED:
-    case EVENT_ROLE_GRANTED: /* perhaps of one that is held, until tomorrow */
+    case EVENT_ROLE_GRANTED: /* it may add an expiry to a held role */
     case EVENT_ROLE_REVOKED:
         break;
     default:
@@ -245,7 +244,7 @@ static bool confirms(const struct decide_key *key)
     return key->unconfirmed && key->of_subject && !key->revoked;
 }
 
-/* Nobody else can do it: the old key itself says which one follows it. */
+/* Only the old key itself can name its successor. */
 static void check_rotated(const struct decide_facts *facts, const struct event *event,
                           struct failures *failures)
 {
@@ -318,7 +317,7 @@ void people_decide(const struct decide_facts *facts, const struct event *event,
     }
 }
 
-/* ---- what it changes ---- */
+/* ---- state changes ---- */
 
 static enum tally_err put_new_key(struct govern *govern, const struct event *event,
                                   uint32_t line)
@@ -334,7 +333,7 @@ static enum tally_err put_new_key(struct govern *govern, const struct event *eve
 
 static enum tally_err revoke_key(struct govern *govern, bool rotated, struct facts *facts)
 {
-    if (facts->key.revoked) return TALLY_OK; /* more is known of it now */
+    if (facts->key.revoked) return TALLY_OK; /* only a compromise is newly reported */
     facts->key.revoked = true;
     facts->key.rotated = rotated;
     facts->key.revoked_index = govern->index;
@@ -347,7 +346,7 @@ static enum tally_err mark_compromised(struct govern *govern, uint32_t line, uin
 {
     enum tally_err err;
 
-    if (since == 0) since = 1; /* nobody signed genesis with such a key */
+    if (since == 0) since = 1; /* genesis was not signed with such a key */
     err = key_compromise_put(&govern->entries, line, since);
     governance->key_compromises++;
     if (governance->compromised_from == 0 || since < governance->compromised_from)
@@ -373,7 +372,7 @@ static enum tally_err change_key(struct govern *govern, const struct event *even
                             governance);
 }
 
-/* A role that is renewed before its end began when it did. */
+/* A role that is renewed before it expires keeps its original start. */
 static enum tally_err keep_beginning(struct govern *govern, const struct event *event,
                                      const struct principal *principal)
 {

@@ -12,7 +12,8 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/view.h"
 
-/* Does every program that takes part know what it says, and the types that its rules name? */
+/* Does this feature level support the policy's clauses and the event types that its rules
+ * name? */
 static bool is_known(const struct policy *policy, uint32_t level)
 {
     return policy_level(policy) <= level;
@@ -20,7 +21,7 @@ static bool is_known(const struct policy *policy, uint32_t level)
 
 static const uint64_t delay_max_ms = UINT64_C(30) * 24 * 60 * 60 * 1000;
 
-/* Is what does not hold only what the event would have to say? */
+/* Do only FIELD clauses fail, which depend on the content of the event? */
 static bool only_fields(const struct policy *policy, const struct policy_decision *decision,
                         const struct policy_misses *misses)
 {
@@ -46,7 +47,7 @@ static bool only_fields(const struct policy *policy, const struct policy_decisio
     return permitted;
 }
 
-/* Could those who sign this event publish a policy under that one? */
+/* Could this event's signers publish another policy under `policy`? */
 static enum tally_err could_publish(struct govern *govern, const struct batch *batch,
                                     const struct event *event, struct facts *facts,
                                     const struct policy *policy, bool *ret_could)
@@ -72,13 +73,13 @@ static enum tally_err could_publish(struct govern *govern, const struct batch *b
     return TALLY_OK;
 }
 
-/* Can this one answer for what is signed? */
+/* Can this person take responsibility for an event? */
 static bool answers(const struct policy_person *person)
 {
     return person->kind == POLICY_ACTOR_HUMAN && person->active;
 }
 
-/* Persons that signed as admins of everything. */
+/* Count the signers who are admins without a scope. */
 static uint32_t admins_of(const struct facts_view *facts, const bool *is_admin)
 {
     uint64_t seen = 0;
@@ -151,9 +152,9 @@ static bool approves(const struct in_force *policy, const struct principal *prin
     return false;
 }
 
-/* May whoever signs this change who can publish policies, or approve? Then they must be able to
- * publish one. Otherwise one registrar could mint a quorum, put one person into two units, or
- * remove the others who could stop him. */
+/* Does the event change who can publish policies or approve? Then its signers must be able to
+ * publish a policy. Otherwise one registrar could create a quorum, put one person into two
+ * units, or remove everyone who could prevent this. */
 static bool asks_quorum(const struct in_force *policy, const struct event *event,
                         const struct principal *target)
 {
@@ -209,7 +210,7 @@ enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
     if (event->type == EVENT_ROLE_GRANTED) {
         governed->role_known = policy_role_bit(&policy->policy, event->role.role) != 0;
     }
-    if (facts->facts.root.authorised) return TALLY_OK; /* no policy is asked */
+    if (facts->facts.root.authorised) return TALLY_OK; /* the policy does not apply */
     governed->policy = &policy->policy;
     governed->view = &facts->view.view;
     if (asks_quorum(policy, event, &facts->target)) {
@@ -241,7 +242,7 @@ void policies_decide_publish(const struct decide_publish *publish, struct failur
     fail_if(failures, publish->valid && !publish->renewable, RULE_POLICY_LOCK_OUT);
 }
 
-/* What a ledger with a policy asks beside it. */
+/* Check the built-in rules that apply in addition to a policy. */
 void policies_decide(const struct decide_governed *governed, struct failures *failures)
 {
     fail_if(failures, governed->too_many, RULE_FACTS_LIMIT);
@@ -250,7 +251,7 @@ void policies_decide(const struct decide_governed *governed, struct failures *fa
     fail_if(failures, governed->quorum_missing, RULE_QUORUM);
 }
 
-/* ---- what it changes ---- */
+/* ---- state changes ---- */
 
 enum tally_err policies_change(struct govern *govern, const struct event *event,
                                struct facts *facts)
@@ -261,7 +262,7 @@ enum tally_err policies_change(struct govern *govern, const struct event *event,
     enum tally_err err =
         policy_decode(encoded, govern->entries.arena, &policy, govern->entries.diag);
 
-    ASSERT(err == TALLY_OK || err == TALLY_E_NO_MEMORY); /* it was decoded to decide */
+    ASSERT(err == TALLY_OK || err == TALLY_E_NO_MEMORY); /* the decision already decoded it */
     if (err != TALLY_OK) return err;
     governance->newest++;
     governance->previous = governance->digest;

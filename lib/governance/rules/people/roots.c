@@ -20,7 +20,7 @@ static const uint8_t *find_key(const uint8_t (*keys)[SIGN_PUBLIC_BYTES], uint32_
     return NULL;
 }
 
-/* The keys that the event makes root keys are known by it. */
+/* The public keys of new root keys come from the event itself. */
 static const uint8_t *find_new_key(const struct event *event, const struct tally_hash *key_id)
 {
     if (event->type != EVENT_ROOT_ROTATED) return NULL;
@@ -47,8 +47,8 @@ enum tally_err roots_find_key(const struct entries *entries, const struct event 
 
 /* ---- authentication ---- */
 
-/* Every signer is a root key or becomes one, and signs in the sense of the type; of an event
- * that was cut the type is not known. */
+/* Every signer must be a current or a new root key, and sign with the meaning that the type
+ * requires. The type of a truncated event is unknown. */
 static bool signed_by_roots(const struct event *event, const struct batch *batch,
                             const struct root_keys *root)
 {
@@ -92,7 +92,7 @@ enum tally_err roots_authentic(const struct entries *entries, const struct event
     return TALLY_E_SIGNERS;
 }
 
-/* ---- other root keys ---- */
+/* ---- rotation ---- */
 
 enum tally_err roots_gather(const struct entries *entries, const struct batch *batch,
                             const struct event *event, struct decide_root *ret_facts)

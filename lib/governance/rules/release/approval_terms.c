@@ -34,8 +34,8 @@ static bool is_listed(const struct request *request, const struct tally_hash *ev
     return false;
 }
 
-/* A pass under another model is no ground, or that model's team could end this approval by
- * retracting it. */
+/* The approval must not depend on a pass under another model, or that model's team could end
+ * the approval by retracting it. */
 static enum tally_err add_evidence(const struct entries *entries, const struct event *event,
                                    const struct request *request, struct terms *terms)
 {

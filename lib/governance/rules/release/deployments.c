@@ -52,7 +52,7 @@ static enum tally_err gather_alias(const struct entries *entries, const struct e
     if (event->type == EVENT_ALIAS_SET)
         return gather_version(entries, text_bytes(payload->version), &payload->new_root,
                               text_bytes(event->environment), &any, facts);
-    /* Taking a name away asks nothing of what it pointed to. */
+    /* Removing an alias places no requirements on its old target. */
     facts->facts.deploy.version_known = facts->facts.deploy.bytes_same = true;
     facts->facts.deploy.approved = true;
     return TALLY_OK;
@@ -82,7 +82,7 @@ static const struct served *find_named(const struct event *event, const struct f
     return endpoint_find(endpoint, SERVED_OBSERVED, &payload->manifest_root);
 }
 
-/* Would one more item in this state pass the limit? */
+/* Would one more item in this state exceed the limit? */
 static bool is_full(const struct endpoint *endpoint, enum served_how how, const char *version,
                     const struct event_deployment *payload)
 {
@@ -154,7 +154,7 @@ static enum tally_err gather_deployment(const struct entries *entries,
     err = gather_version(entries, text_bytes(named->version), &payload->manifest_root,
                          facts->environment, &any, facts);
     if (event->type != EVENT_DEPLOYMENT_ACTIVATED) {
-        deploy->version_ended = false; /* what ended can and must be taken away */
+        deploy->version_ended = false; /* a retired version must be removable */
         deploy->approved = true;
     }
     return err;
@@ -278,7 +278,7 @@ void deployments_decide(const struct decide_deploy *deploy, const struct event *
     fail_if(failures, deploy->full, RULE_ENDPOINT_LIMIT);
     if (!deployments_about(event->type)) return;
     fail_if(failures, !deploy->position_same, alias ? RULE_ALIAS_OTHER : RULE_DEPLOYMENT_OTHER);
-    if (!deploy->position_same) return; /* then it is not known which version it is about */
+    if (!deploy->position_same) return; /* the version is then unknown */
     fail_if(failures, !deploy->position_free, RULE_DEPLOYMENT_OPEN);
     fail_if(failures, !deploy->version_known, RULE_VERSION_ABSENT);
     if (!deploy->version_known) return;

@@ -84,7 +84,7 @@ static uint32_t action_of(const struct event *event)
     }
 }
 
-/* Does it name an emergency as its cause that is open for it? */
+/* Does the event name as its cause an open emergency that covers it? */
 static enum tally_err gather_use(const struct entries *entries, const struct event *event,
                                  struct facts *facts)
 {
@@ -146,7 +146,7 @@ void emergencies_decide(const struct decide_emergency *emergency, const struct e
     }
 }
 
-/* ---- what it changes ---- */
+/* ---- state changes ---- */
 
 static enum tally_err open_emergency(struct govern *govern, const struct event *event,
                                      struct facts *facts)

@@ -8,9 +8,10 @@ struct change {
     struct endpoint *endpoint;
 };
 
-/* ---- since when an artifact serves ---- */
+/* ---- the time at which an artifact began to serve ---- */
 
-/* A rollout begins (+1) or ends (-1), or neither. `confirms`: the artifact is really there. */
+/* `rollouts` is +1 if a rollout begins, -1 if one ends, and otherwise 0. `confirms` means that
+ * the artifact is actually serving. */
 static enum tally_err update_service(const struct change *change, const struct tally_hash *root,
                                      int rollouts, bool confirms)
 {
@@ -30,7 +31,7 @@ static enum tally_err update_service(const struct change *change, const struct t
 
 /* ---- the list of an endpoint ---- */
 
-/* One endpoint more (+1) or fewer (-1) has this item live. */
+/* Add `difference` (+1 or -1) to the number of endpoints at which this item is live. */
 static enum tally_err count_live(const struct change *change, const struct served *item,
                                  int difference)
 {
@@ -66,7 +67,7 @@ static enum tally_err remove_items(const struct change *change, enum served_how 
     return err;
 }
 
-/* It takes the place of an equal item. */
+/* The new item replaces an equal one. */
 static enum tally_err add_item(const struct change *change, struct served item)
 {
     const struct govern *govern = change->govern;

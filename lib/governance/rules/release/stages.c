@@ -18,8 +18,8 @@ static bool is_over(const struct request *request, uint64_t now_ms)
            (request->expires_ms != 0 && now_ms >= request->expires_ms);
 }
 
-/* Does the event repeat all that the request binds? What its type does not say is taken as it
- * is. */
+/* Does the event repeat everything that the request binds? Fields that its type lacks are not
+ * compared. */
 static bool same_request(const struct request *request, const struct event *event)
 {
     const struct event_transition *payload = &event->transition;
@@ -32,7 +32,7 @@ static bool same_request(const struct request *request, const struct event *even
            strcmp(payload->to_stage, STAGE_APPROVED) == 0;
 }
 
-/* The newest approval of a person takes the place of the one before: so nobody can fill all. */
+/* A person's new vote replaces that person's earlier one, so nobody can fill all slots. */
 static enum tally_err gather_position(const struct entries *entries, const struct event *event,
                                       struct facts *facts)
 {
@@ -52,8 +52,8 @@ static enum tally_err gather_position(const struct entries *entries, const struc
     return err;
 }
 
-/* A policy that was published after the request took it away, also when an older one comes back
- * that says the same. */
+/* A policy that was published after the request invalidates it, even if it has the same content
+ * as an older one. */
 static enum tally_err is_outdated(const struct govern *govern, const struct tally_hash *request,
                                   const struct facts *facts, bool *ret_outdated)
 {
@@ -118,7 +118,7 @@ static enum tally_err gather_request(const struct govern *govern, const struct e
                                                  : TALLY_OK;
 }
 
-/* It names a request, or an approval of one; only who gave it can take it back. */
+/* The event names a request or a vote. Only its author can withdraw it. */
 static enum tally_err gather_withdrawn(const struct entries *entries, const struct event *event,
                                        struct facts *facts)
 {
@@ -152,7 +152,8 @@ static enum tally_err gather_withdrawn(const struct entries *entries, const stru
     return TALLY_OK;
 }
 
-/* Does the actor have a role that the policy asks of approvers or promoters of this version? */
+/* Does the actor have a role that the policy requires of approvers or promoters of this
+ * version? */
 static bool may_withdraw(const struct govern *govern, const struct event *event,
                          const struct facts *facts)
 {
@@ -307,7 +308,7 @@ void stages_decide(const struct decide_stage *stage, const struct event *event,
             RULE_NOT_YOURS);
 }
 
-/* ---- what it changes ---- */
+/* ---- state changes ---- */
 
 static enum tally_err begin_request(struct govern *govern, const struct event *event,
                                     struct facts *facts)
@@ -356,7 +357,7 @@ static enum tally_err end_request(struct govern *govern, const struct event *eve
     return request_put(&govern->entries, &event->transition.request, &facts->request);
 }
 
-/* Keep what was consented to beside the version: nothing changes it any more. */
+/* Store the request's votes and evidence with the version, where they stay unchanged. */
 static enum tally_err keep_consent(const struct entries *entries, const struct event *event,
                                    const struct request *request)
 {

@@ -3,8 +3,7 @@
 #include "formats/event/level.h"
 #include "governance/authority/person.h"
 
-/* The transition is asked about as if only this person had voted; who will carry it out is not
- * known. */
+/* Evaluate the transition as if only this person had voted. Its actor is not known yet. */
 enum tally_err votes_gather(const struct govern *govern, const struct batch *batch,
                             const struct event *event, struct facts *facts)
 {
@@ -53,7 +52,7 @@ enum tally_err votes_kept(struct view_maker *maker, const struct approval *appro
         err = role_since_get(maker->entries, approval->by, role, &since);
         if (since <= approval->index) person->roles |= role_bit(maker->policy, role);
     }
-    person->roles &= roles; /* what has expired meanwhile */
+    person->roles &= roles; /* drop the roles that have expired */
     *ret_kept = found && principal->reinstated_index <= approval->index &&
                 policy_vote_counts(maker->policy, &maker->to->view, &vote);
     person->roles = roles;

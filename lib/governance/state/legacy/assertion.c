@@ -10,7 +10,7 @@ enum {
     ANCESTOR_SIZE = 32 + 2 + 8
 };
 
-/* ---- marks ---- */
+/* ---- status assertions ---- */
 
 void assertion_decode(struct bytes_reader *reader, struct assertion *ret_assertion)
 {
@@ -143,7 +143,7 @@ enum tally_err asides_get(const struct entries *entries, const struct tally_hash
     err = entry_get(entries, &key, &value);
     if (err != TALLY_OK) return err;
     *ret_count = (uint32_t)(value.size / OVERRIDE_SIZE);
-    /* With place for one more. */
+    /* Allocate capacity for one more. */
     *ret_overrides = arena_zalloc(entries->arena, *ret_count + 1, sizeof **ret_overrides);
     if (*ret_overrides == NULL) return TALLY_E_NO_MEMORY;
     reader = bytes_reader(value.data, value.size);

@@ -16,7 +16,7 @@
 
 #include "governance/state/results.h"
 
-/* BaseStatus of event.proto; versions have none but the last. */
+/* BaseStatus of event.proto. A version can only have the last one. */
 enum assertion_status {
     ASSERTION_NONE,
     ASSERTION_ADVISORY,
@@ -40,8 +40,8 @@ TALLY_NODISCARD enum tally_err assertion_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err assertion_put(const struct entries *entries,
                                              const struct tally_hash *root,
                                              const struct assertion *assertion);
-/* Encode and decode a mark inside another value. An invalid encoding puts the reader into its
- * error state. */
+/* Encode and decode a struct assertion inside another value. An invalid encoding puts the
+ * reader into its error state. */
 enum { ASSERTION_SIZE = 3 + 4 * (2 + ASSERTION_REVOKED) };
 void assertion_encode(struct bytes_writer *writer, const struct assertion *assertion);
 void assertion_decode(struct bytes_reader *reader, struct assertion *ret_assertion);

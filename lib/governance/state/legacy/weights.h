@@ -33,7 +33,7 @@ TALLY_NODISCARD enum tally_err weights_in(const struct entries *entries,
 TALLY_NODISCARD enum tally_err weights_in_put(const struct entries *entries,
                                               const struct tally_hash *root,
                                               const struct tally_hash *weights);
-/* Zeros when nothing is known of them. */
+/* Zeros if nothing is stored for them. */
 TALLY_NODISCARD enum tally_err weights_get(const struct entries *entries,
                                            const struct tally_hash *weights, bool *ret_found,
                                            struct weights *ret_weights);
