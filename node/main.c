@@ -238,7 +238,7 @@ static void explain_setup(const char *path, const struct node_config *node, bool
             "To create a ledger, pass the member line below and those of the other nodes to:\n"
             "    tally setup --name=LEDGER --people=alice:admin,bob:admin LINE LINE LINE\n"
             "To join a running ledger, ask one of its administrators to run:\n"
-            "    tally cluster add --key=KEY LINE\n"
+            "    tally cluster add --key=ADMIN --with=SECOND_ADMIN LINE\n"
             "Then copy the ledger's genesis file to %s and start the node:\n"
             "    tallyd run --config=%s\n\n",
             path, node->init.key.text, node->data, node->init.genesis.text, path);
@@ -454,7 +454,7 @@ int main(int argc, char **argv)
     name = poptGetArg(context);
     if (got < -1) {
         status = wrong_usage(poptBadOption(context, 0), poptStrerror(got));
-    } else if (name == NULL || poptPeekArg(context) != NULL) {
+    } else if (name == NULL || (poptPeekArg(context) != NULL && strcmp(name, "help") != 0)) {
         status = wrong_usage("expected exactly one command", poptPeekArg(context));
     } else {
         status = command(name, &options);

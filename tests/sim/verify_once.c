@@ -18,10 +18,10 @@ struct verdict {
     bool known;
 };
 
-/* The place of the verdict on this signature; it is known when the digest is the same. */
-static struct verdict *position_of(const uint8_t public_key[SIGN_PUBLIC_BYTES],
-                                   const void *message, size_t size, const void *signature,
-                                   struct tally_hash *ret_digest)
+/* The slot of the verdict on this signature; it is known when the digest is the same. */
+static struct verdict *slot_of(const uint8_t public_key[SIGN_PUBLIC_BYTES], const void *message,
+                               size_t size, const void *signature,
+                               struct tally_hash *ret_digest)
 {
     static struct verdict verdicts[VERDICTS];
     uint8_t key[SIGN_PUBLIC_BYTES + SIGN_SIGNATURE_BYTES + sizeof(struct tally_hash)];
@@ -54,7 +54,7 @@ void __wrap_sign_detached(const struct sign_key *key, const void *message, size_
     struct verdict *verdict;
 
     __real_sign_detached(key, message, size, ret_signature);
-    verdict = position_of(key->public_key, message, size, ret_signature, &digest);
+    verdict = slot_of(key->public_key, message, size, ret_signature, &digest);
     *verdict = (struct verdict){.digest = digest, .err = TALLY_OK, .known = true};
 }
 
@@ -66,7 +66,7 @@ enum tally_err __wrap_sign_verify(const uint8_t public_key[SIGN_PUBLIC_BYTES],
     struct verdict *verdict;
 
     if (signature_size != SIGN_SIGNATURE_BYTES) return TALLY_E_SIGNATURE;
-    verdict = position_of(public_key, message, size, signature, &digest);
+    verdict = slot_of(public_key, message, size, signature, &digest);
     if (!verdict->known || !hash_equal(&verdict->digest, &digest)) {
         verdict->err = __real_sign_verify(public_key, message, size, signature, signature_size);
         verdict->digest = digest;

@@ -53,7 +53,10 @@ static enum tally_err decode(const json_t *value, size_t size_max, struct arena 
     memset(copy + length, '=', padding);
     *ret_bytes = bytes_of(to, base64_decoded_size(copy, length + padding));
     if (ret_bytes->size > 0 && base64_decode(copy, length + padding, to)) return TALLY_OK;
-    tally_diag_set(diag, "%s is not valid base64", what);
+    tally_diag_set(
+        diag,
+        "%s is not valid base64, so the signed file is damaged; ask its signer for a new copy",
+        what);
     return TALLY_E_MALFORMED;
 }
 

@@ -181,7 +181,10 @@ static enum tally_err find_subject(struct workflow_run *run)
     enum tally_err err =
         run->cluster.calls->subject(run->cluster.client, run->subject, &result, &diag);
     if (err == TALLY_E_NOT_FOUND)
-        return context_failf(run->context, err, "%s is not registered", run->subject);
+        return context_failf(
+            run->context, err,
+            "%s is not registered in this ledger; check the name, or register it first",
+            run->subject);
     if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     if (wants_root) err = workflow_set_hash(run, "manifest_root", result->manifest_root);
     if (err == TALLY_OK && wants_head &&

@@ -85,8 +85,8 @@ enum tally_err batch_split(struct bytes bytes, struct arena *arena,
         return from->n_events == 0 ? TALLY_E_MALFORMED : TALLY_E_TOO_LARGE;
     }
     if (from->n_signers == 0 || from->n_signers > LIMIT_GENESIS_SIGNERS) {
-        tally_diag_set(diag, "the batch has an invalid number of signers (%zu)",
-                       from->n_signers);
+        tally_diag_set(diag, "the batch has %zu signers, but must have 1 to %d",
+                       from->n_signers, (int)LIMIT_GENESIS_SIGNERS);
         return TALLY_E_MALFORMED;
     }
     events = arena_zalloc(arena, from->n_events, sizeof *events);

@@ -150,7 +150,10 @@ tally_service_post_batch(struct tally_service *service, const struct tally_batch
  *
  * Whenever the event has an outcome, including a denial, the function writes `*ret_recorded`
  * and returns its `err`. Otherwise it leaves the pointer unchanged or NULL, so initialise the
- * pointer to NULL. After TALLY_E_TIMEOUT, an event in the outbox is still sent. */
+ * pointer to NULL. After TALLY_E_TIMEOUT, an event in the outbox is still sent.
+ *
+ * After a timeout the event may have been recorded. A retry is idempotent only if the JSON
+ * contains the event's id and time; otherwise it can record the event twice. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_service_record(struct tally_service *service, const char *event,
                      const struct tally_recorded **ret_recorded, struct tally_diag *diag);

@@ -43,8 +43,8 @@ static enum tally_err check_position(const struct ledger_replay *replay,
             item->record.event.signers[0].batch_index);
     } else {
         tally_diag_set(diag,
-                       "the record should be event %u of the batch of %" PRIu64
-                       " events that began at record %" PRIu64,
+                       "a batch is incomplete or out of order: the record should be event %u "
+                       "of the batch of %" PRIu64 " events that began at record %" PRIu64,
                        (unsigned)position, first->record.event.signers[0].batch_size,
                        first->record.index);
     }

@@ -278,8 +278,8 @@ static enum tally_err push_next(struct ledger_replay *replay, const struct repla
     }
     if (!event && replay->pending_count > 0) {
         tally_diag_set(diag,
-                       "the record should be event %u of the batch of %" PRIu64
-                       " events that began at record %" PRIu64,
+                       "a batch is incomplete or out of order: the record should be event %u "
+                       "of the batch of %" PRIu64 " events that began at record %" PRIu64,
                        (unsigned)replay->pending_count,
                        replay->pending[0]->record.event.signers[0].batch_size,
                        replay->pending[0]->record.index);

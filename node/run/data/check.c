@@ -207,7 +207,9 @@ static enum tally_err check_block(struct check *check, const struct store_block 
 
     if (err == TALLY_OK && (header.index != block->index || header.term < *previous_term ||
                             (header.index > 1 && !hash_equal(&header.previous, previous)))) {
-        tally_diag_set(check->diag, "block %llu does not follow the one before it",
+        tally_diag_set(check->diag,
+                       "block %llu does not continue the chain of blocks: its header does not "
+                       "match the previous block",
                        (unsigned long long)block->index);
         return TALLY_E_CORRUPT;
     }

@@ -77,7 +77,9 @@ static enum tally_err check_chain(const struct store_block *blocks, size_t count
         if (err != TALLY_OK) return TALLY_E_CORRUPT;
         if (header.index != blocks[i].index ||
             (!hash_is_zero(previous) && !hash_equal(&header.previous, previous))) {
-            tally_diag_set(diag, "block %llu does not follow the one before it",
+            tally_diag_set(diag,
+                           "block %llu does not continue the chain of blocks: its header does "
+                           "not match the previous block",
                            (unsigned long long)blocks[i].index);
             return TALLY_E_CORRUPT;
         }

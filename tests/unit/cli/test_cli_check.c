@@ -99,7 +99,7 @@ START_TEST(approved)
 {
     ask(TALLY_E_NOT_APPROVED, CHECK);
     cli_must_print("no         not approved for this environment\n");
-    cli_must_say("run 'tally request' to request an approval");
+    cli_must_say("an approval needs 'tally request', 'tally approve' and then 'tally promote'");
     approve();
     ask(0, CHECK);
     cli_must_print("yes        approved as model/m/version/2\n"

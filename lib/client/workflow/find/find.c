@@ -75,7 +75,10 @@ static enum tally_err ask_subject(struct workflow_run *run, const char *subject,
         run->cluster.calls->subject(run->cluster.client, subject, ret_result, &diag);
 
     if (err == TALLY_E_NOT_FOUND)
-        return context_failf(run->context, err, "%s is not registered", subject);
+        return context_failf(
+            run->context, err,
+            "%s is not registered in this ledger; check the name, or register it first",
+            subject);
     return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
 }
 
@@ -88,7 +91,10 @@ enum tally_err find_root(struct workflow_run *run, const char *subject,
     if (err != TALLY_OK) return err;
     memcpy(ret_root->bytes, result->manifest_root, sizeof ret_root->bytes);
     if (!result->has_manifest_root) /* it is only mentioned by other events */
-        err = context_failf(run->context, TALLY_E_NOT_FOUND, "%s is not registered", subject);
+        err = context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "%s is not registered in this ledger; check the name, or register it first",
+            subject);
     run->cluster.calls->free_result(result);
     return err;
 }

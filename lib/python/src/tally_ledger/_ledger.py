@@ -147,7 +147,8 @@ class Ledger:
         """Return the folder if its artifact may run in the environment now, or raise an error.
 
         The method hashes the folder and asks the leader. Give exactly one of `environment` and
-        `endpoint`. If `copy` is given, the method returns `copy` instead of `folder`.
+        `endpoint`. If `copy` is given, the method returns `copy` instead of `folder`. If no node
+        answers in time, it raises `DeadlineError`, which is not a `RefusedError`.
 
         Args:
             folder: The folder that contains the artifact.

@@ -175,7 +175,8 @@ static const struct {
      "load the base model that the answer names; a different base requires a new version and a "
      "new approval"},
     {TALLY_E_NOT_APPROVED, NULL,
-     "run 'tally request' to request an approval and to see the policy's requirements"},
+     "an approval needs 'tally request', 'tally approve' and then 'tally promote'; 'tally "
+     "pending' shows open requests"},
     {TALLY_E_FAILED, "evidence_retracted",
      "record a newer passing result of the same suite with 'tally evaluate'"},
     {TALLY_E_FAILED, NULL,

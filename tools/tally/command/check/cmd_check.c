@@ -243,7 +243,8 @@ static const struct cli_option options[] = {
     {.name = "out",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "write a status proof, which 'tally verify --environment' can check offline"},
+     .text = "write a status proof, which 'tally verify --environment' can check offline; "
+             "without --trust, it is written unverified"},
     {.name = "trust",
      .type = CLI_TEXT,
      .argument = "FILE",
@@ -272,7 +273,8 @@ static const struct cli_exit exits[] = {
                     "ledger's feature level is below 3 (below 4 with --base or --strict)"},
     {TALLY_E_WITHDRAWN,
      "no: the artifact was trained on data that are withdrawn or in quarantine"},
-    {TALLY_E_FAILED, "no: the latest evaluation of a test suite failed"},
+    {TALLY_E_FAILED,
+     "no: the latest evaluation of a test suite failed, or a required pass was retracted"},
     {TALLY_E_IN_DOUBT, "no: the approval depends on a signature by a compromised key"},
     {TALLY_E_WARNING, "no: --strict was given, and there is a warning"},
 };

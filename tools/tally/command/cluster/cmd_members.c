@@ -118,12 +118,13 @@ static enum tally_err say(struct cli *cli, const char *what, const struct ledger
                      "on %s, in the directory with ledger.genesis: tallyd run --config=%s.yaml "
                      "--member=%u",
                      member->name, member->name, (unsigned)member->id);
-        out_line(cli, "then", "tally cluster promote %s", member->name);
+        out_line(cli, "then", "tally cluster promote %s, with the same --key and --with",
+                 member->name);
     }
     if (removed && !already)
         out_line(cli, "next",
                  "stop %s once all other members are running and have caught up (see 'tally "
-                 "cluster status')",
+                 "cluster status'), then run 'tally trust update' on each trust file",
                  member->name);
     return TALLY_OK;
 }
