@@ -57,7 +57,7 @@ enum peer_drop {
     PEER_DROP_ADDRESS,     /* not from this peer to us */
     PEER_DROP_LEDGER,      /* of another ledger */
     PEER_DROP_NONCE,       /* a Hello for no nonce of ours, or seen before */
-    PEER_DROP_INCARNATION, /* the member was wiped, or its safety file was recreated */
+    PEER_DROP_INCARNATION, /* its key file is not the one in the Config */
     PEER_DROP_SIGNATURE,   /* not signed with the member's key, or an unusable ephemeral key */
     PEER_DROP_SESSION,     /* outside the current session */
     PEER_DROP_MAC,         /* modified or forged */
