@@ -142,7 +142,7 @@ enum tally_err apply_boundary(struct apply *apply)
     record.state.covers = ledger->applied.size;
     err = ledger_state_tree_follow(ledger, apply->diag);
     if (err != TALLY_OK) return err;
-    map_root(ledger->state_tree, &record.state.map_root);
+    state_tree_root(ledger->state_tree, &record.state.map_root);
     err = ledger_add_record(ledger, &record);
     if (err != TALLY_OK) return err;
     if (ledger->mapped) state_tree_keep(ledger->state_tree, ledger->applied.size);

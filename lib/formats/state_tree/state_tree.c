@@ -222,7 +222,7 @@ bool state_tree_put(struct state_tree *state_tree, struct state_tree_leaf *leave
     return true;
 }
 
-void map_root(const struct state_tree *state_tree, struct tally_hash *ret_root)
+void state_tree_root(const struct state_tree *state_tree, struct tally_hash *ret_root)
 {
     *ret_root = state_tree->root.hash;
 }

@@ -33,7 +33,7 @@ void state_tree_close(struct state_tree *state_tree); /* NULL is accepted */
  * fail too. */
 TALLY_NODISCARD bool state_tree_put(struct state_tree *state_tree,
                                     struct state_tree_leaf *leaves, size_t count);
-void map_root(const struct state_tree *state_tree, struct tally_hash *ret_root);
+void state_tree_root(const struct state_tree *state_tree, struct tally_hash *ret_root);
 /* Retain the current tree as version `number`. Numbers must increase. */
 void state_tree_keep(struct state_tree *state_tree, uint64_t number);
 

@@ -107,8 +107,8 @@ enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict
 }
 
 /* A pass that the approvers relied on must still count, or have a successor. */
-static enum tally_err judge_ground(struct inquiry *inquiry, struct verdict *verdict,
-                                   const struct ground *ground)
+static enum tally_err judge_pass(struct inquiry *inquiry, struct verdict *verdict,
+                                 const struct approval_pass *ground)
 {
     struct result newest;
     bool counts = false;
@@ -141,8 +141,8 @@ static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *ve
     err = compromise_check_record(inquiry->entries, &inquiry->compromises, verdict->stage.index,
                                   &compromised);
     if (compromised) verdict->reasons |= REASON(KEY_COMPROMISED);
-    for (uint32_t i = 0; i < terms->authorisation_count && err == TALLY_OK; i++)
-        err = judge_ground(inquiry, verdict, &terms->authorisation[i]);
+    for (uint32_t i = 0; i < terms->passes_count && err == TALLY_OK; i++)
+        err = judge_pass(inquiry, verdict, &terms->passes[i]);
     return err;
 }
 
@@ -263,7 +263,7 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
                          enum reason reason)
 {
     const char *version = verdict->version;
-    const struct ground *ground = verdict->lost_ground;
+    const struct approval_pass *ground = verdict->lost_ground;
 
     if (reason == REASON_NONE) return inquiry_text(inquiry, "approved as %s", version);
     if (verdict->causes[reason] != NULL)

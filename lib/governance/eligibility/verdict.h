@@ -23,7 +23,7 @@ struct verdict {
 
     uint32_t reasons;                          /* REASON(); 0: it may run */
     const struct concern *causes[REASON_NONE]; /* the first concern that gives each reason */
-    const struct ground *lost_ground;          /* of REASON_EVIDENCE_RETRACTED */
+    const struct approval_pass *lost_ground;   /* of REASON_EVIDENCE_RETRACTED */
     uint64_t *deadlines_ms;  /* for each concern: when a withdrawal ends the approval; or 0 */
     uint64_t valid_until_ms; /* 0: no end is known */
 };

@@ -26,7 +26,7 @@
 #include "governance/state/entry.h"
 
 /* The tags with which the keys of these entries begin. */
-static const char shown_letters[] = "NOPTUVWXYafglrsvxy";
+static const char shown_tags[] = "NOPTUVWXYafglrsvxy";
 /* The feature level from which the state tree has the entry with this key; 0: it never has. */
 uint32_t shown_since(struct bytes key);
 /* Does the state tree have the entry with this key at some level? */

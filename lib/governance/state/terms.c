@@ -22,13 +22,12 @@ static void decode_terms(struct value_reader *reader, void *ret)
         terms->voters[i].principal = value_string(reader);
         terms->voters[i].index = bytes_get_u64(bytes);
     }
-    terms->authorisation =
-        value_list(reader, sizeof *terms->authorisation, &terms->authorisation_count);
-    for (uint32_t i = 0; i < terms->authorisation_count; i++) {
-        value_hash(reader, &terms->authorisation[i].event);
-        terms->authorisation[i].index = bytes_get_u64(bytes);
-        terms->authorisation[i].kind = bytes_get_u8(bytes);
-        terms->authorisation[i].suite = value_string(reader);
+    terms->passes = value_list(reader, sizeof *terms->passes, &terms->passes_count);
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        value_hash(reader, &terms->passes[i].event);
+        terms->passes[i].index = bytes_get_u64(bytes);
+        terms->passes[i].kind = bytes_get_u8(bytes);
+        terms->passes[i].suite = value_string(reader);
     }
     required->items = value_list(reader, sizeof *required->items, &required->count);
     for (uint32_t i = 0; i < required->count; i++) {
@@ -55,12 +54,12 @@ static void encode_terms(struct bytes_writer *writer, const void *from)
         value_put_string(writer, terms->voters[i].principal);
         bytes_put_u64(writer, terms->voters[i].index);
     }
-    value_put_count(writer, terms->authorisation_count);
-    for (uint32_t i = 0; i < terms->authorisation_count; i++) {
-        value_put_hash(writer, &terms->authorisation[i].event);
-        bytes_put_u64(writer, terms->authorisation[i].index);
-        bytes_put_u8(writer, terms->authorisation[i].kind);
-        value_put_string(writer, terms->authorisation[i].suite);
+    value_put_count(writer, terms->passes_count);
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        value_put_hash(writer, &terms->passes[i].event);
+        bytes_put_u64(writer, terms->passes[i].index);
+        bytes_put_u8(writer, terms->passes[i].kind);
+        value_put_string(writer, terms->passes[i].suite);
     }
     value_put_count(writer, required->count);
     for (uint32_t i = 0; i < required->count; i++) {

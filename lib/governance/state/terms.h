@@ -28,18 +28,18 @@ struct terms {
     uint64_t expires_ms;    /* the approval ends at this time; 0: never */
     uint8_t tier;           /* the risk tier that selected the policy rules */
     bool by_kind; /* rules matched the environment by its kind, too: from feature level 4 on */
-    uint32_t voters_count, authorisation_count;
+    uint32_t voters_count, passes_count;
     struct voter {
         const char *principal;
         uint64_t index; /* of the vote */
     } * voters;
     /* The passes that the request listed, if they were recorded under the same model. */
-    struct ground {
+    struct approval_pass {
         struct tally_hash event;
         uint64_t index;
         uint8_t kind; /* enum policy_evidence_kind */
         const char *suite;
-    } * authorisation;
+    } * passes;
     struct requirements requirements; /* that the approval met */
 };
 /* Zeros if the version was never approved there. */

@@ -175,7 +175,7 @@ static struct state_tree *bring_forward(const char *path, uint64_t *size,
     struct tally_hash found;
 
     if (state_tree_load(state_tree, path, size) && put_changes(state_tree, changes)) {
-        map_root(state_tree, &found);
+        state_tree_root(state_tree, &found);
         if (hash_equal(&found, root)) return state_tree;
     }
     state_tree_close(state_tree);
@@ -272,7 +272,7 @@ static void job_begin(struct state_tree_keeper *keeper, const struct state_tree 
 
     job->from = keeper->mark;
     job->to.first = keeper->next;
-    map_root(state_tree, &job->root);
+    state_tree_root(state_tree, &job->root);
     atomic_store(&job->done, false);
     job->begun = pthread_create(&job->thread, NULL, save_beside, keeper) == 0;
     keeper->weight = 0;

@@ -38,7 +38,7 @@ static void add(void *context, struct bytes key, struct bytes value)
 
 /* A large ledger is read by one thread per key prefix. These run under a background thread,
  * which is not waited for until the next block is applied. */
-enum { TAGS = sizeof shown_letters - 1, LARGE = 4096 };
+enum { TAGS = sizeof shown_tags - 1, LARGE = 4096 };
 
 struct ledger_mapping {
     pthread_t thread;
@@ -85,7 +85,7 @@ static enum tally_err read_stored(const struct ledger *ledger, const atomic_bool
 
     for (size_t i = 0; i < TAGS; i++) {
         readers[i].store = ledger->store;
-        readers[i].tag = shown_letters[i];
+        readers[i].tag = shown_tags[i];
         readers[i].stop = stop;
         readers[i].leaves = *ret_leaves;
         readers[i].beside =
@@ -174,7 +174,7 @@ static enum tally_err check_state_tree(struct ledger *ledger, struct tally_diag 
     const enum tally_err err = read_noted(ledger, &noted, diag);
 
     if (err != TALLY_OK) return err;
-    map_root(ledger->state_tree, &root);
+    state_tree_root(ledger->state_tree, &root);
     if (!hash_equal(&noted, &root)) {
         tally_diag_set(
             diag, "the stored state entries do not match the stored root of the state tree");
@@ -328,7 +328,7 @@ enum tally_err ledger_state_tree_note(struct ledger *ledger, struct tally_diag *
 
     if (err == TALLY_OK) err = keeper_flush(ledger->keeper, ledger->state);
     if (err != TALLY_OK || !ledger->mapped) return err;
-    map_root(ledger->state_tree, &root);
+    state_tree_root(ledger->state_tree, &root);
     return state_set(ledger->state, STORE_META, codec_key_state_tree(),
                      bytes_of(root.bytes, sizeof root.bytes));
 }

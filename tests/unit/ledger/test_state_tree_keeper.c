@@ -90,7 +90,7 @@ static void start_again(void)
     keeper_close(keeper);
     state_tree_close(state_tree);
     keeper = keeper_open(store);
-    map_root(reference, &root);
+    state_tree_root(reference, &root);
     ck_assert_int_eq(keeper_restore(keeper, &root, &state_tree, NULL), TALLY_OK);
 }
 

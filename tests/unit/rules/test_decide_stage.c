@@ -51,8 +51,8 @@ static void be_honest(struct world *w, enum event_type type)
     w->facts.deploy = (struct decide_deploy){.version_known = true,
                                              .bytes_same = true,
                                              .approved = true,
-                                             .position_same = true,
-                                             .position_free = true};
+                                             .target_same = true,
+                                             .endpoint_free = true};
     w->facts.emergency = (struct decide_emergency){.environment_known = true,
                                                    .known = true,
                                                    .over = type == EVENT_BREAKGLASS_REVIEWED,
@@ -186,11 +186,11 @@ static void not_approved(struct world *w)
 }
 static void elsewhere(struct world *w)
 {
-    w->facts.deploy = (struct decide_deploy){.position_free = true};
+    w->facts.deploy = (struct decide_deploy){.endpoint_free = true};
 }
 static void busy(struct world *w)
 {
-    w->facts.deploy.position_free = false;
+    w->facts.deploy.endpoint_free = false;
 }
 
 static void too_long(struct world *w)

@@ -94,7 +94,7 @@ static void check_root(const struct state_tree *state_tree, const struct list *l
 {
     struct tally_hash root, expected;
 
-    map_root(state_tree, &root);
+    state_tree_root(state_tree, &root);
     list_root(list->leaves, list->count, 0, &expected);
     ck_assert_mem_eq(&root, &expected, sizeof root);
 }
@@ -279,11 +279,11 @@ START_TEST(damaged_file)
 
     for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 1);
     ck_assert(state_tree_put(state_tree, leaves, LEAVES));
-    map_root(state_tree, &root);
+    state_tree_root(state_tree, &root);
     ck_assert_int_eq(save(state_tree), TALLY_OK);
     for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 2);
     ck_assert(state_tree_put(state_tree, leaves, LEAVES));
-    map_root(state_tree, &next_root);
+    state_tree_root(state_tree, &next_root);
     state_tree_close(state_tree);
     for (uint32_t flip = 0; flip < FLIPS; flip++) {
         const uint64_t size = file_size(), from_end = draw(draw(2) == 0 ? 100 : size);
@@ -304,7 +304,7 @@ START_TEST(damaged_file)
             ck_assert(state_tree_put(state_tree, NULL, 0) == (err == TALLY_OK));
             for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 2);
             if (state_tree_put(state_tree, leaves, LEAVES)) {
-                map_root(state_tree, &other);
+                state_tree_root(state_tree, &other);
                 ck_assert_mem_eq(&other, &next_root, sizeof other);
             } else {
                 noticed++;
@@ -383,7 +383,7 @@ START_TEST(known_answer)
         hash_sha256(&values[i], 1, &leaves[i].value);
     }
     ck_assert(state_tree_put(state_tree, leaves, 3));
-    map_root(state_tree, &root);
+    state_tree_root(state_tree, &root);
     bytes_hex(root.bytes, sizeof root.bytes, hex);
     ck_assert_str_eq(hex, "911b9f48e2cf2848076fedf8d7fab4fdbf01f877e80e797f1674e89a2433b946");
     state_tree_close(state_tree);
@@ -455,7 +455,7 @@ START_TEST(threads)
     for (uint64_t turn = 1; turn <= TURNS; turn++) {
         for (uint64_t i = 0; i < ENTRIES; i++) leaves[i] = leaf_of(i, turn);
         ck_assert(state_tree_put(reading.state_tree, leaves, ENTRIES));
-        map_root(reading.state_tree, &reading.roots[turn]);
+        state_tree_root(reading.state_tree, &reading.roots[turn]);
         state_tree_keep(reading.state_tree, turn);
         atomic_store(&reading.newest, turn);
         if (turn == 1) ck_assert_int_eq(pthread_create(&thread, NULL, read_on, &reading), 0);

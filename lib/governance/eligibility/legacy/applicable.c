@@ -27,7 +27,7 @@ static enum tally_err count_answers(const struct entries *entries,
 
     compromises = compromises_of(&governance);
     if (err == TALLY_OK && compromises.from > 0)
-        err = asides_get(entries, weights, &count, &overrides);
+        err = overrides_get(entries, weights, &count, &overrides);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         bool compromised = false;
 

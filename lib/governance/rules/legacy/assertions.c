@@ -266,12 +266,12 @@ enum tally_err assertions_take_back(struct govern *govern, const struct event *e
     uint32_t count = 0, at = 0;
     enum tally_err err = weights_in(entries, root, &weights);
 
-    if (err == TALLY_OK) err = asides_get(entries, &weights, &count, &overrides);
+    if (err == TALLY_OK) err = overrides_get(entries, &weights, &count, &overrides);
     if (err != TALLY_OK) return err;
     while (at < count && !hash_equal(&overrides[at].event, overridden)) at++;
     override = &overrides[at];
     override->index = govern->index;
-    if (at < count) return asides_put(entries, &weights, overrides, count);
+    if (at < count) return overrides_put(entries, &weights, overrides, count);
     override->event = *overridden;
     override->withdrawn = undone.type == EVENT_CORRECTION_RECORDED;
     override->quarantined = undone.type == EVENT_VERSION_RELEASED;
@@ -282,7 +282,7 @@ enum tally_err assertions_take_back(struct govern *govern, const struct event *e
     if (err != TALLY_OK) return err;
     override->withdrawn_ms = by_owner.withdrawn_ms;
     if (undone.type == EVENT_BASE_MODEL_STATUS) override->status = before.status;
-    err = asides_put(entries, &weights, overrides, count + 1);
+    err = overrides_put(entries, &weights, overrides, count + 1);
     if (err == TALLY_OK) err = change_own_assertions(govern, &undone, root, facts);
     return err == TALLY_OK ? flag_overridden(entries, &weights, override->owning_subject) : err;
 }

@@ -45,8 +45,8 @@ static enum tally_err add_evidence(const struct entries *entries, const struct e
     enum tally_err err = owning_subject_of(entries, event->subject, &model);
 
     if (err == TALLY_OK) err = results_count(entries, root, &count);
-    terms->authorisation = arena_zalloc(entries->arena, count, sizeof *terms->authorisation);
-    if (terms->authorisation == NULL) return TALLY_E_NO_MEMORY;
+    terms->passes = arena_zalloc(entries->arena, count, sizeof *terms->passes);
+    if (terms->passes == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         struct result result;
 
@@ -57,8 +57,8 @@ static enum tally_err add_evidence(const struct entries *entries, const struct e
         const char *suite = (const char *)arena_copy(entries->arena, result.suite).data;
 
         if (suite == NULL) return TALLY_E_NO_MEMORY;
-        terms->authorisation[terms->authorisation_count++] =
-            (struct ground){result.event, result.index, result.kind, suite};
+        terms->passes[terms->passes_count++] =
+            (struct approval_pass){result.event, result.index, result.kind, suite};
     }
     return err;
 }

@@ -46,8 +46,8 @@ static enum tally_err gather_alias(const struct entries *entries, const struct e
         alias_get(entries, event->subject, event->environment, payload->alias, &pointed);
 
     if (err != TALLY_OK) return err;
-    facts->facts.deploy.position_same = hash_equal(&pointed.manifest_root, &payload->old_root);
-    facts->facts.deploy.position_free = true;
+    facts->facts.deploy.target_same = hash_equal(&pointed.manifest_root, &payload->old_root);
+    facts->facts.deploy.endpoint_free = true;
     facts->environment = text_bytes(event->environment);
     if (event->type == EVENT_ALIAS_SET)
         return gather_version(entries, text_bytes(payload->version), &payload->new_root,
@@ -133,15 +133,15 @@ static enum tally_err gather_deployment(const struct entries *entries,
     const struct served *named;
     enum tally_err err;
 
-    deploy->position_free = event->type != EVENT_DEPLOYMENT_STARTED ||
+    deploy->endpoint_free = event->type != EVENT_DEPLOYMENT_STARTED ||
                             endpoint_find(&facts->endpoint, SERVED_ROLLOUT, NULL) == NULL;
     if (event->type == EVENT_DEPLOYMENT_STARTED) {
-        deploy->position_same = true;
+        deploy->target_same = true;
         return gather_version(entries, text_bytes(payload->version), &payload->manifest_root,
                               facts->environment, &payload->transition, facts);
     }
     named = find_named(event, facts);
-    deploy->position_same = named != NULL;
+    deploy->target_same = named != NULL;
     if (named == NULL) return TALLY_OK;
     facts->deployed = *named;
     deploy->full = is_full(&facts->endpoint, SERVED_LIVE, named->version, payload);
@@ -236,7 +236,7 @@ enum tally_err deployments_gather(struct govern *govern, const struct event *eve
         err = gather_endpoint(entries, event, facts);
         if (err == TALLY_OK) err = gather_deployment(entries, event, facts);
     }
-    if (err != TALLY_OK || !facts->facts.deploy.position_same ||
+    if (err != TALLY_OK || !facts->facts.deploy.target_same ||
         !(sets || deployments_judged(event->type)))
         return err;
     if (facts->governance.level >= LEVEL_ELIGIBILITY)
@@ -277,9 +277,9 @@ void deployments_decide(const struct decide_deploy *deploy, const struct event *
 
     fail_if(failures, deploy->full, RULE_ENDPOINT_LIMIT);
     if (!deployments_about(event->type)) return;
-    fail_if(failures, !deploy->position_same, alias ? RULE_ALIAS_OTHER : RULE_DEPLOYMENT_OTHER);
-    if (!deploy->position_same) return; /* the version is then unknown */
-    fail_if(failures, !deploy->position_free, RULE_DEPLOYMENT_OPEN);
+    fail_if(failures, !deploy->target_same, alias ? RULE_ALIAS_OTHER : RULE_DEPLOYMENT_OTHER);
+    if (!deploy->target_same) return; /* the version is then unknown */
+    fail_if(failures, !deploy->endpoint_free, RULE_DEPLOYMENT_OPEN);
     fail_if(failures, !deploy->version_known, RULE_VERSION_ABSENT);
     if (!deploy->version_known) return;
     fail_if(failures, !deploy->bytes_same, RULE_MANIFEST_MISMATCH);

@@ -17,8 +17,8 @@ struct decide_deploy {
     bool version_known, version_ended;
     bool bytes_same;    /* the artifact is the one that the version was registered with */
     bool approved;      /* the version is approved there, or it names no environment */
-    bool position_same; /* the target or rollout that it names is the current one */
-    bool position_free; /* deployment.started: nothing else is under way */
+    bool target_same;   /* the target or rollout that it names is the current one */
+    bool endpoint_free; /* deployment.started: nothing else is under way */
     bool full;          /* the endpoint has no capacity for one more */
     uint32_t reasons;   /* against it, from feature level 3 on: eligibility/concerns.h */
 };

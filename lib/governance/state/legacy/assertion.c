@@ -131,8 +131,8 @@ static void key_of_asides(const struct tally_hash *weights, struct entry_key *re
     entry_key_numbered('a', weights->bytes, sizeof weights->bytes, 0, 1, ret_key);
 }
 
-enum tally_err asides_get(const struct entries *entries, const struct tally_hash *weights,
-                          uint32_t *ret_count, struct override **ret_overrides)
+enum tally_err overrides_get(const struct entries *entries, const struct tally_hash *weights,
+                             uint32_t *ret_count, struct override **ret_overrides)
 {
     struct entry_key key;
     struct bytes value;
@@ -156,8 +156,8 @@ enum tally_err asides_get(const struct entries *entries, const struct tally_hash
                : entry_damaged(entries, "list of overrides for a set of weights");
 }
 
-enum tally_err asides_put(const struct entries *entries, const struct tally_hash *weights,
-                          const struct override *overrides, uint32_t count)
+enum tally_err overrides_put(const struct entries *entries, const struct tally_hash *weights,
+                             const struct override *overrides, uint32_t count)
 {
     const size_t size = (size_t)count * OVERRIDE_SIZE;
     uint8_t *value = arena_alloc(entries->arena, size);

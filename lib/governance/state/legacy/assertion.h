@@ -70,12 +70,13 @@ struct override {
     bool withdrawn, quarantined;
     enum assertion_status status;
 };
-TALLY_NODISCARD enum tally_err asides_get(const struct entries *entries,
-                                          const struct tally_hash *weights, uint32_t *ret_count,
-                                          struct override **ret_overrides);
-TALLY_NODISCARD enum tally_err asides_put(const struct entries *entries,
-                                          const struct tally_hash *weights,
-                                          const struct override *overrides, uint32_t count);
+TALLY_NODISCARD enum tally_err overrides_get(const struct entries *entries,
+                                             const struct tally_hash *weights,
+                                             uint32_t *ret_count,
+                                             struct override **ret_overrides);
+TALLY_NODISCARD enum tally_err overrides_put(const struct entries *entries,
+                                             const struct tally_hash *weights,
+                                             const struct override *overrides, uint32_t count);
 
 /* An input of an artifact: a base, a version or a data set. */
 struct ancestor {
