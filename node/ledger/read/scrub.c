@@ -65,13 +65,12 @@ static bool count_key(void *context, struct bytes key, struct bytes value)
 enum tally_err ledger_scrub_rest(struct store *store, bool (*goes_on)(void *context),
                                  void *context, uint64_t *ret_keys, struct tally_diag *diag)
 {
-    static const enum store_family families[] = {STORE_NODES, STORE_STATE, STORE_INDEX,
-                                                 STORE_META};
     struct counted counted = {.goes_on = goes_on, .context = context};
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; i < sizeof families / sizeof families[0] && err == TALLY_OK; i++)
-        err = store_scan_back(store, families[i], (struct bytes){0}, count_key, &counted, diag);
+    for (int family = 0; family < STORE_FAMILIES && err == TALLY_OK; family++)
+        err = store_scan_back(store, (enum store_family)family, (struct bytes){0}, count_key,
+                              &counted, diag);
     *ret_keys = counted.keys;
     return err;
 }

@@ -28,8 +28,8 @@ struct ledger_scrub {
 TALLY_NODISCARD enum tally_err ledger_scrub_next(struct store *store,
                                                  struct ledger_scrub *scrub,
                                                  struct arena *arena, struct tally_diag *diag);
-/* Read every key of the families that the record pass does not fully cover: tree nodes, state,
- * lists and metadata. *ret_keys is the number read.
+/* Read every key of every family, including superseded entries that the record pass never
+ * visits. *ret_keys is the number of keys read.
  *   goes_on  called periodically; false stops the scan; may be NULL
  * Errors: TALLY_E_CORRUPT, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err ledger_scrub_rest(struct store *store,
