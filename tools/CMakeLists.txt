@@ -1,7 +1,7 @@
 # tally links everything except libc statically, so that an auditor needs only one file.
 file(GLOB sources CONFIGURE_DEPENDS tally/*/*.c tally/*/*/*.c)
 if(sources)
-  # The installed policies are also embedded, as a table for explain/packs.c. policies/levelN holds the editions
+  # The built-in policies are also embedded, as a table for explain/packs.c. policies/levelN holds the editions
   # for feature levels up to N.
   set(table)
   set(packs)

@@ -10,7 +10,7 @@
  *     keys: [root.pub]
  *   principals:
  *     - {id: author, kind: human, keys: [author.pub], roles: [author]}
- *   policy: default                         an installed policy or a file; defines the roles
+ *   policy: default                         a built-in policy or a file; defines the roles
  *   feature_level: 1                        only while some node runs an older tallyd
  *
  * Key files are the .pub files from `tallyd keygen` (for members) and `tally keygen` (for the

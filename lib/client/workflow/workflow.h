@@ -66,7 +66,7 @@ struct workflow {
 };
 
 /* Encode the policy in `file` into the arena. If `file` is NULL, encode the edition of the
- * installed policy `name` for this feature level. `context` is the command's context. The
+ * built-in policy `name` for this feature level. `context` is the command's context. The
  * callback reports its errors. */
 typedef enum tally_err workflow_policy(void *context, const char *file, const char *name,
                                        uint32_t level, struct arena *arena,

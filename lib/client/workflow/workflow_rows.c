@@ -26,7 +26,7 @@ static const struct workflow_option retracted[] = {
 static const struct workflow_option policy_file[] = {
     {.name = "file",
      .argument = "POLICY",
-     .text = "the policy file (YAML); default: the installed policy with this name"},
+     .text = "the policy file (YAML); default: the built-in policy with this name"},
     {.name = ""},
 };
 
@@ -145,7 +145,7 @@ const struct workflow workflow_rows_making[] = {
              "'tally policy check' and 'tally policy test'. The first policy must be signed by "
              "two admins, or by the only admin; the policy in force decides who must sign "
              "later ones. Publishing the policy that is already in force records nothing. "
-             "Without --file, the command publishes the installed policy of that name, in the "
+             "Without --file, the command publishes the built-in policy of that name, in the "
              "edition for the ledger's feature level.",
      .example = "--policy=default --file=default.yaml --delay=1d --with=bob.pub"},
     /* ---- environments and endpoints ---- */

@@ -44,6 +44,7 @@ static const struct rule_info rules[] = {
     {RULE_SINCE_RANGE, "since_range", PRECONDITION,
      .text = "compromised_since is before the key's enrolment, after its revocation, or in "
              "the future",
+     .remedy = "if unsure, give the time of the enrolment, which 'tally report access' shows",
      .unless = {RULE_KEY_ABSENT}},
     {RULE_ROLE_UNKNOWN, "role_unknown", PRECONDITION,
      .text = "the role is not admin, author, evaluator, approver, deployer or auditor, and "
@@ -241,7 +242,8 @@ static const struct rule_info rules[] = {
      .text = "the release from quarantine does not name the subject's current quarantine",
      .remedy = "run 'tally log --subject' to find the current quarantine"},
     {RULE_TWO_PERSONS, "two_persons", PRECONDITION,
-     .text = "the revocation is signed by fewer than two people who may revoke the subject",
+     .text = "the revocation is signed by fewer than two people, or, without a policy, by "
+             "fewer than two who may revoke the subject",
      .remedy = "add the signature of a second person with --with=FILE.pub"},
     {RULE_NAMED_ABSENT, "named_absent", PRECONDITION,
      .text = "the named incident or successor version is not registered",

@@ -375,7 +375,9 @@ enum tally_err replay_event(struct ledger_replay *replay, const struct replay_it
     if (err != TALLY_OK) return err;
     replay->pending_size += item->record.event.event.size;
     if (replay->pending_size > LIMIT_BLOCK_SIZE) {
-        tally_diag_set(diag, "the batch exceeds the block size limit of %d bytes",
+        tally_diag_set(diag,
+                       "the recorded batch should have been refused: it exceeds the block size "
+                       "limit of %d bytes",
                        (int)LIMIT_BLOCK_SIZE);
         return TALLY_E_MISMATCH;
     }

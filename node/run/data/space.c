@@ -234,7 +234,8 @@ static _Noreturn void end_writing(const struct run *run, uint64_t available)
     run_log(run, RUN_LOG_WARNING, "space_gone", "available=%lluMiB needed=%lluMiB",
             mib(available), mib(SPACE_WHOLE_SIZE));
     run_again(run);
-    tally_diag_set(&diag, "the disk is full");
+    tally_diag_set(&diag, "the disk is full, and the node could not restart itself as "
+                          "read-only; free some space and start it");
     run_fatal(run, "space_gone", TALLY_E_IO, &diag);
 }
 

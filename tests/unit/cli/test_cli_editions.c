@@ -1,4 +1,4 @@
-/* Goal: every ledger gets, and is advised, the edition of an installed policy that its feature
+/* Goal: every ledger gets, and is advised, the edition of a built-in policy that its feature
  * level can apply. Method: the built-in editions are compiled for each level, and commands run
  * against a ledger in memory that is upgraded from level 2 to level 4. */
 #include <check.h>
@@ -114,7 +114,7 @@ START_TEST(advised_within_a_level)
     publish("default", "", 0);
     ck_assert(!status_advises());
     publish("own", "", TALLY_E_NOT_FOUND);
-    cli_must_say("there is no installed policy named 'own'; give its file with --file");
+    cli_must_say("there is no built-in policy named 'own'; give its file with --file");
 }
 END_TEST
 

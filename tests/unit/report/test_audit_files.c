@@ -133,7 +133,9 @@ START_TEST(many_windows)
     record.event.signers[0].signature[0] ^= 1;
     log_dir_put(&records, 4 + 4200 + 500, &record);
     log_dir_write(&records, "log");
-    expect(TALLY_E_MISMATCH, "record 4704: the record should be event 500");
+    expect(
+        TALLY_E_MISMATCH,
+        "record 4704: a batch is incomplete or out of order: the record should be event 500");
 }
 END_TEST
 
@@ -157,7 +159,8 @@ START_TEST(large_batch_interrupted)
 
     log_dir_insert(&records, 400, record);
     log_dir_write(&records, "log");
-    expect(TALLY_E_MISMATCH, "record 400: the record should be event 396 of the batch of 600");
+    expect(TALLY_E_MISMATCH, "record 400: a batch is incomplete or out of order: the record "
+                             "should be event 396 of the batch of 600");
 }
 END_TEST
 

@@ -91,8 +91,7 @@ void attest_warn(struct cli *cli, const struct attest_found *found)
         [COMPARE_MISSING] = "is listed in the statement but missing from the directory",
         [COMPARE_NOT_COMPARED] =
             "was not compared, because the statement uses the unsupported digest algorithm",
-        [COMPARE_NO_PART] = "is listed in the statement but is an ignored file, which is not "
-                            "part of the artifact",
+        [COMPARE_NO_PART] = "is listed in the statement but is ignored, so not in the artifact",
     };
     const struct statement *statement = &found->view.statement;
     uint32_t told = 0, left = 0;

@@ -8,7 +8,7 @@
 #include "crypto/hash.h"
 #include "governance/policy/policy_text.h"
 
-/* The installed policies. tools/CMakeLists.txt generates their table from the YAML files. */
+/* The built-in policies. tools/CMakeLists.txt generates their table from the YAML files. */
 struct pack {
     const char *name;
     uint32_t level_max; /* the highest feature level that gets this edition */
@@ -46,8 +46,7 @@ enum tally_err packs_open(struct cli *cli, const char *name, uint32_t level,
     *load = (struct policy_load){0};
     if (text.data != NULL) return policy_load_text(cli, name, text, load);
     return cli_failf(cli, TALLY_E_NOT_FOUND,
-                     "there is no installed policy named '%s'; give its file with --file",
-                     name);
+                     "there is no built-in policy named '%s'; give its file with --file", name);
 }
 
 /* ---- differences between editions ---------------------------------------------------- */

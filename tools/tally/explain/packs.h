@@ -1,4 +1,4 @@
-/* packs - The installed policies (tools/policies), which are compiled into this program.
+/* packs - The built-in policies (tools/policies), which are compiled into this program.
  *
  * Each has an edition for every feature level. A ledger keeps the policy that was published to
  * it until its administrators publish another edition. One thread. */
@@ -11,7 +11,7 @@
 struct json_t;
 
 /* The YAML of the edition for a ledger at this feature level. It is static; its data is NULL if
- * no installed policy has this name. */
+ * no built-in policy has this name. */
 struct bytes packs_text(const char *name, uint32_t level);
 /* Read that edition. Errors, reported through cli_fail: TALLY_E_NOT_FOUND,
  * TALLY_E_NO_MEMORY. */

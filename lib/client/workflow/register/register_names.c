@@ -54,6 +54,7 @@ enum tally_err register_names_check(const struct command_context *context)
     const struct register_names names = register_names(context);
 
     if (!event_segment_valid(names.model)) return fail_invalid(context, "model");
+    if (names.version == NULL) return fail_invalid(context, "version");
     if (strchr(names.version, '/') != NULL)
         return fail_other_model(context, "version", names.model);
     if (!event_segment_valid(names.version)) return fail_invalid(context, "version");

@@ -24,7 +24,8 @@ static void print_text(struct cli *cli, const struct pending *pending, bool adde
              out_actor(event->actor));
     out_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
     if (pending->signers_count == event->signers_count)
-        out_line(cli, "missing", "none; send the event with 'tally append'");
+        out_line(cli, "missing",
+                 "none; repeat the original command, or send the event with 'tally append'");
     submit_print_missing(cli, pending);
 }
 

@@ -190,7 +190,7 @@ const struct cli_command command_genesis_new = {
                    "A principal's kind is human, service or robot. The built-in roles are "
                    "admin, author, evaluator, approver, deployer and auditor; 'tally events' "
                    "lists which role may append which event. If the file has 'policy:' with a "
-                   "policy file or the name of an installed policy, the roles are those of "
+                   "policy file or the name of a built-in policy, the roles are those of "
                    "that policy. At feature level 3 and above, the policy applies from the "
                    "start. At lower levels, it applies once you run 'tally policy publish'.\n\n"
                    "With --stolen-keys=0, a verifier requires cosignatures from a majority of "
