@@ -2,8 +2,10 @@
  * void, without the right to it; thieves among them. */
 #include <check.h>
 
+#include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/rules/rules.h"
+#include "governance/state/stage.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/ledger/legacy_run.h"
@@ -243,8 +245,21 @@ START_TEST(tests_with_a_compromised_key)
 }
 END_TEST
 
-/* Another request, without results, is opened before the first one is carried out: the approval
- * still rests on the results that its voters saw. */
+/* The request that is stored with the approval of MINE. */
+static struct tally_hash stored_request(void)
+{
+    struct ledger_replay *replay = ledger_run_replay(&run.run);
+    struct stage stage;
+
+    ck_assert_int_eq(
+        stage_get(replay_entries(replay, NULL), MINE, bytes_of("production", 10), &stage),
+        TALLY_OK);
+    replay_close(replay);
+    return stage.request;
+}
+
+/* Another request, without results, is opened before the first one is carried out. The approval
+ * still depends on the first request, and on the results that its voters saw. */
 START_TEST(asks_twice)
 {
     struct event_ref ref = {.rel = REL_CORRECTS};
@@ -261,6 +276,8 @@ START_TEST(asks_twice)
     step.who = FIXTURE_EVERYONE;
     step.approvals[0] = &approval;
     ck_assert_uint_eq(stage_run_promote(&run, step, NULL), 0);
+    const struct tally_hash stored = stored_request();
+    ck_assert(hash_equal(&stored, &request));
     ck_assert_uint_eq(legacy_run_look(&run, &root).approvers_count, 1);
     ck_assert_uint_eq(
         legacy_run_append(&run,

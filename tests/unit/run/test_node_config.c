@@ -201,8 +201,8 @@ START_TEST(last_voter_asks_nobody)
 }
 END_TEST
 
-/* Of four voters two others must answer. One that does so before and after a change of the
- * members is still one. */
+/* A starting node waits for replies from the other voters. The removal moves member 4 to the
+ * position that member 3 had, and the reply of member 3 must not count for it. */
 START_TEST(word_of_one_counts_once)
 {
     const struct peer_memory nothing = {.answer = true};
@@ -212,9 +212,9 @@ START_TEST(word_of_one_counts_once)
     hear_removal(2, "group members 3 node-1 node-3 node-4 node-5\nquorum members\n");
     lone_node_hear_memory(&lone, 3, &nothing);
     ck_assert_int_eq(status().trouble, TALLY_TROUBLE_ASKS);
-    lone_node_hear_memory(&lone, 4, &nothing);
-    ck_assert_int_eq(status().trouble, TALLY_TROUBLE_ASKS);
     lone_node_hear_memory(&lone, 5, &nothing);
+    ck_assert_int_eq(status().trouble, TALLY_TROUBLE_ASKS);
+    lone_node_hear_memory(&lone, 4, &nothing);
     ck_assert_int_eq(status().trouble, TALLY_TROUBLE_NONE);
     lone_node_close(&lone);
 }
