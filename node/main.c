@@ -68,9 +68,23 @@ struct options {
     int member, json, accept_loss;
 };
 
+static bool is_node; /* the command is `run`, which must not block on standard error */
+
+static void print_error(const char *text)
+{
+    if (is_node) {
+        run_log_text(text);
+    } else {
+        fputs(text, stderr);
+    }
+}
+
 static int fail(enum tally_err err, const struct tally_diag *diag)
 {
-    fprintf(stderr, "tallyd: %s: %s\n", tally_err_text(err), diag->text);
+    char line[sizeof diag->text + 256];
+
+    snprintf(line, sizeof line, "tallyd: %s: %s\n", tally_err_text(err), diag->text);
+    print_error(line);
     return (int)err;
 }
 
@@ -106,7 +120,7 @@ static enum tally_err read_config(const char *path, struct config **ret_config,
 
     if (err == TALLY_OK) err = node_config_read(*ret_config, ret_node);
     if (err == TALLY_E_MALFORMED && *ret_config != NULL) {
-        fputs(config_faults(*ret_config), stderr);
+        print_error(config_faults(*ret_config));
         tally_diag_set(diag, "configuration file %s is invalid", path);
     }
     return err;
@@ -281,6 +295,7 @@ static int run_or_print(const struct options *options, bool print)
 
     if (options->config == NULL) return wrong_usage("--config is required", NULL);
     if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
+    is_node = !print;
     err = read_config(options->config, &config, &node, &diag);
     if (err != TALLY_OK) {
         status = fail(err, &diag);
@@ -298,6 +313,7 @@ static int run_or_print(const struct options *options, bool print)
         status = err == TALLY_OK ? run_node(&node) : fail(err, &diag);
     }
     config_close(config);
+    run_log_flush();
     return status;
 }
 

@@ -19,8 +19,8 @@ enum { DESCRIPTORS_KEPT = 2048 }; /* not for connections; at most half the limit
 void run_again(const struct run *run)
 {
     if (run->config->restart == NULL) return;
+    run_log_flush();
     /* NNG's threads run until the exec, so their descriptors must stay open until then. */
-    fflush(stderr);
     (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
     (void)execv("/proc/self/exe", run->config->restart);
 }
@@ -29,7 +29,6 @@ _Noreturn void run_fatal(const struct run *run, const char *event, enum tally_er
                          const struct tally_diag *diag)
 {
     run_log(run, RUN_LOG_ERROR, event, "error=%s why=\"%s\"", tally_err_name(err), diag->text);
-    fflush(stderr);
     if (err == TALLY_E_CORRUPT) {
         /* The stored data is damaged, so restart and rebuild the database. */
         run_rebuild_want(run->config->data, diag->text);
@@ -38,6 +37,7 @@ _Noreturn void run_fatal(const struct run *run, const char *event, enum tally_er
     if (err == TALLY_E_BUSY) run_again(run); /* see ledger_apply() */
     /* Another program filled the disk since the last check, so restart as a read-only node. */
     if (err == TALLY_E_IO && run_space_gone(run)) run_again(run);
+    run_log_flush();
     _exit((int)err);
 }
 

@@ -114,4 +114,10 @@ bool run_signal(struct run *run, int signal);
 /* Stop and free; NULL is accepted. A storage error exits the process instead of returning. */
 void run_close(struct run *run);
 
+/* Add complete lines to the log as they are. Like log events, they are dropped if standard
+ * error is not being read. Thread-safe; needs no open node. */
+void run_log_text(const char *text);
+/* Wait at most one second until the log is written. Call it before an exit or an exec. */
+void run_log_flush(void);
+
 #endif

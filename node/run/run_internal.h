@@ -207,7 +207,7 @@ struct run {
         spacer_started;
 };
 
-/* One line: time level node event key=value... */
+/* Log one line: time level node event key=value... Any thread; blocks for at most 10 ms. */
 void run_log(const struct run *run, enum run_log_level level, const char *event,
              const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* Log an unrecoverable error, then restart or exit the process immediately. */

@@ -98,7 +98,7 @@ static void *end_anyway(void *context)
 
     if (sem_clockwait(&patience->done, CLOCK_MONOTONIC, &until) == 0) return NULL;
     run_log(patience->run, RUN_LOG_WARNING, "stop_cut_short", "seconds=%d", STOP_S);
-    fflush(stderr);
+    run_log_flush();
     _exit(0);
 }
 

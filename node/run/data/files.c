@@ -29,7 +29,7 @@ static void end_if_asked(const struct run *run)
     if (sigpending(&signals) != 0) return;
     if (!sigismember(&signals, SIGTERM) && !sigismember(&signals, SIGINT)) return;
     run_log(run, RUN_LOG_INFO, "stopped", "status=0");
-    fflush(stderr);
+    run_log_flush();
     _exit(0);
 }
 

@@ -1,4 +1,12 @@
-/* Writes one line to standard error for each log event; see docs/reference/log-events.md. */
+/* Writes one line to standard error for each log event; see docs/reference/log-events.md.
+ *
+ * A write to standard error blocks for as long as its reader does not read. O_NONBLOCK would
+ * also affect the other processes that share the descriptor, so one thread does all writing,
+ * and the other threads add their lines to a buffer of fixed size. */
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +18,25 @@
 
 #include "base/os/clock.h"
 #include "run/run_internal.h"
+
+enum {
+    BUFFER_SIZE = 128 * 1024,
+    LINE_SIZE = 1024,
+    LINE_WAIT_MS = 10, /* for one line, so that it is normally written before a crash */
+    FLUSH_WAIT_MS = 1000,
+};
+
+/* Like standard error, this state belongs to the process, and the thread never ends. */
+static struct {
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    bool prepared, started;
+    char node[128]; /* the node's name, for the event log_dropped */
+    char pending[BUFFER_SIZE];
+    size_t size;
+    uint64_t dropped;         /* lines that came after those in `pending` */
+    uint64_t added, finished; /* counts of texts, including the dropped ones */
+} output = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 static const struct {
     const char *name;
@@ -49,10 +76,137 @@ static size_t put_begin(char *line, size_t size, enum run_log_level level)
     return (size_t)snprintf(line, size, "%s.%03uZ ", when, (unsigned)(now_ms % 1000));
 }
 
+static bool write_all(const char *text, size_t size)
+{
+    while (size > 0) {
+        const ssize_t written = write(STDERR_FILENO, text, size);
+        struct pollfd ready = {.fd = STDERR_FILENO, .events = POLLOUT};
+
+        if (written > 0) {
+            text += written;
+            size -= (size_t)written;
+        } else if (written < 0 && errno == EAGAIN) {
+            (void)poll(&ready, 1, -1); /* another process has set O_NONBLOCK */
+        } else if (written == 0 || errno != EINTR) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Report `lost` lines, if there are any. Returns the number that is still unreported. */
+static uint64_t report_lost(const char *node, uint64_t lost)
+{
+    char line[LINE_SIZE];
+    size_t at;
+
+    if (lost == 0) return 0;
+    at = put_begin(line, sizeof line, RUN_LOG_WARNING);
+    snprintf(line + at, sizeof line - at, "warning %s log_dropped lines=%llu\n", node,
+             (unsigned long long)lost);
+    return write_all(line, strlen(line)) ? 0 : lost;
+}
+
+/* Each line has its own write, so that the lines of several processes do not interleave. */
+static void *write_lines(void *unused)
+{
+    static char lines[BUFFER_SIZE];
+    char node[sizeof output.node];
+    uint64_t lost = 0;
+
+    (void)pthread_setname_np(pthread_self(), "log");
+    (void)pthread_mutex_lock(&output.lock);
+    for (;;) {
+        while (output.finished == output.added)
+            (void)pthread_cond_wait(&output.changed, &output.lock);
+        const uint64_t added = output.added, dropped = output.dropped;
+        const size_t size = output.size;
+
+        memcpy(lines, output.pending, size);
+        memcpy(node, output.node, sizeof node);
+        output.size = 0;
+        output.dropped = 0;
+        (void)pthread_mutex_unlock(&output.lock);
+        for (size_t at = 0; at < size;) {
+            const char *end = memchr(lines + at, '\n', size - at);
+            const size_t length = end == NULL ? size - at : (size_t)(end - lines) + 1 - at;
+
+            lost = report_lost(node, lost);
+            if (!write_all(lines + at, length)) lost++;
+            at += length;
+        }
+        lost = report_lost(node, lost + dropped);
+        (void)pthread_mutex_lock(&output.lock);
+        output.finished = added;
+        (void)pthread_cond_broadcast(&output.changed);
+    }
+    return unused;
+}
+
+/* Start the thread, with all signals blocked. After a failure, the next line tries again. */
+static void start_locked(void)
+{
+    sigset_t all, before;
+    pthread_t thread;
+
+    if (!output.prepared) clock_condition_init(&output.changed);
+    output.prepared = true;
+    sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    output.started = pthread_create(&thread, NULL, write_lines, NULL) == 0;
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (output.started) (void)pthread_detach(thread);
+}
+
+/* Wait at most `ms` until everything that was added so far is written. */
+static void wait_locked(uint64_t ms)
+{
+    const struct timespec until = clock_deadline(ms);
+    const uint64_t added = output.added;
+
+    while (output.finished < added) {
+        if (pthread_cond_timedwait(&output.changed, &output.lock, &until) != 0) break;
+    }
+}
+
+/* The caller waits only if the thread was idle, so a stalled reader delays one caller once. */
+static void add(const char *node, const char *text)
+{
+    const size_t size = strlen(text);
+
+    (void)pthread_mutex_lock(&output.lock);
+    const bool idle = output.finished == output.added;
+
+    if (!output.started) start_locked();
+    if (node != NULL) snprintf(output.node, sizeof output.node, "%s", node);
+    if (output.dropped > 0 || size > sizeof output.pending - output.size) {
+        output.dropped++;
+    } else {
+        memcpy(output.pending + output.size, text, size);
+        output.size += size;
+    }
+    output.added++;
+    (void)pthread_cond_broadcast(&output.changed);
+    if (idle) wait_locked(LINE_WAIT_MS);
+    (void)pthread_mutex_unlock(&output.lock);
+}
+
+void run_log_text(const char *text)
+{
+    add(NULL, text);
+}
+
+void run_log_flush(void)
+{
+    (void)pthread_mutex_lock(&output.lock);
+    wait_locked(FLUSH_WAIT_MS);
+    (void)pthread_mutex_unlock(&output.lock);
+}
+
 void run_log(const struct run *run, enum run_log_level level, const char *event,
              const char *format, ...)
 {
-    char line[1024];
+    char line[LINE_SIZE];
     va_list arguments;
     size_t at;
 
@@ -61,7 +215,8 @@ void run_log(const struct run *run, enum run_log_level level, const char *event,
     at += (size_t)snprintf(line + at, sizeof line - at, "%s %s %s ", levels[level].name,
                            run->keys.name, event);
     va_start(arguments, format);
-    vsnprintf(line + at, sizeof line - at, format, arguments);
+    vsnprintf(line + at, sizeof line - at - 1, format, arguments);
     va_end(arguments);
-    fprintf(stderr, "%s\n", line); /* one write, so that lines do not interleave */
+    memcpy(line + strlen(line), "\n", 2);
+    add(run->keys.name, line);
 }

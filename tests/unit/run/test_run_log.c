@@ -1,5 +1,6 @@
-/* run_log: what a line begins with, in a file and in the journal. */
+/* run_log: what a line begins with, in a file and in the journal, and a stalled reader. */
 #include <check.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +28,7 @@ static void log_line(enum run_log_level level, unsigned long long off)
     setenv("JOURNAL_STREAM", stream, 1);
     dup2(fileno(file), STDERR_FILENO);
     run_log(&run, level, "elected", "a=%d", 4);
+    run_log_flush();
     dup2(own, STDERR_FILENO);
     close(own);
     unsetenv("JOURNAL_STREAM");
@@ -57,6 +59,47 @@ START_TEST(another_file_gets_the_time)
 }
 END_TEST
 
+/* Nobody reads the pipe while the lines are logged. Afterwards, each line either arrives in
+ * order or is counted. In the second run, another process has made the pipe non-blocking. */
+START_TEST(a_full_pipe_drops_lines_and_counts_them)
+{
+    enum { LINES = 20000 };
+    const int own = dup(STDERR_FILENO), flags = _i == 0 ? 0 : O_NONBLOCK;
+    long next = 0, dropped = 0;
+    int ends[2];
+    FILE *reader;
+
+    ck_assert_int_eq(pipe(ends), 0);
+    ck_assert_int_eq(fcntl(ends[1], F_SETFL, flags), 0);
+    reader = fdopen(ends[0], "r");
+    ck_assert_ptr_nonnull(reader);
+    dup2(ends[1], STDERR_FILENO);
+    for (int i = 0; i < LINES; i++) run_log(&run, RUN_LOG_INFO, "elected", "a=%d", i);
+    if (_i == 0) run_log_flush(); /* gives up */
+    while (next < LINES && fgets(line, sizeof line, reader) != NULL) {
+        const long number = strtol(line + strcspn(line, "=") + 1, NULL, 10);
+
+        if (strstr(line, " warning n1 log_dropped lines=") != NULL) {
+            dropped += number;
+            next += number;
+        } else if (number != next++) {
+            break;
+        }
+    }
+    ck_assert_int_eq(next, LINES);
+    ck_assert_int_gt(dropped, 0);
+    run_log_text("the last line\n");
+    run_log_flush();
+    dup2(own, STDERR_FILENO);
+    ck_assert_int_eq(fcntl(ends[1], F_GETFL) & O_NONBLOCK, flags);
+    close(own);
+    close(ends[1]);
+    ck_assert_ptr_nonnull(fgets(line, sizeof line, reader));
+    ck_assert_str_eq(line, "the last line\n");
+    fclose(reader);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("run_log");
@@ -64,6 +107,8 @@ static Suite *make_suite(void)
 
     tcase_add_test(tc, the_journal_gets_a_priority_and_no_time);
     tcase_add_test(tc, another_file_gets_the_time);
+    tcase_add_loop_test(tc, a_full_pipe_drops_lines_and_counts_them, 0, 2);
+    tcase_set_timeout(tc, 30);
     suite_add_tcase(suite, tc);
     return suite;
 }
