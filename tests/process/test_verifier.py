@@ -112,6 +112,9 @@ def main() -> None:
         check(len(receipts) > 5, "receipts of the release")
         count = compare(folder, console, released / "ledger.trust", receipts, 0)
         count += compare(folder, console, released / "ledger.trust", random.sample(receipts, 5), places)
+        open_end = folder / "open-end.trust"
+        open_end.write_bytes((released / "ledger.trust").read_bytes().rstrip())
+        count += compare(folder, console, open_end, receipts[:2], 0)
         shared = pathlib.Path(os.environ.get("TALLY_SHARED") or os.path.join(SOURCE, "../shared"), "released/c1f8f20.tar.xz")
         if shared.exists():
             whole = folder / "shared"

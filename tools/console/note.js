@@ -109,14 +109,32 @@ async function readLine(trust, line, place) {
   }
 }
 
+// Could this last line be the start of a stricter one? The same test as may_be_cut() in trust_parse.c.
+function mayBeCut(trust, line) {
+  const words = line.split(/[ \t]+/).filter((word) => word !== '');
+  const end = words.findIndex((word, i) => i >= 2 && word.startsWith('#') && !trust.members.has(word));
+  if (end >= 0) words.length = end;
+  const [what, name = '', directive] = words;
+  if (what === '#')
+    return words.length <= 2
+      ? 'tally-tls'.startsWith(name)
+      : name === 'tally' && (words.length === 3 || directive === 'config');
+  const longer = (other) => other !== name && other.startsWith(name);
+  return what === 'quorum' && words.length === 2 && [...trust.members.keys()].some(longer);
+}
+
 // Whom to believe: {ledger, origin, logs, witnesses, quorum, expires, checkpoint, ...}.
 export async function readTrust(bytes) {
   if (bytes.length > 262144) malformed('the trust file is too large');
   const text = tidy(bytes, false);
   if (/[\u0000-\u0008\u000b-\u001f\u007f]/.test(text)) malformed('the trust file contains a control character');
-  if (!text.endsWith('\n')) malformed('the final newline of the trust file is missing, so the file may be truncated');
   const trust = { members: new Map(), logs: [], witnesses: [] };
-  for (const [i, line] of text.split('\n').entries()) await readLine(trust, line, `line ${i + 1} of the trust file`);
+  const lines = text.split('\n');
+  for (const [i, line] of lines.entries()) {
+    if (i === lines.length - 1 && mayBeCut(trust, line))
+      malformed('the final newline of the trust file is missing, so the file may be truncated');
+    await readLine(trust, line, `line ${i + 1} of the trust file`);
+  }
   if (trust.quorum === undefined || trust.logs.length === 0)
     malformed("the trust file has no 'quorum' line, or no valid 'log' line");
   const keys = [...trust.logs, ...trust.witnesses.map((member) => member.witness)];

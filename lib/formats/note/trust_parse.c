@@ -442,6 +442,31 @@ static void parse_line(struct parser *parser, struct bytes line)
         fault(parser, "unknown keyword %s", show(parser->words[0]).text);
 }
 
+static bool is_extended_by(struct bytes word, const char *text)
+{
+    return strlen(text) > word.size && memcmp(text, word.data, word.size) == 0;
+}
+
+/* Could this last line be the start of a stricter one? A cut leaves any other line invalid or
+ * no weaker: keys and hashes have a fixed size, and a shorter expiry time is earlier. */
+static bool may_be_cut(const struct parser *parser, struct bytes line)
+{
+    struct parser last = {.trust = parser->trust};
+    const struct bytes *words = last.words;
+    const uint32_t count = split_words(&last, line) ? last.words_count : 0;
+    bool cut = false;
+
+    if (count > 0 && word_is(words[0], "#"))
+        return count == 1 || (count == 2 && is_extended_by(words[1], "tally-tls ")) ||
+               (word_is(words[1], "tally") && (count == 3 || word_is(words[2], "config")));
+    if (count != 2 || !word_is(words[0], "quorum")) return false;
+    for (uint32_t i = 0; i < last.trust->witnesses_count; i++)
+        cut = cut || is_extended_by(words[1], last.trust->witnesses[i].name);
+    for (uint32_t i = 0; i < last.trust->groups_count; i++)
+        cut = cut || is_extended_by(words[1], last.trust->groups[i].name);
+    return cut;
+}
+
 enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trust,
                            struct tally_diag *diag)
 {
@@ -455,14 +480,12 @@ enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trus
         return TALLY_E_TOO_LARGE;
     }
     *ret_trust = (struct trust){.quorum = TRUST_NOBODY};
-    while (lines_take(&rest, &line)) {
-        parser.line++;
-        parse_line(&parser, line);
-    }
-    parser.line++;
-    if (rest.size > 0)
+    for (parser.line = 1; lines_take(&rest, &line); parser.line++) parse_line(&parser, line);
+    if (may_be_cut(&parser, rest))
         fault(&parser, "the final newline is missing, so the file may be truncated; if it is "
                        "complete, add a newline");
+    else
+        parse_line(&parser, rest);
     if (!parser.has_quorum) fault(&parser, "the file has no `quorum` line");
     if (ret_trust->logs_count == 0) fault(&parser, "the file has no valid `log` line");
     if (parser.faults_count > 0) {

@@ -450,7 +450,11 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
                        update->old->witnesses[quorum].name);
         return TALLY_E_INVALID;
     }
-    for (uint32_t number = 1; err == TALLY_OK && lines_take(&rest, &line); number++) {
+    for (uint32_t number = 1; err == TALLY_OK && rest.size > 0; number++) {
+        if (!lines_take(&rest, &line)) { /* the last line lacks its newline */
+            line = rest;
+            rest.size = 0;
+        }
         if (is_rule(line)) {
             if (!comments_written) put_comments(writer, update->now);
             comments_written = true;

@@ -58,6 +58,11 @@ enum tally_err trust_file_make(const char *name, const struct tally_hash *ledger
     err = trust_put_members(&writer, origin,
                             sign_key_given(config->log_key) ? config->log_key : NULL, members,
                             config->members_count, policy, diag);
+    /* The ledger's rules call this function, and they refuse a policy without the newline. */
+    if (err == TALLY_OK && text[writer.at - 1] != '\n') {
+        tally_diag_set(diag, "the publication policy does not end with a newline; add one");
+        err = TALLY_E_MALFORMED;
+    }
     if (err == TALLY_OK) err = trust_parse(text, writer.at, ret_trust, diag);
     free(text);
     if (err != TALLY_OK) return TALLY_E_MALFORMED;

@@ -295,25 +295,24 @@ static enum tally_err pem_certificate(struct tally_diag *diag)
 static const struct {
     const char *file; /* the clean one, which begin() writes */
     enum tally_err (*read)(struct tally_diag *diag);
-    const char *open_end; /* what is said when the last line feed is missing; NULL: nothing */
 } kinds[] = {
-    {"policy", policy, NULL},
-    {"cases", cases, NULL},
-    {"persons", persons, NULL},
-    {"genesis", genesis, NULL},
-    {"node", node, NULL},
-    {"event", event, NULL},
-    {"trust", trust, "the file may be truncated; if it is complete, add a newline"},
-    {"receipt", receipt, NULL},
-    {"checkpoint", checkpoint, NULL},
-    {"list", list, NULL},
-    {"user-key", user_key, NULL},
-    {"user-key.pub", user_public, NULL},
-    {"node-key", node_key, NULL},
-    {"node-key.pub", node_public, NULL},
-    {"salt", salt, NULL},
-    {"pem-key", pem_key, NULL},
-    {"pem-certificate", pem_certificate, NULL},
+    {"policy", policy},
+    {"cases", cases},
+    {"persons", persons},
+    {"genesis", genesis},
+    {"node", node},
+    {"event", event},
+    {"trust", trust},
+    {"receipt", receipt},
+    {"checkpoint", checkpoint},
+    {"list", list},
+    {"user-key", user_key},
+    {"user-key.pub", user_public},
+    {"node-key", node_key},
+    {"node-key.pub", node_public},
+    {"salt", salt},
+    {"pem-key", pem_key},
+    {"pem-certificate", pem_certificate},
 };
 enum { KINDS_COUNT = sizeof kinds / sizeof kinds[0] };
 
@@ -389,7 +388,7 @@ START_TEST(saved_in_another_way)
     ck_assert_msg(kinds[_i].read(&diag) == TALLY_OK, "%s: %s", kinds[_i].file, diag.text);
     strcpy(want, to);
     for (size_t i = 0; i < WAYS_COUNT; i++) {
-        const char *cause = ways[i].save == open_end ? kinds[_i].open_end : ways[i].cause;
+        const char *cause = ways[i].cause;
 
         cli_run_write("x", bytes_of(saved, ways[i].save(text, saved)), 0600);
         diag.text[0] = to[0] = '\0';

@@ -1,6 +1,7 @@
 /* Goal: a trust file means one thing or is refused with the line that is wrong. Method: texts
  * with one thing changed; support/trust_text.h says what $L1 and the like stand for. */
 #include "formats/note/trust.h"
+#include "formats/receipt/trust_file.h"
 #include "support/check_main.h"
 #include "support/trust_text.h"
 #include <check.h>
@@ -50,6 +51,42 @@ START_TEST(round_trips)
     const char *want = trust_text_expand(canonical[_i]);
     ck_assert_uint_eq(writer.at, strlen(want));
     ck_assert_mem_eq(again, want, writer.at);
+}
+END_TEST
+
+START_TEST(only_the_last_newline_may_be_lost)
+{
+    static struct trust whole;
+    const char *text = _i == 0 ? FULL
+                               : "log $L1\n" TRUST_TEXT_THREE
+                                 "group n 1 n1\ngroup n12 2 n2 n3\nquorum n12\n";
+
+    trust_text_parse(text, &whole);
+    text = trust_text_expand(text);
+    const size_t size = strlen(text) - 1;
+    for (size_t cut = 0; cut < size; cut++)
+        ck_assert_int_eq(trust_parse(text, cut, &trust, NULL), TALLY_E_MALFORMED);
+    ck_assert_int_eq(trust_parse(text, size, &trust, NULL), TALLY_OK);
+    ck_assert_uint_eq(trust.quorum, whole.quorum);
+    ck_assert_int_eq(parse("log $L1\nquorum none\n# tally expires 19", NULL), TALLY_OK);
+    ck_assert_uint_eq(trust.expires_s, 19);
+}
+END_TEST
+
+/* The ledger's rules depend on this, so every release must decide it in the same way. */
+START_TEST(publication_policy_needs_its_newline)
+{
+    static struct ledger_config config = {.members_count = 1};
+    const uint8_t seed[SIGN_SEED_BYTES] = {1};
+    struct sign_key key;
+    const struct tally_hash id = {{1}};
+    struct tally_diag diag = {""};
+
+    sign_keypair_from_seed(seed, &key);
+    memcpy(config.members[0].log_key, key.public_key, SIGN_PUBLIC_BYTES);
+    ck_assert_int_eq(trust_file_make("acme", &id, &config, "quorum none", &trust, &diag),
+                     TALLY_E_MALFORMED);
+    ck_assert_msg(strstr(diag.text, "does not end with a newline") != NULL, "%s", diag.text);
 }
 END_TEST
 
@@ -134,7 +171,10 @@ static const struct {
     {"quorum of two", "log $L1\nquorum none none\n", "line 2: expected `quorum"},
     {"quorum unknown", "log $L1\nquorum n1\n", "line 2: n1 is not defined"},
     {"quorum defined later", "log $L1\nquorum n1\nwitness n1 $W1\n", "line 2: n1 is not"},
-    {"no newline at the end", "log $L1\nquorum none", "line 2: the final newline is missing"},
+    {"cut to none", "log $L1\nwitness nonesuch $W1\nquorum none", "line 3: the final newline"},
+    {"cut directive", "log $L1\nquorum none\n# tally expires", "line 3: the final newline"},
+    {"cut to a comment", "log $L1\nquorum none\n# tal", "line 3: the final newline"},
+    {"cut version", "log $L1\nquorum none\n# tally config 1", "line 3: the final newline"},
     {"carriage return", "log $L1\r\nquorum none\n",
      "line 1: the line contains a control character"},
     {"DEL", "log $L1 \x7F\nquorum none\n", "line 1: the line contains a control character"},
@@ -333,6 +373,8 @@ static Suite *make_suite(void)
     TCase *tc = tcase_create("trust");
 
     tcase_add_loop_test(tc, round_trips, 0, sizeof canonical / sizeof canonical[0]);
+    tcase_add_loop_test(tc, only_the_last_newline_may_be_lost, 0, 2);
+    tcase_add_test(tc, publication_policy_needs_its_newline);
     tcase_add_test(tc, fields);
     tcase_add_loop_test(tc, texts, 0, sizeof cases / sizeof cases[0]);
     tcase_add_test(tc, every_fault_is_named);

@@ -149,6 +149,11 @@ START_TEST(files)
     ck_assert_msg(bytes_equal(bytes_of(text, writer.at), want), "%s:\n%.*s", cases[_i].name,
                   (int)writer.at, text);
     ck_assert_int_eq(trust_parse(text, writer.at, &again, &diag), TALLY_OK);
+    struct trust_update open_end = update; /* without the last newline */
+    open_end.text.size--;
+    writer = bytes_writer(text, sizeof text);
+    ck_assert_int_eq(trust_update(&open_end, &writer, &diag), TALLY_OK);
+    ck_assert(bytes_equal(bytes_of(text, writer.at), want));
     writer = bytes_writer(text, 100);
     ck_assert_int_eq(trust_update(&update, &writer, &diag), TALLY_E_TOO_LARGE);
 }
