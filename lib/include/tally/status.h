@@ -8,8 +8,9 @@
  *
  * A status proof goes out of date: the caller must compare its `time_ms` with the current time.
  *
- * The functions do not use the network or files, and only tally_status_verify() reads the
- * clock. They are thread-safe, and safe on untrusted input. */
+ * Only tally_cache_answer() uses the network and files, and only that function and
+ * tally_status_verify() read the clock. The functions are thread-safe, and safe on untrusted
+ * input. */
 #ifndef TALLY_STATUS_H
 #define TALLY_STATUS_H
 
@@ -79,6 +80,68 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_status_verify_at(
 
 /* Frees a status. NULL is accepted. */
 TALLY_API void tally_status_free(struct tally_status *status);
+
+/* Where tally_cache_answer() may obtain its answer. A caller that needs several questions for
+ * one decision asks the later ones of the source that answered the first. */
+enum tally_cache_source {
+    TALLY_CACHE_FALLBACK = 0, /* From a node, or from the cache if no node answers. */
+    TALLY_CACHE_ONLINE = 1,   /* Only from a node. The cache is still updated. */
+    TALLY_CACHE_OFFLINE = 2,  /* Only from the cache. */
+};
+
+/* A directory of status proofs that answers while the ledger is unreachable. Threads and
+ * processes may share it. A process that can write to it cannot forge a yes, but can restore an
+ * earlier one that is not older than `max_age_ms`. */
+struct tally_cache {
+    /* The directory, on a local file system. It is created if its parent exists. */
+    const char *directory;
+    /* The contents of the trust file. */
+    const void *trust;
+    size_t trust_size;
+    /* The age of the oldest cached proof to accept. It must not be 0. */
+    uint64_t max_age_ms;
+    /* Usually TALLY_CACHE_FALLBACK. */
+    enum tally_cache_source source;
+};
+
+/* The result of tally_cache_answer(). Only the library creates this structure, so later
+ * releases may add fields. */
+struct tally_cache_result {
+    /* The verified answer. */
+    const struct tally_status *status;
+    /* The status proof from which it was computed. */
+    struct tally_bytes proof;
+    /* True if the proof came from the cache. It cannot show a later revocation. */
+    bool cached;
+    /* The age of the proof by this machine's clock, in milliseconds. */
+    uint64_t age_ms;
+    /* If `cached`, why no node answered. Otherwise why the proof could not be stored, or "". */
+    const char *warning;
+};
+
+/* Asks a node for a status proof, verifies it and stores it in the cache. If no node answers
+ * before the client's deadline, verifies the cached proof again and answers from it. Any other
+ * failure is returned without reading the cache. A no replaces every older yes for the same
+ * artifact and environment, and an older proof never replaces a newer one.
+ *
+ * TALLY_OK means that there is an answer; the caller must still check
+ * `(*ret_result)->status->answer.answer`. Free the result with tally_cache_result_free(),
+ * before the trust file and the strings of `question`. The client's rules for threads apply.
+ *
+ * The errors are those of tally_client_answer() and tally_status_verify_at(), and these:
+ *   TALLY_E_TIMEOUT  No node answered, and the cache has no usable proof.
+ *   TALLY_E_STALE    The node's proof is more than 10 minutes old, or its yes is older than a
+ *                    cached no.
+ *   TALLY_E_IO       The answer is not a yes, and an earlier yes could not be removed.
+ *   TALLY_E_INVALID  `cache` is incomplete, or `question` names an endpoint or lacks the
+ *                    manifest root or the environment. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_cache_answer(struct tally_client *client, const struct tally_cache *cache,
+                   const struct tally_question *question,
+                   struct tally_cache_result **ret_result, struct tally_diag *diag);
+
+/* Frees a result. NULL is accepted. */
+TALLY_API void tally_cache_result_free(struct tally_cache_result *result);
 
 /* A count and a hash chain of all records about one subject, which show whether a list of these
  * records is complete. Start with a zeroed structure, pass each record in order to

@@ -52,6 +52,7 @@ json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
 
 static enum tally_err print_json(struct cli *cli, const struct tally_answer *answer,
                                  const struct tally_status *status,
+                                 const struct tally_cache_result *cache,
                                  const struct tally_same_weights *same)
 {
     const struct tally_check_result *result = &answer->check;
@@ -83,6 +84,10 @@ static enum tally_err print_json(struct cli *cli, const struct tally_answer *ans
                                   out_json_number(status->policy_version));
         (void)json_object_set_new(object, "policy_digest",
                                   out_json_hex(status->policy_digest, 32));
+    }
+    if (object != NULL && cache != NULL) {
+        (void)json_object_set_new(object, "cached", json_boolean(cache->cached));
+        (void)json_object_set_new(object, "age_ms", out_json_number(cache->age_ms));
     }
     return out_json(cli, object);
 }
@@ -216,8 +221,9 @@ static void advise(struct cli *cli, const struct tally_answer *answer,
     }
 }
 
-enum tally_err answer_print(struct cli *cli, const struct tally_answer *answer,
+static enum tally_err print(struct cli *cli, const struct tally_answer *answer,
                             const struct tally_status *status,
+                            const struct tally_cache_result *cache,
                             const struct tally_same_weights *same)
 {
     static const struct tally_same_weights none;
@@ -225,7 +231,7 @@ enum tally_err answer_print(struct cli *cli, const struct tally_answer *answer,
     if (same == NULL) same = &none;
     if (cli_flag(cli, "quiet")) return TALLY_OK;
     if (cli_flag(cli, "json")) {
-        const enum tally_err err = print_json(cli, answer, status, same);
+        const enum tally_err err = print_json(cli, answer, status, cache, same);
 
         if (err != TALLY_OK) return err;
     } else {
@@ -234,6 +240,31 @@ enum tally_err answer_print(struct cli *cli, const struct tally_answer *answer,
     }
     advise(cli, answer, same);
     return TALLY_OK;
+}
+
+enum tally_err answer_print(struct cli *cli, const struct tally_answer *answer,
+                            const struct tally_status *status,
+                            const struct tally_same_weights *same)
+{
+    return print(cli, answer, status, NULL, same);
+}
+
+enum tally_err answer_print_cached(struct cli *cli, const struct tally_cache_result *result,
+                                   const struct tally_same_weights *same)
+{
+    char age[DURATION_TEXT_SIZE];
+
+    (void)duration_format(result->age_ms / 1000 * 1000, age);
+    if (result->cached)
+        cli_note(cli, "using a cached answer that is %s old: %s", age, result->warning);
+    else if (result->warning[0] != '\0')
+        cli_note(cli, "the answer could not be stored for use during an outage: %s",
+                 result->warning);
+    const enum tally_err err =
+        print(cli, result->status->details, result->status, result, same);
+    if (result->cached && !cli_flag(cli, "quiet") && !cli_flag(cli, "json"))
+        out_line(cli, "cached", "%s old; no node answered, so later records are unknown", age);
+    return err;
 }
 
 /* ---- the age of a proof ---- */

@@ -16,6 +16,11 @@ struct json_t;
 TALLY_NODISCARD enum tally_err answer_print(struct cli *cli, const struct tally_answer *answer,
                                             const struct tally_status *status,
                                             const struct tally_same_weights *same);
+/* Like answer_print(), for the answer of a check with a cache. The fact that an answer is
+ * cached is reported even with --quiet, as is a failure to store it. */
+TALLY_NODISCARD enum tally_err answer_print_cached(struct cli *cli,
+                                                   const struct tally_cache_result *result,
+                                                   const struct tally_same_weights *same);
 /* Adds the status, reason, inputs, warnings and expiry of an answer to a JSON object, and
  * returns the object. If memory runs out or `object` is NULL, frees it and returns NULL. */
 struct json_t *answer_add_json(struct json_t *object, const struct tally_answer *answer);

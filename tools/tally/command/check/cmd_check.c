@@ -5,6 +5,8 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/duration.h"
+#include "client/status_cache.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/same_weights.h"
 #include "command/check/answer.h"
@@ -12,11 +14,18 @@
 #include "command/commands.h"
 #include "log/cluster.h"
 
+struct reply {
+    const struct tally_answer *answer;   /* of the node, or of `verified` */
+    struct tally_cache_result *verified; /* NULL without --cache */
+};
+
 struct check {
     struct cli *cli;
     struct tally_client *client;
     struct question question;
-    const struct tally_answer *answer; /* of the node */
+    struct arena *arena;
+    struct tally_cache cache; /* its directory is NULL without --cache */
+    struct reply reply;
 };
 
 /* ---- asking ---- */
@@ -26,17 +35,47 @@ static bool is_unknown(const struct tally_answer *answer)
     return answer->check.answer == TALLY_E_ABSENT;
 }
 
+static enum tally_err send_query(struct check *check, struct reply *ret_reply,
+                                 struct tally_diag *diag)
+{
+    const struct status_cache_node node = {check->client, cluster_calls->answer,
+                                           cluster_calls->free_result};
+    const struct tally_question *asked = &check->question.asked;
+
+    if (check->cache.directory == NULL)
+        return cluster_calls->answer(check->client, asked, &ret_reply->answer, diag);
+    const enum tally_err err =
+        status_cache_answer(node, &check->cache, asked, &ret_reply->verified, diag);
+    if (err != TALLY_OK) return err;
+    ret_reply->answer = ret_reply->verified->status->details;
+    /* A repeated query must not read the cache after a node answered, or wait a second time. */
+    check->cache.source =
+        ret_reply->verified->cached ? TALLY_CACHE_OFFLINE : TALLY_CACHE_ONLINE;
+    return TALLY_OK;
+}
+
+static void reply_free(struct reply reply)
+{
+    if (reply.verified != NULL)
+        tally_cache_result_free(reply.verified);
+    else if (reply.answer != NULL)
+        cluster_calls->free_result(reply.answer);
+}
+
 /* Repeats the query, and keeps the new answer unless it has the same defect. */
 static bool ask_again(struct check *check, bool (*has_defect)(const struct tally_answer *))
 {
-    const struct tally_answer *answer = NULL;
+    struct tally_diag diag = {""};
+    struct reply reply = {0};
+    const enum tally_err err = send_query(check, &reply, &diag);
 
-    if (cluster_calls->answer(check->client, &check->question.asked, &answer, NULL) != TALLY_OK)
-        return false;
-    const bool better = !has_defect(answer);
+    if (err == TALLY_E_IO && check->cache.directory != NULL)
+        cli_note(check->cli, "%s", diag.text);
+    if (err != TALLY_OK) return false;
+    const bool better = !has_defect(reply.answer);
 
-    cluster_calls->free_result(better ? check->answer : answer);
-    if (better) check->answer = answer;
+    reply_free(better ? check->reply : reply);
+    if (better) check->reply = reply;
     return better;
 }
 
@@ -54,30 +93,37 @@ static enum tally_err ask(struct check *check)
 {
     struct question *question = &check->question;
     struct tally_diag diag = {""};
-    const enum tally_err err =
-        cluster_calls->answer(check->client, &question->asked, &check->answer, &diag);
+    const enum tally_err err = send_query(check, &check->reply, &diag);
 
     if (err != TALLY_OK) {
-        check->answer = NULL;
+        check->reply = (struct reply){0};
         (void)cluster_fail(check->cli, err, &diag);
         return err;
     }
-    if (is_unknown(check->answer))
+    if (is_unknown(check->reply.answer))
         question_with_leftovers(&question->artifact, retry_artifact, check);
-    if (question_has_other_base(check->answer))
+    if (question_has_other_base(check->reply.answer))
         question_with_leftovers(&question->base, retry_base, check);
     return TALLY_OK;
 }
 
 /* ---- the answer ---- */
 
+static enum tally_err write_proof(struct cli *cli, struct tally_bytes proof)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        file_write(cli_text(cli, "out"), bytes_of(proof.data, proof.size), 0644, &diag);
+
+    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+}
+
 /* Writes the status proof. With a trust file, it first verifies the proof, whose answer then
  * replaces the node's. */
-static enum tally_err keep_proof(const struct check *check, struct arena *arena,
-                                 struct tally_status **ret_status)
+static enum tally_err keep_proof(const struct check *check, struct tally_status **ret_status)
 {
     struct cli *cli = check->cli;
-    const struct tally_check_result *result = &check->answer->check;
+    const struct tally_check_result *result = &check->reply.answer->check;
     const struct bytes proof = bytes_of(result->proof.data, result->proof.size);
     struct tally_question asked = check->question.asked;
     struct tally_check_query *query = &asked.check;
@@ -89,23 +135,23 @@ static enum tally_err keep_proof(const struct check *check, struct arena *arena,
      * deployed model of an endpoint. */
     if (query->manifest_root == NULL) query->manifest_root = result->manifest_root;
     if (query->environment == NULL) query->environment = result->environment;
-    if (query->endpoint != NULL && query->model == NULL) query->model = check->answer->model;
+    if (query->endpoint != NULL && query->model == NULL)
+        query->model = check->reply.answer->model;
     query->endpoint = NULL;
     if (proof.size == 0)
         return cli_failf(
             cli, TALLY_E_LEVEL,
             "the node that answered does not support status proofs; upgrade it, or omit --out");
     if (cli_text(cli, "trust") != NULL) {
-        err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust,
-                              &diag);
+        err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, check->arena,
+                              &trust, &diag);
         if (err == TALLY_OK)
             err = tally_status_verify_at(trust.data, trust.size, proof.data, proof.size, &asked,
                                          clock_wall_ms(), ret_status, &diag);
         if (err == TALLY_OK && answer_check_new(cli, (*ret_status)->time_ms) != TALLY_OK)
             return TALLY_E_STALE;
     }
-    if (err == TALLY_OK) err = file_write(cli_text(cli, "out"), proof, 0644, &diag);
-    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+    return err == TALLY_OK ? write_proof(cli, result->proof) : cli_fail(cli, err, &diag);
 }
 
 /* Print the answer, and return it as the exit status. Only an unknown folder is read a second
@@ -117,13 +163,17 @@ static enum tally_err print(const struct check *check, const struct tally_answer
     const struct question_artifact *artifact = &check->question.artifact;
     const bool explain =
         is_unknown(answer) && artifact->directory != NULL && !cli_flag(cli, "quiet");
-    const bool node_knows_weights = check->answer->as_of_ms != 0;
+    const struct tally_cache_result *verified = check->reply.verified;
+    const bool node_knows_weights =
+        check->reply.answer->as_of_ms != 0 && (verified == NULL || !verified->cached);
     struct tally_same_weights same;
     const bool found =
         explain && node_knows_weights &&
         same_weights_find(cluster_of(check->client), answer->check.environment,
                           artifact->directory, &artifact->manifest, &same, NULL) == TALLY_OK;
-    const enum tally_err err = answer_print(cli, answer, status, found ? &same : NULL);
+    const enum tally_err err = verified != NULL
+                                   ? answer_print_cached(cli, verified, found ? &same : NULL)
+                                   : answer_print(cli, answer, status, found ? &same : NULL);
 
     if (err != TALLY_OK) return err;
     if (explain)
@@ -133,18 +183,16 @@ static enum tally_err print(const struct check *check, const struct tally_answer
 
 static enum tally_err tell(const struct check *check)
 {
+    const struct tally_cache_result *verified = check->reply.verified;
     struct tally_status *status = NULL;
-    struct arena *arena = NULL;
     enum tally_err err = TALLY_OK;
 
-    if (check->question.asked.check.proof) {
-        err = arena_open(0, &arena);
-        if (err == TALLY_OK) err = keep_proof(check, arena, &status);
-    }
+    if (check->question.asked.check.proof)
+        err = verified != NULL ? write_proof(check->cli, verified->proof)
+                               : keep_proof(check, &status);
     if (err == TALLY_OK)
-        err = print(check, status != NULL ? status->details : check->answer, status);
+        err = print(check, status != NULL ? status->details : check->reply.answer, status);
     tally_status_free(status);
-    arena_close(arena);
     return err;
 }
 
@@ -186,12 +234,40 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
     return TALLY_OK;
 }
 
+static enum tally_err read_cache_options(struct check *check)
+{
+    struct cli *cli = check->cli;
+    const char *directory = cli_text(cli, "cache"), *max_age = cli_text(cli, "max-age");
+    struct tally_diag diag = {""};
+    struct bytes trust = {0};
+
+    if (directory == NULL && max_age == NULL) return TALLY_OK;
+    if (directory == NULL || max_age == NULL)
+        return cli_failf(cli, TALLY_E_INVALID, "give both --cache and --max-age, or neither");
+    if (!duration_parse(max_age, &check->cache.max_age_ms))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--max-age=%s is not a duration such as 10m or 12h", max_age);
+    if (cli_text(cli, "trust") == NULL)
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--cache requires a trust file to verify its proofs; add --trust=FILE");
+    const enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE,
+                                               check->arena, &trust, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    check->cache.directory = directory;
+    check->cache.trust = trust.data;
+    check->cache.trust_size = trust.size;
+    return TALLY_OK;
+}
+
 static enum tally_err run(struct cli *cli)
 {
     const char *directory = cli->arguments_count > 0 ? cli->arguments[0] : NULL;
     struct check check = {.cli = cli};
     enum tally_err err = check_options(cli, directory);
 
+    if (err == TALLY_OK) err = arena_open(0, &check.arena);
+    if (err == TALLY_OK) err = read_cache_options(&check);
     if (err == TALLY_OK) err = question_read(cli, directory, &check.question);
     check.question.asked.check.proof = cli_text(cli, "out") != NULL;
     if (err == TALLY_OK) err = cluster_open(cli, true, &check.client);
@@ -200,9 +276,10 @@ static enum tally_err run(struct cli *cli)
     /* The base comes first, so that a server never finds the adapter without it. */
     if (err == TALLY_OK) err = copy(cli, "copy-base", &check.question.base);
     if (err == TALLY_OK) err = copy(cli, "copy", &check.question.artifact);
-    if (check.answer != NULL) cluster_calls->free_result(check.answer);
+    reply_free(check.reply);
     if (check.client != NULL) cluster_calls->close(check.client);
     question_free(&check.question);
+    arena_close(check.arena);
     return err;
 }
 
@@ -245,10 +322,20 @@ static const struct cli_option options[] = {
      .argument = "FILE",
      .text = "write a status proof, which 'tally verify --environment' can check offline; "
              "without --trust, it is written unverified"},
+    {.name = "cache",
+     .type = CLI_TEXT,
+     .argument = "DIR",
+     .text = "keep verified status proofs in this directory, and answer from them if no node "
+             "answers; requires --max-age and --trust"},
+    {.name = "max-age",
+     .type = CLI_TEXT,
+     .argument = "SPAN",
+     .text = "with --cache: refuse a cached proof that is older than this, such as 12h"},
     {.name = "trust",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "with --out: verify the status proof against this trust file, and report the "
+     .text = "with --out or --cache: verify the status proof against this trust file, and "
+             "report the "
              "proof's answer instead of the node's",
      .variable = "TALLY_TRUST"},
     {.name = "quiet",
@@ -261,16 +348,18 @@ static const struct cli_option options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_CONFLICT, "with --copy: TO already contains other files"},
     {TALLY_E_MISMATCH, "with --copy: a file changed after it was checked; TO is left empty"},
-    {TALLY_E_STALE, "with --out: the node's proof is too old, or the trust file is out of date "
-                    "or has expired"},
+    {TALLY_E_STALE,
+     "with --out or --cache: the node's proof is too old, or the trust file is out of date "
+     "or has expired"},
     {TALLY_E_NOT_APPROVED, "no: the artifact is not approved for this environment or base, its "
                            "version is retired, or its approval has expired"},
     {TALLY_E_REVOKED, "no: the artifact's weights are revoked, under this or any other name"},
     {TALLY_E_BLOCKED, "no: the artifact is in quarantine, or was built on a revoked input"},
     {TALLY_E_ABSENT, "no: the artifact was never registered"},
-    {TALLY_E_TOO_LARGE, "with --out: the status proof would exceed its size limit"},
-    {TALLY_E_LEVEL, "the node is too old for --base or --strict; or --out was given and the "
-                    "ledger's feature level is below 3 (below 4 with --base or --strict)"},
+    {TALLY_E_TOO_LARGE, "with --out or --cache: the status proof would exceed its size limit"},
+    {TALLY_E_LEVEL,
+     "the node is too old for --base or --strict; or --out or --cache was given and the "
+     "ledger's feature level is below 3 (below 4 with --base or --strict)"},
     {TALLY_E_WITHDRAWN,
      "no: the artifact was trained on data that are withdrawn or in quarantine"},
     {TALLY_E_FAILED,
@@ -295,6 +384,11 @@ const struct cli_command command_check = {
         "recorded. By default it is an unverified response from that node. With --out, the "
         "command also writes a status proof, with which anyone can verify the answer as of "
         "that time.\n\n"
+        "With --cache, a server can start while the ledger is down. If no node answers before "
+        "the timeout, the command verifies the cached status proof again, answers from it and "
+        "reports its age. A cached yes cannot show a later revocation, so --max-age limits its "
+        "age. A no replaces every older yes for the same artifact and environment. The option "
+        "requires --environment, and DIR or --root.\n\n"
         "A process that can write to DIR could change the files between the check and the "
         "load. To prevent this, use --copy with a directory that only this command writes to, "
         "and have servers load the copy. If the copy already exists, the command verifies "

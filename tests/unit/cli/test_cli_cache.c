@@ -1,0 +1,259 @@
+/* Goal: `tally check --cache` answers during an outage, and never with a yes that it should
+ * not give. Method: a ledger in memory makes proofs, which a fake node returns or withholds. */
+#include <check.h>
+#include <glob.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#include "base/os/clock.h"
+#include "cli/cli.h"
+#include "formats/event/level.h"
+#include "log/cluster.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/ledger/legacy_run.h"
+#include "support/ledger/paper_ledger.h"
+#include "support/ledger/stage_run.h"
+#include "support/ledger/status_run.h"
+
+static struct stage_run run;
+static struct tally_answer yes, no, newer_yes; /* in this order; `no` is for another model */
+static const struct tally_answer *node_answer;
+static enum tally_err node_err;
+static char root[2 * TALLY_HASH_BYTES + 1];
+static const char other[] = "--model=other";
+
+static enum tally_err open_node(const struct tally_client_options *options,
+                                struct tally_client **ret_client, struct tally_diag *diag)
+{
+    (void)options, (void)diag;
+    *ret_client = (struct tally_client *)(void *)&run;
+    return TALLY_OK;
+}
+
+static void close_node(struct tally_client *client)
+{
+    (void)client;
+}
+
+static enum tally_err answer(struct tally_client *client, const struct tally_question *question,
+                             const struct tally_answer **ret_answer, struct tally_diag *diag)
+{
+    (void)client, (void)question, (void)diag;
+    *ret_answer = node_answer;
+    return node_err;
+}
+
+static void free_result(const void *result)
+{
+    (void)result;
+}
+
+static const struct cluster_calls calls = {
+    .open = open_node, .close = close_node, .answer = answer, .free_result = free_result};
+
+static struct tally_answer prove(const char *model, uint64_t minutes_ago)
+{
+    const struct tally_hash artifact = fixture_hash(1);
+    const struct tally_question question = {.check = {.manifest_root = artifact.bytes,
+                                                      .environment = "production",
+                                                      .model = model}};
+
+    bytes_hex(artifact.bytes, sizeof artifact.bytes, root);
+    run.run.chain.time_ms = clock_wall_ms() - minutes_ago * 60 * 1000;
+    return status_run_answer(&run.run, &question);
+}
+
+static void setup(void)
+{
+    cli_run_open();
+    cluster_calls = &calls;
+    stage_run_open_level(&run, LEVEL_STATUS_PROOFS);
+    (void)stage_run_reach(&run, (struct stage_step){0});
+    cli_run_write("trust", paper_trust_of(&run.run.fixture, 0), 0644);
+    yes = prove(NULL, 5);
+    no = prove("model/other", 4);
+    newer_yes = prove(NULL, 3);
+}
+
+static void teardown(void)
+{
+    cluster_calls = &cluster_client_calls;
+    stage_run_close(&run);
+    cli_run_close();
+}
+
+static int check(enum tally_err err, const struct tally_answer *from_node, const char *more)
+{
+    node_err = err;
+    node_answer = from_node;
+    return cli_run("check --cluster=u --trust=trust --root=%s --cache=cache %s %s %s", root,
+                   strstr(more, "--e") != NULL ? "" : "--environment=production",
+                   strstr(more, "--max-age") != NULL ? "" : "--max-age=1h", more);
+}
+
+static int online(const struct tally_answer *from_node, const char *more)
+{
+    return check(TALLY_OK, from_node, more);
+}
+
+static int offline(const char *more)
+{
+    return check(TALLY_E_TIMEOUT, NULL, more);
+}
+
+static void must(int want, int status)
+{
+    ck_assert_msg(status == want, "%d instead of %d\n%s%s", status, want, cli_run_out,
+                  cli_run_err);
+}
+
+START_TEST(an_outage)
+{
+    must(TALLY_E_TIMEOUT, offline(""));
+    cli_must_say("it has no proof for this question");
+    must(0, online(&yes, "--json"));
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "\"cached\""));
+    ck_assert_str_eq(cli_run_err, "");
+    must(0, offline("--out=proof"));
+    cli_must_print("cached     5m");
+    ck_assert(cli_run_exists("proof"));
+    must(0, offline("--quiet"));
+    cli_must_say("using a cached answer that is 5m");
+    must(TALLY_E_TIMEOUT, offline("--max-age=4m"));
+    cli_must_say("exceeds the maximum age of 4m");
+    must(TALLY_E_TIMEOUT, offline("--environment=staging"));
+    ck_assert_int_ne(offline(other), 0);
+    must(TALLY_E_INVALID, offline("--endpoint=e"));
+    must(TALLY_E_INVALID, offline("--max-age=0s"));
+}
+END_TEST
+
+START_TEST(only_an_outage)
+{
+    struct tally_answer damaged = yes;
+
+    must(0, online(&yes, ""));
+    must(TALLY_E_BUSY, check(TALLY_E_BUSY, NULL, ""));
+    must(TALLY_E_NOT_FOUND, check(TALLY_E_NOT_FOUND, NULL, ""));
+    damaged.check.proof.size /= 2;
+    ck_assert_int_ne(online(&damaged, ""), 0);
+    must(0, offline(""));
+}
+END_TEST
+
+START_TEST(files_are_verified_again)
+{
+    char text[8192];
+    glob_t found;
+
+    must(0, online(&yes, ""));
+    ck_assert_int_eq(glob("cache/*/newest.status", 0, NULL, &found), 0);
+    cli_run_write(found.gl_pathv[0], bytes_of(yes.check.proof.data, yes.check.proof.size / 2),
+                  0644);
+    globfree(&found);
+    must(TALLY_E_TIMEOUT, offline(""));
+    must(0, online(&yes, ""));
+    must(0, offline(""));
+    ck_assert_int_lt(snprintf(text, sizeof text, "# tally expires %llu\n%s",
+                              (unsigned long long)clock_wall_ms() / 1000 - 60,
+                              (const char *)cli_run_read("trust").data),
+                     (int)sizeof text);
+    cli_run_write_text("trust", text);
+    must(TALLY_E_TIMEOUT, offline(""));
+    cli_must_say("the trust file has expired");
+}
+END_TEST
+
+/* The older yes is gone if the answer is either none or that of the newer proof. */
+static void must_have_forgotten_yes(void)
+{
+    if (offline("") == 0) cli_must_print("cached     4m");
+}
+
+START_TEST(the_newest_proof_wins)
+{
+    must(0, online(&yes, ""));
+    must(TALLY_E_NOT_APPROVED, online(&no, other));
+    must_have_forgotten_yes();
+    must(0, online(&yes, "")); /* a lagging node */
+    must_have_forgotten_yes();
+    must(TALLY_E_NOT_APPROVED, offline(other));
+    must(0, online(&newer_yes, ""));
+    must(TALLY_E_NOT_APPROVED, online(&no, other));
+    must(0, offline("--max-age=3m30s"));
+}
+END_TEST
+
+START_TEST(a_lagging_node_cannot_undo_a_revocation)
+{
+    must(0, online(&yes, ""));
+    (void)legacy_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
+    no = prove(NULL, 2);
+    must(TALLY_E_BLOCKED, online(&no, ""));
+    must(TALLY_E_STALE, online(&newer_yes, ""));
+    must(TALLY_E_BLOCKED, offline(""));
+}
+END_TEST
+
+START_TEST(a_no_that_cannot_be_stored)
+{
+    struct tally_answer damaged = no;
+    struct rlimit limit;
+
+    must(0, online(&yes, ""));
+    damaged.check.proof.size /= 2;
+    if (_i == 0) must(TALLY_E_TOO_LARGE, check(TALLY_E_TOO_LARGE, NULL, ""));
+    if (_i == 1) ck_assert_int_ne(online(&damaged, other), 0);
+    if (_i == 2) { /* as on a full disk */
+        ck_assert_int_eq(getrlimit(RLIMIT_FSIZE, &limit), 0);
+        (void)signal(SIGXFSZ, SIG_IGN);
+        const struct rlimit small = {no.check.proof.size - 1, limit.rlim_max};
+        (void)setrlimit(RLIMIT_FSIZE, &small);
+        const int status = online(&no, other);
+        (void)setrlimit(RLIMIT_FSIZE, &limit);
+        must(TALLY_E_NOT_APPROVED, status);
+        cli_must_say("could not be stored");
+    }
+    must(TALLY_E_TIMEOUT, offline(""));
+    must(0, online(&yes, "")); /* a lagging node */
+    must(TALLY_E_TIMEOUT, offline(""));
+    must(0, online(&newer_yes, ""));
+    must(0, offline(""));
+}
+END_TEST
+
+START_TEST(an_unusable_directory_is_reported)
+{
+    cli_run_write_text("cache", "a file");
+    must(0, online(&yes, "--quiet"));
+    cli_must_say("could not be stored");
+    must(TALLY_E_IO, online(&no, other));
+    cli_must_say("the artifact must not run");
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+    Suite *suite = suite_create("cli cache");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, setup, teardown);
+    tcase_add_test(all, an_outage);
+    tcase_add_test(all, only_an_outage);
+    tcase_add_test(all, files_are_verified_again);
+    tcase_add_test(all, the_newest_proof_wins);
+    tcase_add_test(all, a_lagging_node_cannot_undo_a_revocation);
+    tcase_add_loop_test(all, a_no_that_cannot_be_stored, 0, 3);
+    tcase_add_test(all, an_unusable_directory_is_reported);
+    suite_add_tcase(suite, all);
+    return suite;
+}
+
+int main(void)
+{
+    return check_main(make_suite());
+}
