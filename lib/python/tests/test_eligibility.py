@@ -3,7 +3,10 @@
 import contextlib
 import json
 import shutil
+import socket
 import struct
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 from types import SimpleNamespace
 
 import pytest
@@ -97,6 +100,35 @@ def test_an_approval_is_renewed_and_withdrawn(people, ledger, tmp_path):
     assert ledger.check(folder, **PRODUCTION).index > first
     people.approver.withdraw_approval("renewed/1", **PRODUCTION)
     assert ledger.check(folder, **PRODUCTION).reason == "not_approved"
+
+
+@pytest.mark.usefixtures("adapter")
+def test_a_cache_answers_during_an_outage(people, ledger, tmp_path, caplog):
+    folder = approved_version(people, "cached", tmp_path)
+    cache = {**PRODUCTION, "cache": tmp_path / "cache", "max_age": timedelta(hours=1)}
+    with pytest.raises(errors.InvalidError):
+        ledger.check(folder, **PRODUCTION, cache=tmp_path / "cache")
+    with socket.create_server(("127.0.0.1", 0)) as silent, ThreadPoolExecutor(4) as pool:
+        url = f"tls+tcp://127.0.0.1:{silent.getsockname()[1]}"
+        with tally_ledger.connect(cluster=url, timeout=0.05) as down:
+            with pytest.raises(errors.DeadlineError):
+                down.approved(folder, **cache)
+            assert not ledger.check(folder, **cache).cached
+            assert ledger.approved(folder, **cache, model="cached") == folder
+            assert down.check(folder, **cache).cached
+            assert down.approved(folder, **cache, model="cached") == folder
+            assert "using a cached answer" in caplog.text
+
+            racing = [pool.submit(ledger.check, folder, **cache) for _ in range(8)]
+            people.approver.withdraw_approval("cached/1", **PRODUCTION)
+            assert not ledger.check(folder, **cache, strict=True).approved
+            for check in racing:
+                with contextlib.suppress(errors.StaleError):
+                    check.result()
+            with pytest.raises(errors.NotApprovedError):
+                down.approved(folder, **cache)
+            with pytest.raises((errors.NotApprovedError, errors.DeadlineError)):
+                down.approved(folder, **cache, model="cached")
 
 
 @pytest.mark.usefixtures("adapter")

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._calls import call, chars, closing, enter_network, setting, text, waits
 from ._folder import Manifest, Progress, manifests
-from ._present import Answer, Question, answer_of, is_root, refusal
+from ._present import Answer, Cache, Question, answer_of, is_root, refusal
 from ._receipt import Receipt, denied, failed, moment, record_of, trusted, verify
 from ._service import Event, Posted, Service, Waiting
 from ._signers import Key, Meant, Signer, Signers
@@ -24,7 +24,7 @@ from .errors import DeadlineError, InvalidError, MalformedError, TallyError
 
 if TYPE_CHECKING:
     from concurrent.futures import Future
-    from datetime import datetime
+    from datetime import datetime, timedelta
 
     from typing_extensions import Self
 
@@ -143,6 +143,8 @@ class Ledger:
         strict: bool = False,
         copy: Folder | None = None,
         copy_base: str | os.PathLike[str] | None = None,
+        cache: str | os.PathLike[str] | None = None,
+        max_age: timedelta | None = None,
     ) -> Folder:
         """Return the folder if its artifact may run in the environment now, or raise an error.
 
@@ -162,6 +164,10 @@ class Ledger:
             copy: A new or empty folder that receives exactly the files that were checked. Use it if
                 others can write to `folder`.
             copy_base: The same for the folder of `base`.
+            cache: A folder that keeps verified status proofs. If no node answers, the method uses
+                the cached proof and logs a warning. It requires `max_age`, `environment` and a
+                trust file.
+            max_age: The age of the oldest cached proof to accept.
 
         Raises:
             RefusedError: The artifact may not run. The subclass gives the reason.
@@ -171,7 +177,7 @@ class Ledger:
         question = Question(
             environment=environment, endpoint=endpoint, model=model, version=version, strict=strict
         )
-        answer, manifest = self._check(question, folder, base)
+        answer, manifest = self._check(question, folder, base, self._cache(cache, max_age))
         if not answer.approved:
             raise refusal(folder, answer)
         for warning in answer.warnings:
@@ -195,6 +201,8 @@ class Ledger:
         base: str | os.PathLike[str] | None = None,
         strict: bool = False,
         proof: bool = False,
+        cache: str | os.PathLike[str] | None = None,
+        max_age: timedelta | None = None,
     ) -> Answer:
         """Ask whether a folder's artifact may run, and return the answer even if it is no.
 
@@ -203,25 +211,37 @@ class Ledger:
         """
         names = {"environment": environment, "endpoint": endpoint, "model": model}
         question = Question(**names, version=version, strict=strict, proof=proof)
-        return self._check(question, folder, base)[0]
+        return self._check(question, folder, base, self._cache(cache, max_age))[0]
+
+    def _cache(
+        self, folder: str | os.PathLike[str] | None, max_age: timedelta | None
+    ) -> Cache | None:
+        return None if folder is None and max_age is None else Cache(folder, max_age, self._trust)
+
+    def _answer(self, cache: Cache | None, asked: Any) -> Answer:
+        if cache is None:
+            return self._ask(answer_of, lib.tally_client_answer, asked)
+        with self._client() as client:
+            return cache.answer(client, asked)
 
     def _check(
         self,
         question: Question,
         folder: str | os.PathLike[str],
         base: str | os.PathLike[str] | None,
+        cache: Cache | None,
     ) -> tuple[Answer, Manifest]:
         if bool(question.struct.check.environment) == bool(question.struct.check.endpoint):
             raise InvalidError("exactly one of environment and endpoint must be given")
         unknown = []
         for manifest in manifests(folder):
-            answer = question.ask(
-                manifest, base, lambda asked: self._ask(answer_of, lib.tally_client_answer, asked)
-            )
+            answer = question.ask(manifest, base, lambda asked: self._answer(cache, asked))
             if answer.code != lib.TALLY_E_ABSENT:
                 return answer, manifest
             unknown.append((answer, manifest))
         answer, manifest = unknown[0]
+        if answer.cached:
+            return answer, manifest
         # The answer is no even if the search for an explanation fails.
         with contextlib.suppress(TallyError), self._client() as client:
             same, differences = manifest.same_weights(client, answer.environment)

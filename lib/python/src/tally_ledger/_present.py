@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import re
 import time
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -19,6 +20,7 @@ from .errors import BY_CODE, InvalidError, MismatchError, RefusedError, StaleErr
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+log = logging.getLogger("tally_ledger")
 DAY = timedelta(days=1)
 CLOCKS_S = 300  # the tolerated clock skew
 # Remedies for the reasons that the default remedy of their exception does not fit.
@@ -84,6 +86,8 @@ class Answer:
         model: The model to which the question was limited, such as that of an endpoint; or "".
         same_weights: For an unregistered folder, a version that has the same weights; or "".
         differences: The files in which the folder differs from that version.
+        cached: True if no node answered, and the answer came from the cache.
+        age: The age of the status proof if the question had a `cache`; otherwise None.
     """
 
     approved: bool
@@ -105,6 +109,8 @@ class Answer:
     model: str = ""
     same_weights: str = ""
     differences: str = ""
+    cached: bool = False
+    age: timedelta | None = None
 
 
 def _input(found: Any) -> Input:
@@ -206,6 +212,38 @@ class Question:
             if found.reason != "other_base":
                 break
         return found
+
+
+class Cache:
+    """A struct tally_cache for one decision, with the memory that it points to."""
+
+    def __init__(
+        self,
+        folder: str | os.PathLike[str] | None,
+        max_age: timedelta | None,
+        trust: str | os.PathLike[str] | None,
+    ) -> None:
+        if folder is None or max_age is None:
+            raise InvalidError("only one of cache and max_age was given", "pass both, or neither")
+        self._keep: list[Any] = [ffi.from_buffer(trusted(trust))]
+        self._struct = ffi.new("struct tally_cache *")
+        self._struct.trust, self._struct.trust_size = self._keep[0], len(self._keep[0])
+        self._struct.directory = chars(folder, self._keep)
+        self._struct.max_age_ms = max(0, max_age // timedelta(milliseconds=1))
+
+    def answer(self, client: Any, asked: Any) -> Answer:
+        found = ffi.new("struct tally_cache_result **")
+        call(lib.tally_cache_answer, client, self._struct, asked, found)
+        result = ffi.gc(found[0], lib.tally_cache_result_free)
+        age, warning = timedelta(milliseconds=result.age_ms), text(result.warning)
+        # A repeated question must not read the cache after a node answered, or wait a second time.
+        self._struct.source = lib.TALLY_CACHE_OFFLINE if result.cached else lib.TALLY_CACHE_ONLINE
+        if result.cached:
+            log.warning("using a cached answer that is %s old: %s", age, warning)
+        elif warning:
+            log.warning("the answer could not be stored for use during an outage: %s", warning)
+        proof = bytes(ffi.buffer(result.proof.data, result.proof.size))
+        return replace(answer_of(result.status.details), proof=proof, cached=result.cached, age=age)
 
 
 @waits
