@@ -9,40 +9,60 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "wire/identity.h"
+#include "wire/lookup.h"
+#include "wire/timer.h"
 
 /* Design notes
- * - One timer sleeps until the current phase ends. Code that changes the phase wakes it.
+ * - One timer fires when the current phase ends, or earlier; it is then set again.
+ * - Each attempt resolves a host name again, and dials the first address that the current round
+ *   has not tried. A resolver that reorders its answers therefore cannot hide an address.
  * - The dialer's lock is taken before its link's. Callbacks run without locks.
  * - After an attempt is cancelled, threads of the NNG dialer stay busy with it for a moment.
  *   They would mistake a new attempt for it, and NNG would abort the process. There are
  *   therefore two NNG dialers, and a timeout switches to the other one. A full timeout passes
  *   before the first is used again. */
 
-enum { REST_MS_MIN = 20, REST_MS_MAX = 250, CONNECTORS = 2 };
+enum {
+    REST_MS_MIN = 20,
+    REST_MS_MAX = 250,
+    CONNECTORS = 2,
+    HASTE = 4, /* divides the timeout while other addresses remain to be tried */
+};
 
 enum phase {
-    RESTS,  /* waiting for the next attempt */
-    DIALS,  /* connecting; times out, as does the next phase */
-    BEGINS, /* a link exists and is in its handshake */
-    UP,     /* the link is established */
-    ENDS,   /* the link is closing */
+    RESTS,    /* waiting for the next attempt */
+    RESOLVES, /* looking up the host name; times out, as do the next two phases */
+    DIALS,    /* connecting */
+    BEGINS,   /* a link exists and is in its handshake */
+    UP,       /* the link is established */
+    ENDS,     /* the link is closing */
+};
+
+struct connector {
+    nng_stream_dialer *nng;
+    char address[LIMIT_URL_SIZE + 1];
 };
 
 struct dialer {
-    struct dialer_config config; /* url and tls are not used after open */
-    nng_stream_dialer *connectors[CONNECTORS];
-    nng_aio *dialing, *timer;
+    struct dialer_config config;      /* url and tls are not used after open */
+    char address[LIMIT_URL_SIZE + 1]; /* HOST:PORT */
+    nng_aio *dialing;
+    struct timer *timer;
 
     pthread_mutex_t lock; /* guards all fields below */
     pthread_cond_t quiet; /* for dialer_close */
     struct identity *identity;
-    size_t current; /* the NNG dialer for the next attempt */
+    struct connector connectors[CONNECTORS];
+    struct lookup *lookup;         /* NULL: none; a slow one serves several attempts */
+    struct lookup_addresses tried; /* in this round */
+    bool untried;                  /* the name has further addresses for this round */
+    bool rejected;                 /* `why` describes a failed handshake */
+    size_t current;                /* the NNG dialer for the next attempt */
     enum phase phase;
     struct link *link; /* BEGINS, UP, ENDS */
     uint64_t until_ms; /* when the phase ends */
-    uint64_t wakes_ms; /* when the timer fires, if `sleeps` */
     uint32_t rest_ms, patience_ms;
-    bool sleeps, dials; /* which aios are in progress */
+    bool dials; /* `dialing` is in progress */
     bool closing;
     char why[WIRE_REASON_SIZE]; /* why there is no link */
 };
@@ -51,23 +71,29 @@ struct dialer {
 
 static void set_phase(struct dialer *dialer, enum phase phase, uint64_t ms)
 {
-    const uint64_t now_ms = clock_monotonic_ms();
-
     dialer->phase = phase;
-    dialer->until_ms = now_ms + ms;
-    if (dialer->sleeps) {
-        /* A timer that fires too early just restarts, so only a late one is aborted. */
-        if (dialer->wakes_ms > dialer->until_ms) nng_aio_abort(dialer->timer, NNG_ECANCELED);
-        return;
-    }
-    dialer->sleeps = true;
-    dialer->wakes_ms = dialer->until_ms;
-    nng_sleep_aio((nng_duration)ms, dialer->timer);
+    dialer->until_ms = clock_monotonic_ms() + ms;
+    timer_set(dialer->timer, ms);
 }
 
-static void rest(struct dialer *dialer, const char *why)
+static uint32_t timeout_ms(const struct dialer *dialer)
 {
-    (void)snprintf(dialer->why, sizeof dialer->why, "%s", why);
+    return dialer->untried ? dialer->patience_ms / HASTE : dialer->patience_ms;
+}
+
+/* End an attempt. A failed handshake explains more than another address of the same name that
+ * is down, so its reason is kept for the rest of the round. */
+static void rest(struct dialer *dialer, const char *why, bool rejected)
+{
+    if (rejected || !dialer->rejected || dialer->tried.count <= 1) {
+        (void)snprintf(dialer->why, sizeof dialer->why, "%s", why);
+        dialer->rejected = rejected;
+    }
+    if (dialer->untried) {
+        set_phase(dialer, RESTS, 0);
+        return;
+    }
+    dialer->tried.count = 0;
     set_phase(dialer, RESTS, dialer->rest_ms);
     dialer->rest_ms = 2 * dialer->rest_ms < REST_MS_MAX ? 2 * dialer->rest_ms : REST_MS_MAX;
 }
@@ -78,7 +104,9 @@ static void give_up(struct dialer *dialer)
     const uint32_t max_ms = dialer->config.patience_ms_max;
 
     dialer->patience_ms = 2 * dialer->patience_ms < max_ms ? 2 * dialer->patience_ms : max_ms;
-    if (dialer->phase == DIALS) {
+    if (dialer->phase == RESOLVES) {
+        rest(dialer, "resolving the host name timed out; check the DNS server", false);
+    } else if (dialer->phase == DIALS) {
         dialer->current = (dialer->current + 1) % CONNECTORS;
         nng_aio_abort(dialer->dialing, NNG_ETIMEDOUT);
     } else {
@@ -86,12 +114,108 @@ static void give_up(struct dialer *dialer)
     }
 }
 
+/* Point the connector at `address`. Returns an NNG error. Must not run on NNG's threads. */
+static int connector_aim(struct connector *connector, const char *address)
+{
+    char url[LIMIT_URL_SIZE + 8];
+    nng_stream_dialer *nng = NULL;
+
+    if (connector->nng != NULL && strcmp(connector->address, address) == 0) return 0;
+    (void)snprintf(url, sizeof url, "tcp://%s", address);
+    int rv = nng_stream_dialer_alloc(&nng, url);
+    if (rv != 0) return rv;
+    rv = nng_stream_dialer_set_bool(nng, NNG_OPT_TCP_NODELAY, true);
+    if (rv == 0) rv = nng_stream_dialer_set_bool(nng, NNG_OPT_TCP_KEEPALIVE, true);
+    if (rv != 0) {
+        nng_stream_dialer_free(nng);
+        return rv;
+    }
+    if (connector->nng != NULL) nng_stream_dialer_free(connector->nng);
+    connector->nng = nng;
+    (void)snprintf(connector->address, sizeof connector->address, "%s", address);
+    return 0;
+}
+
+static void dial_address(struct dialer *dialer, const char *address)
+{
+    struct connector *connector = &dialer->connectors[dialer->current];
+    const int rv = connector_aim(connector, address);
+
+    if (rv != 0) {
+        rest(dialer, nng_strerror(rv), false);
+        return;
+    }
+    set_phase(dialer, DIALS, timeout_ms(dialer));
+    dialer->dials = true;
+    (void)nng_aio_set_output(dialer->dialing, 0, NULL);
+    nng_stream_dialer_dial(connector->nng, dialer->dialing);
+}
+
+/* Return the index of the first untried address from `from` on, or their count if none is. */
+static size_t next_untried(const struct dialer *dialer, const struct lookup_addresses *found,
+                           size_t from)
+{
+    for (; from < found->count; from++) {
+        size_t i = 0;
+
+        while (i < dialer->tried.count && strcmp(dialer->tried.at[i], found->at[from]) != 0)
+            i++;
+        if (i == dialer->tried.count) break;
+    }
+    return from;
+}
+
+/* Dial the next address of the name. Returns false if the lookup is still in progress. */
+static bool take_lookup(struct dialer *dialer)
+{
+    struct lookup_addresses *tried = &dialer->tried;
+    const char *why = "";
+    const struct lookup_addresses *found = lookup_result(dialer->lookup, &why);
+
+    if (found == NULL) return false;
+    if (next_untried(dialer, found, 0) == found->count) tried->count = 0;
+    if (found->count == 0) {
+        rest(dialer, why, false);
+    } else {
+        const size_t next = next_untried(dialer, found, 0);
+
+        memcpy(tried->at[tried->count++], found->at[next], LOOKUP_ADDRESS_SIZE);
+        dialer->untried = tried->count < LOOKUP_ADDRESSES_MAX &&
+                          next_untried(dialer, found, next) < found->count;
+        dial_address(dialer, found->at[next]);
+    }
+    lookup_close(dialer->lookup);
+    dialer->lookup = NULL;
+    return true;
+}
+
 static void dial(struct dialer *dialer)
 {
     identity_renew(dialer->identity);
-    set_phase(dialer, DIALS, dialer->patience_ms);
-    dialer->dials = true;
-    nng_stream_dialer_dial(dialer->connectors[dialer->current], dialer->dialing);
+    dialer->untried = false;
+    if (!lookup_needed(dialer->address)) {
+        dial_address(dialer, dialer->address);
+        return;
+    }
+    if (dialer->lookup == NULL) dialer->lookup = lookup_open(dialer->address, dialer->timer);
+    if (dialer->lookup == NULL)
+        rest(dialer, "out of memory", false);
+    else if (!take_lookup(dialer))
+        set_phase(dialer, RESOLVES, dialer->patience_ms);
+}
+
+static void advance(struct dialer *dialer)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+
+    if (dialer->closing || dialer->phase == UP || dialer->phase == ENDS) return;
+    if (dialer->phase == RESOLVES && take_lookup(dialer)) return;
+    if (now_ms < dialer->until_ms)
+        timer_set(dialer->timer, dialer->until_ms - now_ms);
+    else if (dialer->phase == RESTS)
+        dial(dialer);
+    else
+        give_up(dialer);
 }
 
 static void on_timer(void *context)
@@ -99,20 +223,7 @@ static void on_timer(void *context)
     struct dialer *dialer = context;
 
     pthread_mutex_lock(&dialer->lock);
-    const uint64_t now_ms = clock_monotonic_ms();
-    const bool over = now_ms >= dialer->until_ms;
-    const enum phase phase = dialer->phase;
-
-    dialer->sleeps = false;
-    if (dialer->closing) {
-        pthread_cond_signal(&dialer->quiet);
-    } else if (phase == RESTS && over) {
-        dial(dialer);
-    } else if ((phase == DIALS || phase == BEGINS) && over) {
-        give_up(dialer); /* the phase ends asynchronously */
-    } else if (phase == RESTS || phase == DIALS || phase == BEGINS) {
-        set_phase(dialer, phase, dialer->until_ms - now_ms);
-    }
+    advance(dialer);
     pthread_mutex_unlock(&dialer->lock);
 }
 
@@ -124,6 +235,7 @@ static void on_up(void *context, struct link *link)
 
     pthread_mutex_lock(&dialer->lock);
     dialer->phase = UP;
+    dialer->rejected = false;
     dialer->rest_ms = REST_MS_MIN;
     dialer->patience_ms = dialer->config.patience_ms;
     pthread_mutex_unlock(&dialer->lock);
@@ -136,6 +248,14 @@ static void on_message(void *context, struct link *link, uint32_t number,
     const struct dialer *dialer = context;
 
     dialer->config.events->message(dialer->config.context, link, number, message);
+}
+
+/* A node closes the connection without a message if the client uses the wrong protocol. */
+static const char *handshake_failure(const char *why)
+{
+    if (why[0] != '\0' && strcmp(why, nng_strerror(NNG_ECONNRESET)) != 0) return why;
+    return "the other side closed the connection during the handshake; it may use a different "
+           "protocol, so check the URL's scheme and port";
 }
 
 static void on_down(void *context, struct link *link, const char *why)
@@ -153,7 +273,7 @@ static void on_down(void *context, struct link *link, const char *why)
     if (dialer->closing)
         pthread_cond_signal(&dialer->quiet);
     else
-        rest(dialer, why);
+        rest(dialer, was_up ? why : handshake_failure(why), !was_up);
     pthread_mutex_unlock(&dialer->lock);
 }
 
@@ -168,21 +288,26 @@ static struct link *begin(struct dialer *dialer, int rv)
                                        .events = &events,
                                        .context = dialer};
 
+    /* The output decides, because a late abort can overwrite the result. */
+    nng_stream *stream = nng_aio_get_output(dialer->dialing, 0);
+
     dialer->dials = false;
-    if (rv == 0 && dialer->closing) nng_stream_free(nng_aio_get_output(dialer->dialing, 0));
+    if (stream != NULL && dialer->closing) nng_stream_free(stream);
     if (dialer->closing) {
         pthread_cond_signal(&dialer->quiet);
         return NULL;
     }
-    if (rv == 0) dialer->link = link_new(nng_aio_get_output(dialer->dialing, 0), &config);
+    if (stream != NULL) dialer->link = link_new(stream, &config);
     if (dialer->link == NULL) {
-        rest(dialer, rv == 0                  ? "out of memory"
-                     : rv == NNG_ECONNREFUSED ? "nothing is listening at that address"
-                     : rv == NNG_ETIMEDOUT    ? "the connection attempt timed out"
-                                              : nng_strerror(rv));
+        rest(dialer,
+             stream != NULL           ? "out of memory"
+             : rv == NNG_ECONNREFUSED ? "nothing is listening at that address"
+             : rv == NNG_ETIMEDOUT    ? "the connection attempt timed out"
+                                      : nng_strerror(rv),
+             false);
         return NULL;
     }
-    set_phase(dialer, BEGINS, dialer->patience_ms);
+    set_phase(dialer, BEGINS, timeout_ms(dialer));
     return link_hold(dialer->link);
 }
 
@@ -202,19 +327,11 @@ static void on_dialed(void *context)
 static enum tally_err connectors_open(struct dialer *dialer, const char *url,
                                       struct tally_diag *diag)
 {
-    char address[LIMIT_URL_SIZE + 8];
-    int rv = 0;
-
-    (void)snprintf(address, sizeof address, "tcp://%s", wire_url_address(url));
-    for (size_t i = 0; i < CONNECTORS && rv == 0; i++) {
-        nng_stream_dialer **nng = &dialer->connectors[i];
-
-        rv = nng_stream_dialer_alloc(nng, address);
-        if (rv == 0) rv = nng_stream_dialer_set_bool(*nng, NNG_OPT_TCP_NODELAY, true);
-        if (rv == 0) rv = nng_stream_dialer_set_bool(*nng, NNG_OPT_TCP_KEEPALIVE, true);
-    }
+    (void)snprintf(dialer->address, sizeof dialer->address, "%s", wire_url_address(url));
+    int rv = connector_aim(&dialer->connectors[0], wire_url_address(url)); /* checks the URL */
     if (rv == 0) rv = nng_aio_alloc(&dialer->dialing, on_dialed, dialer);
-    if (rv == 0) rv = nng_aio_alloc(&dialer->timer, on_timer, dialer);
+    if (rv == 0) dialer->timer = timer_open(on_timer, dialer);
+    if (rv == 0 && dialer->timer == NULL) rv = NNG_ENOMEM;
     if (rv == 0) return TALLY_OK;
     tally_diag_set(diag, "cannot connect to %.120s: %s", url, nng_strerror(rv));
     return rv == NNG_ENOMEM ? TALLY_E_NO_MEMORY : TALLY_E_INVALID;
@@ -250,17 +367,18 @@ void dialer_close(struct dialer *dialer)
     if (dialer == NULL) return;
     pthread_mutex_lock(&dialer->lock);
     dialer->closing = true;
-    if (dialer->sleeps) nng_aio_abort(dialer->timer, NNG_ECANCELED);
     if (dialer->dials) nng_aio_abort(dialer->dialing, NNG_ECANCELED);
     if (dialer->link != NULL) link_end(dialer->link, "");
-    while (dialer->sleeps || dialer->dials || dialer->link != NULL)
+    while (dialer->dials || dialer->link != NULL)
         pthread_cond_wait(&dialer->quiet, &dialer->lock);
     pthread_mutex_unlock(&dialer->lock);
 
-    if (dialer->timer != NULL) nng_aio_free(dialer->timer);
+    lookup_close(dialer->lookup);
+    timer_close(dialer->timer);
     if (dialer->dialing != NULL) nng_aio_free(dialer->dialing);
     for (size_t i = 0; i < CONNECTORS; i++)
-        if (dialer->connectors[i] != NULL) nng_stream_dialer_free(dialer->connectors[i]);
+        if (dialer->connectors[i].nng != NULL)
+            nng_stream_dialer_free(dialer->connectors[i].nng);
     identity_close(dialer->identity);
     (void)pthread_cond_destroy(&dialer->quiet);
     (void)pthread_mutex_destroy(&dialer->lock);
@@ -309,11 +427,22 @@ void dialer_again(struct dialer *dialer)
 void dialer_trouble(struct dialer *dialer, char ret_text[DIALER_TROUBLE_SIZE])
 {
     pthread_mutex_lock(&dialer->lock);
+    const char *why = dialer->why[0] != '\0'      ? dialer->why
+                      : dialer->phase == RESOLVES ? "the host name has not been resolved yet"
+                      : dialer->phase == DIALS    ? "the host has not responded"
+                      : dialer->phase == BEGINS
+                          ? "the other side has not completed the handshake"
+                          : "the connection was closed";
     /* A TLS error starts with "to ADDRESS", which continues the sentence. */
     (void)snprintf(ret_text, DIALER_TROUBLE_SIZE, "no connection%s%s",
-                   dialer->why[0] == '\0'                ? ""
-                   : strncmp(dialer->why, "to ", 3) == 0 ? " "
-                                                         : ": ",
-                   dialer->why);
+                   strncmp(why, "to ", 3) == 0 ? " " : ": ", why);
     pthread_mutex_unlock(&dialer->lock);
+}
+
+bool dialer_rejected(struct dialer *dialer)
+{
+    pthread_mutex_lock(&dialer->lock);
+    const bool rejected = dialer->rejected;
+    pthread_mutex_unlock(&dialer->lock);
+    return rejected;
 }

@@ -4,6 +4,9 @@
  * doubles the time allowed for the next attempt, because a handshake on an overloaded machine
  * can take many seconds and would otherwise never finish.
  *
+ * If the host is a name with several addresses, each attempt goes to the next one, and so does
+ * each reconnection.
+ *
  * All functions except dialer_open() and dialer_close() are thread-safe. */
 #ifndef WIRE_DIALER_H
 #define WIRE_DIALER_H
@@ -46,5 +49,7 @@ void dialer_again(struct dialer *dialer);
 /* Describe why there is no link. The text starts with "no connection". */
 enum { DIALER_TROUBLE_SIZE = WIRE_REASON_SIZE + 32 };
 void dialer_trouble(struct dialer *dialer, char ret_text[DIALER_TROUBLE_SIZE]);
+/* Return true if dialer_trouble() describes a failed handshake. */
+bool dialer_rejected(struct dialer *dialer);
 
 #endif

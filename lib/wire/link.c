@@ -27,7 +27,10 @@ uint64_t link_up_ms(void)
 /* ---- under the lock ------------------------------------------------------------------ */
 
 /* Send or receive without blocking, by cancelling the operation as soon as it has started.
- * Returns an NNG error, which is NNG_EAGAIN if nothing was transferred. */
+ * Returns an NNG error, which is NNG_EAGAIN if nothing was transferred.
+ *
+ * In NNG 1.12, aborting a finished operation overwrites its result, so the byte count decides.
+ * If that hides an error, the asynchronous operation that follows fails too. */
 static int try(struct link *link, void (*operation)(nng_stream *, nng_aio *), uint8_t *data,
                size_t size, size_t *ret_done)
 {
@@ -38,7 +41,7 @@ static int try(struct link *link, void (*operation)(nng_stream *, nng_aio *), ui
     nng_aio_abort(link->trying, NNG_EAGAIN);
     nng_aio_wait(link->trying);
     *ret_done = nng_aio_count(link->trying);
-    return nng_aio_result(link->trying);
+    return *ret_done > 0 ? 0 : nng_aio_result(link->trying);
 }
 
 void link_is_over(struct link *link, const char *why)

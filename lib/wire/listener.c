@@ -2,8 +2,8 @@
  * - A "guest" is an accepted connection. It waits for a handshake slot, performs the handshake,
  *   and is then up.
  * - The listener's lock is taken before a link's. Callbacks run without locks.
- * - NNG's timer threads can expire an aio that has since been reused for another purpose. No
- *   aio here therefore has a timeout: each either sleeps or is cancelled explicitly. */
+ * - No aio has a timeout or sleeps. NNG's timers can follow the wall clock, and can expire an
+ *   aio that has since been reused for another purpose. */
 #include "wire/listener.h"
 
 #include <nng/nng.h>
@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "wire/identity.h"
+#include "wire/timer.h"
 
 enum {
     LOOK_MS = 1000, /* interval of the certificate and timeout checks */
@@ -48,7 +49,8 @@ struct guests {
 struct listener {
     struct listener_config config; /* url and tls are not used after open */
     nng_stream_listener *socket;
-    nng_aio *accepting, *looking, *turning;
+    nng_aio *accepting;
+    struct timer *looking, *turning, *pausing;
     uint16_t port;
 
     pthread_mutex_t lock; /* guards all fields below */
@@ -56,10 +58,8 @@ struct listener {
     struct identity *identity;
     struct guests guests[STAGES];
     size_t guests_count;
-    unsigned busy;      /* aios in progress */
     uint64_t turned_ms; /* when the last handshake started */
-    bool turns;         /* `turning` is in progress */
-    bool pauses;        /* `accepting` sleeps after an error */
+    bool accepts;       /* `accepting` is in progress */
     bool stopping;
 };
 
@@ -181,10 +181,7 @@ static const struct link_events events = {on_up, on_message, on_sent, on_down};
 /* Schedule another attempt to start a handshake. */
 static void await_turn(struct listener *listener)
 {
-    if (listener->turns) return;
-    listener->turns = true;
-    listener->busy++;
-    nng_sleep_aio(TURN_MS, listener->turning);
+    timer_set(listener->turning, TURN_MS);
 }
 
 /* Create the link of the oldest waiting guest. Returns NULL if no handshake can start
@@ -231,26 +228,11 @@ static void take_turns(struct listener *listener)
     } while (link != NULL);
 }
 
-/* ---- callbacks, on NNG's threads ------------------------------------------------------ */
-
-/* Under the lock. */
-static void rest(struct listener *listener)
-{
-    listener->busy--;
-    pthread_cond_signal(&listener->quiet);
-}
+/* ---- callbacks of the timers and of NNG ----------------------------------------------- */
 
 static void on_turn(void *context)
 {
-    struct listener *listener = context;
-
-    pthread_mutex_lock(&listener->lock);
-    listener->turns = false;
-    pthread_mutex_unlock(&listener->lock);
-    take_turns(listener);
-    pthread_mutex_lock(&listener->lock);
-    rest(listener);
-    pthread_mutex_unlock(&listener->lock);
+    take_turns(context);
 }
 
 static void on_look(void *context)
@@ -259,16 +241,14 @@ static void on_look(void *context)
     const uint64_t now_ms = clock_monotonic_ms();
 
     pthread_mutex_lock(&listener->lock);
-    if (listener->stopping) {
-        rest(listener);
-    } else {
+    if (!listener->stopping) {
         struct guest *guest;
 
         identity_renew(listener->identity);
         while ((guest = listener->guests[BEGINS].first) != NULL &&
                now_ms >= guest->began_ms + LISTENER_PATIENCE_MS)
             hang_up(guest);
-        nng_sleep_aio(LOOK_MS, listener->looking);
+        timer_set(listener->looking, LOOK_MS);
     }
     pthread_mutex_unlock(&listener->lock);
 }
@@ -304,21 +284,39 @@ static void admit(struct listener *listener, nng_stream *stream)
     free(guest);
 }
 
+/* Under the lock. */
+static void accept_next(struct listener *listener)
+{
+    if (listener->stopping) return;
+    listener->accepts = true;
+    (void)nng_aio_set_output(listener->accepting, 0, NULL);
+    nng_stream_listener_accept(listener->socket, listener->accepting);
+}
+
+static void on_pause_over(void *context)
+{
+    struct listener *listener = context;
+
+    pthread_mutex_lock(&listener->lock);
+    accept_next(listener);
+    pthread_mutex_unlock(&listener->lock);
+}
+
 static void on_accept(void *context)
 {
     struct listener *listener = context;
-    const int rv = nng_aio_result(listener->accepting);
+    /* The output decides, because a late abort can overwrite the result. */
+    nng_stream *stream = nng_aio_get_output(listener->accepting, 0);
 
-    if (rv == 0 && !listener->pauses)
-        admit(listener, nng_aio_get_output(listener->accepting, 0));
+    if (stream != NULL) admit(listener, stream);
     pthread_mutex_lock(&listener->lock);
-    listener->pauses = rv != 0 && !listener->pauses;
+    listener->accepts = false;
     if (listener->stopping)
-        rest(listener);
-    else if (listener->pauses)
-        nng_sleep_aio(ACCEPT_AGAIN_MS, listener->accepting);
+        pthread_cond_signal(&listener->quiet);
+    else if (stream == NULL)
+        timer_set(listener->pausing, ACCEPT_AGAIN_MS);
     else
-        nng_stream_listener_accept(listener->socket, listener->accepting);
+        accept_next(listener);
     pthread_mutex_unlock(&listener->lock);
 }
 
@@ -339,8 +337,11 @@ static enum tally_err listen_on(struct listener *listener, const char *url,
     if (rv == 0)
         rv = nng_stream_listener_get_int(listener->socket, NNG_OPT_TCP_BOUND_PORT, &port);
     if (rv == 0) rv = nng_aio_alloc(&listener->accepting, on_accept, listener);
-    if (rv == 0) rv = nng_aio_alloc(&listener->looking, on_look, listener);
-    if (rv == 0) rv = nng_aio_alloc(&listener->turning, on_turn, listener);
+    listener->looking = timer_open(on_look, listener);
+    listener->turning = timer_open(on_turn, listener);
+    listener->pausing = timer_open(on_pause_over, listener);
+    if (listener->looking == NULL || listener->turning == NULL || listener->pausing == NULL)
+        rv = NNG_ENOMEM;
     listener->port = (uint16_t)port;
     if (rv == 0) return TALLY_OK;
     tally_diag_set(diag, "cannot listen on %.120s: %s", url, nng_strerror(rv));
@@ -365,9 +366,10 @@ enum tally_err listener_open(const struct listener_config *config,
         listener_close(listener);
         return err;
     }
-    listener->busy = 2;
-    nng_stream_listener_accept(listener->socket, listener->accepting);
-    nng_sleep_aio(LOOK_MS, listener->looking);
+    pthread_mutex_lock(&listener->lock);
+    accept_next(listener);
+    pthread_mutex_unlock(&listener->lock);
+    timer_set(listener->looking, LOOK_MS);
     *ret_listener = listener;
     return TALLY_OK;
 }
@@ -377,14 +379,13 @@ void listener_stop(struct listener *listener)
     struct guest *guest;
 
     if (listener == NULL) return;
+    timer_stop(listener->looking);
+    timer_stop(listener->turning);
+    timer_stop(listener->pausing);
     pthread_mutex_lock(&listener->lock);
+    if (listener->port != 0 && !listener->stopping) nng_stream_listener_close(listener->socket);
     listener->stopping = true;
-    if (listener->busy > 0) {
-        nng_stream_listener_close(listener->socket);
-        nng_aio_abort(listener->accepting, NNG_ECLOSED);
-        nng_aio_abort(listener->looking, NNG_ECLOSED);
-        nng_aio_abort(listener->turning, NNG_ECLOSED);
-    }
+    if (listener->accepts) nng_aio_abort(listener->accepting, NNG_ECLOSED);
     guest = listener->guests[WAITS].first;
     listener->guests[WAITS] = (struct guests){NULL, NULL, 0};
     while (guest != NULL) {
@@ -396,7 +397,7 @@ void listener_stop(struct listener *listener)
     for (enum stage stage = BEGINS; stage <= UP; stage++)
         for (guest = listener->guests[stage].first; guest != NULL; guest = guest->next)
             link_end(guest->link, "");
-    while (listener->busy > 0 || listener->guests_count > 0)
+    while (listener->accepts || listener->guests_count > 0)
         pthread_cond_wait(&listener->quiet, &listener->lock);
     pthread_mutex_unlock(&listener->lock);
 }
@@ -406,8 +407,9 @@ void listener_close(struct listener *listener)
     if (listener == NULL) return;
     listener_stop(listener);
     if (listener->accepting != NULL) nng_aio_free(listener->accepting);
-    if (listener->looking != NULL) nng_aio_free(listener->looking);
-    if (listener->turning != NULL) nng_aio_free(listener->turning);
+    timer_close(listener->looking);
+    timer_close(listener->turning);
+    timer_close(listener->pausing);
     if (listener->socket != NULL) nng_stream_listener_free(listener->socket);
     identity_close(listener->identity);
     (void)pthread_cond_destroy(&listener->quiet);
