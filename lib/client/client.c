@@ -31,6 +31,7 @@ enum {
     PAUSE_MS_FIRST = 10,    /* the first pause between attempts; it doubles each time */
     PAUSE_MS_MAX = 250,     /* the longest pause while nodes are busy */
     PAUSE_MS_ELECTION = 80, /* the longest pause during an election, which ends soon */
+    REDIAL_MS = 250,        /* the interval of reconnections while nodes cannot serve a call */
 };
 
 struct tally_client {
@@ -46,6 +47,8 @@ struct call {
     const struct rpc_request *request;
     struct buffer *bytes;
     uint64_t deadline_ms;
+    uint64_t redial_ms;   /* the earliest time of the next reconnection; 0: not set */
+    const char *cause;    /* why the last attempt failed, in general; NULL: see `last` */
     uint32_t wait_ms;     /* how long the request may wait at the node */
     uint32_t patience_ms; /* the next attempt's timeout, in addition to wait_ms */
     uint32_t pause_ms;
@@ -55,7 +58,7 @@ struct call {
     bool busy;       /* the last response, ignoring redirects, was TALLY_E_BUSY */
     bool election;   /* the last response was TALLY_E_NOT_LEADER */
     size_t troubled; /* responses that reported a fault of the node itself */
-    char last[200];  /* why the last attempt failed */
+    char last[sizeof(struct tally_diag)]; /* why the last attempt failed */
 };
 
 static void pause_ms(uint64_t ms)
@@ -181,8 +184,22 @@ void tally_client_result_free(const void *public_result)
 static void set_last(struct call *call, const char *why)
 {
     call->busy = false;
-    (void)snprintf(call->last, sizeof call->last, "%.70s: %.120s",
+    call->cause = NULL;
+    (void)snprintf(call->last, sizeof call->last, "%.70s: %.160s",
                    reach_url(call->client->reach), why);
+}
+
+static void set_unconnected(struct call *call)
+{
+    static const char addressed[] = "no connection to ";
+
+    reach_select_rejected(call->client->reach);
+    const char *why = reach_trouble(call->client->reach);
+    set_last(call, why);
+    /* A TLS error is long and already names the address. */
+    if (strncmp(why, addressed, sizeof addressed - 1) == 0)
+        (void)snprintf(call->last, sizeof call->last, "%.200s", why + sizeof addressed - 1);
+    call->cause = "cannot connect to any node";
 }
 
 /* Returns the timeout of the first attempt. A response that takes much longer than earlier ones
@@ -232,15 +249,38 @@ static bool exchange(struct call *call, struct buffer **ret_answer)
     return false;
 }
 
+/* Selects the next node, because this one cannot serve the call. Its URL may lead to other
+ * nodes too, so the client reconnects to it, but seldom enough not to disturb an election. */
+static void move_on(struct call *call)
+{
+    const uint64_t now = clock_monotonic_ms();
+    const bool due = call->redial_ms != 0 && now >= call->redial_ms;
+
+    if (due) reach_redial(call->client->reach);
+    if (due || call->redial_ms == 0) call->redial_ms = now + REDIAL_MS;
+    reach_next(call->client->reach);
+}
+
 /* Selects the leader that a node named, or else the next node. */
 static void follow(struct call *call, const char *leader_url)
 {
+    struct reach *reach = call->client->reach;
+
+    call->cause = leader_url[0] == '\0'
+                      ? "no leader was found; a majority of the nodes must be running and "
+                        "connected to each other"
+                      : "the leader could not be reached before the deadline";
     call->election = true;
     call->straight = !call->named;
     call->named = true;
-    if (reach_want(call->client->reach, leader_url)) return;
+    if (reach_want(reach, leader_url)) return;
     call->straight = false; /* no usable leader URL */
-    reach_next(call->client->reach);
+    if (strcmp(leader_url, reach_url(reach)) != 0) {
+        move_on(call);
+        return;
+    }
+    reach_redial(reach); /* the leader shares this URL, as behind a load balancer */
+    reach_next(reach);
 }
 
 /* Handles a response. Returns true if the call is complete, with its result in *ret_err. */
@@ -273,12 +313,12 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         reach_next(reach);
         return false;
     case TALLY_E_TIMEOUT:
-        reach_next(reach);
+        move_on(call);
         return false;
     case TALLY_E_CORRUPT: /* these are local faults, so another node may work */
     case TALLY_E_IO:
     case TALLY_E_NO_MEMORY:
-        reach_next(reach);
+        move_on(call);
         /* These errors leave the outcome of an append unknown, so it is always retried. */
         if (call->request->kind == RPC_APPEND || ++call->troubled < reach_count(reach))
             return false;
@@ -316,7 +356,7 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
         return true;
     }
     if (!connected) {
-        set_last(call, reach_trouble(reach));
+        set_unconnected(call);
         return false;
     }
     if (!exchange(call, &answer)) {
@@ -367,12 +407,13 @@ static bool pause_between(struct call *call)
 
 static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
 {
-    const char *what = call->busy && !call->unknown
-                           ? "the ledger was busy until the deadline; try again later"
-                       : call->request->kind == RPC_APPEND && call->unknown
-                           ? "the events may have been recorded; it is safe to send the same "
-                             "signed batch again"
-                           : "no node completed the request before the deadline";
+    const char *what =
+        call->busy && !call->unknown ? "the ledger was busy until the deadline; try again later"
+        : call->request->kind == RPC_APPEND && call->unknown
+            ? "the events may have been recorded; it is safe to send the same "
+              "signed batch again"
+        : call->cause != NULL ? call->cause
+                              : "no node completed the request before the deadline";
 
     tally_diag_set(diag, "%s (%s)", what, call->last);
     return call->busy && !call->unknown ? TALLY_E_BUSY : TALLY_E_TIMEOUT;

@@ -183,6 +183,28 @@ const char *reach_trouble(struct reach *reach)
     return reach->trouble;
 }
 
+void reach_select_rejected(struct reach *reach)
+{
+    for (size_t i = 0; i < reach->count; i++) {
+        struct dialer *dialer = node_from_wanted(reach, i)->dialer;
+
+        if (dialer == NULL || !dialer_rejected(dialer)) continue;
+        reach->wanted = (reach->wanted + i) % reach->count;
+        return;
+    }
+}
+
+void reach_redial(struct reach *reach)
+{
+    struct node *node = &reach->nodes[reach->wanted];
+
+    if (node->dialer == NULL) return;
+    pthread_mutex_lock(&reach->lock);
+    node->connected = false; /* the link closes asynchronously */
+    pthread_mutex_unlock(&reach->lock);
+    dialer_again(node->dialer);
+}
+
 void reach_next(struct reach *reach)
 {
     ASSERT(reach->count > 0);

@@ -32,6 +32,12 @@ size_t reach_count(const struct reach *reach);    /* the number of known nodes *
 const char *reach_url(const struct reach *reach); /* of the selected node; never NULL */
 /* Returns why the selected node has no connection. The text is valid until the next call. */
 const char *reach_trouble(struct reach *reach);
+/* Selects a node whose handshake failed, if there is one. Its trouble, such as an untrusted
+ * key, explains more than that of a node that is down. */
+void reach_select_rejected(struct reach *reach);
+/* Reconnects to the selected URL. Behind a load balancer or a name with several addresses, the
+ * new connection can lead to another node. */
+void reach_redial(struct reach *reach);
 void reach_next(struct reach *reach); /* selects the next node */
 /* Selects the node with this URL, adding it if it is new. Returns false if it is already
  * selected, if dialling it has not succeeded, or if the URL cannot be used with the others. A
