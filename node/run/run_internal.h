@@ -207,6 +207,12 @@ struct run {
         spacer_started;
 };
 
+/* data/files.c: for a database that did not open because of damage. If its write-ahead log is
+ * intact up to the blocks in the journal, as after a power failure, open that part read-only
+ * and return true. `recorded` and `carried` come from the safety file. */
+bool run_open_if_torn(const char *path, const struct safety_file_log *recorded,
+                      struct safety_file_blocks carried, struct store **ret_store);
+
 /* Log one line: time level node event key=value... Any thread; blocks for at most 10 ms. */
 void run_log(const struct run *run, enum run_log_level level, const char *event,
              const char *format, ...) __attribute__((format(printf, 4, 5)));

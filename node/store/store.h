@@ -104,6 +104,11 @@ TALLY_NODISCARD enum tally_err store_rocksdb_open_read_only(const char *path,
 TALLY_NODISCARD enum tally_err store_rocksdb_open_remains(const char *path,
                                                           struct store **ret_store,
                                                           struct tally_diag *diag);
+/* Like store_rocksdb_open_remains(), but for writing. The rest of the write-ahead log is
+ * discarded permanently, so check first that nothing in it is needed. */
+TALLY_NODISCARD enum tally_err store_rocksdb_open_torn(const char *path,
+                                                       struct store **ret_store,
+                                                       struct tally_diag *diag);
 /* Check that the store at `path`, which this process has open for writing, could be reopened,
  * by reading what a startup reads. Errors: TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_BUSY (its files
  * kept changing). */

@@ -192,7 +192,7 @@ static struct store_rocksdb *prepare(void)
     return self;
 }
 
-enum open_mode { OPEN_CREATE, OPEN_WRITE, OPEN_READ, OPEN_REMAINS };
+enum open_mode { OPEN_CREATE, OPEN_WRITE, OPEN_TORN, OPEN_READ, OPEN_REMAINS };
 
 static enum tally_err open_families(struct store_rocksdb *self, const char *path,
                                     enum open_mode mode, struct tally_diag *diag)
@@ -205,7 +205,7 @@ static enum tally_err open_families(struct store_rocksdb *self, const char *path
     rocksdb_options_set_create_if_missing(main, mode == OPEN_CREATE);
     rocksdb_options_set_error_if_exists(main, mode == OPEN_CREATE);
     rocksdb_options_set_create_missing_column_families(main, mode == OPEN_CREATE);
-    if (mode == OPEN_REMAINS)
+    if (mode == OPEN_TORN || mode == OPEN_REMAINS)
         rocksdb_options_set_wal_recovery_mode(main, rocksdb_point_in_time_recovery);
     if (mode >= OPEN_READ) {
         self->db = rocksdb_open_for_read_only_column_families(
@@ -282,6 +282,12 @@ enum tally_err store_rocksdb_open_remains(const char *path, struct store **ret_s
                                           struct tally_diag *diag)
 {
     return open_existing(path, OPEN_REMAINS, ret_store, diag);
+}
+
+enum tally_err store_rocksdb_open_torn(const char *path, struct store **ret_store,
+                                       struct tally_diag *diag)
+{
+    return open_existing(path, OPEN_TORN, ret_store, diag);
 }
 
 /* RocksDB lists its files and then opens them. If the writer deletes one in between, the

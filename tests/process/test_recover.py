@@ -62,6 +62,8 @@ def after_a_power_cut(lost: str) -> None:
             with log.open("r+b") as file:
                 file.seek(synced + 100)
                 file.write(bytes(1024))
+            result = support.run("tallyd", "check", f"--data={data}", "--json")
+            check(result.json()["good"], "tallyd check takes a power cut for damage: " + result.text)
         else:
             os.truncate(log, synced)
             (data / lost).unlink()
@@ -73,6 +75,30 @@ def after_a_power_cut(lost: str) -> None:
         cluster.local("restart", "--node=n1")
         cluster.wait()
         check(cluster.ledger()[:len(records)] == records, f"records are gone with the {lost}")
+        events = pathlib.Path(cluster.path("n1.log")).read_text(encoding="utf-8")
+        check("database_damaged" not in events, "a power cut causes a rebuild:\n" + events)
+        if lost == "page":
+            check(" wal_tail_dropped " in events, "the torn log is not reported:\n" + events)
+            a_synced_page_is_lost(cluster, data)
+
+
+def a_synced_page_is_lost(cluster: Cluster, data: pathlib.Path) -> None:
+    """The same hole is damage once more blocks follow it than the journal holds."""
+    log = max(data.glob("db/*.log"))
+    start = log.stat().st_size
+    for number in range(34):
+        check(cluster.append("author", model(f"later{number}")).status == 0, "append")
+    cluster.local("kill", "--node=n1")
+    result = support.run("tallyd", "check", f"--data={data}")
+    check(result.status == 0, "the torn log was not removed: " + result.text)
+    with log.open("r+b") as file:
+        file.seek(start + 100)
+        file.write(bytes(1024))
+    result = support.run("tallyd", "check", f"--data={data}", "--json")
+    check(not result.json()["good"], "tallyd check misses the damage: " + result.text)
+    cluster.local("restart", "--node=n1")
+    support.until(lambda: " database_damaged " in pathlib.Path(cluster.path("n1.log")).read_text(encoding="utf-8"),
+                  "the node reports the damage")
 
 
 main()

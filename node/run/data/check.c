@@ -101,12 +101,24 @@ static enum tally_err check_files(struct check *check)
     return err;
 }
 
+/* Accept a torn write-ahead log exactly if a starting node does. */
+static bool open_if_torn(struct check *check, const char *db)
+{
+    struct safety_file_blocks carried = {0};
+    char path[4096];
+
+    if (run_path(check->data, "witness", path, NULL) != TALLY_OK) return false;
+    (void)safety_file_remains(path, check->keys.incarnation, check->kept, &carried);
+    return run_open_if_torn(db, &check->safety_file.log, carried, &check->store);
+}
+
 static enum tally_err check_open(struct check *check)
 {
     char path[4096];
     enum tally_err err = run_path(check->data, "db", path, check->diag);
 
     if (err == TALLY_OK) err = store_rocksdb_open_read_only(path, &check->store, check->diag);
+    if (err == TALLY_E_CORRUPT && open_if_torn(check, path)) err = TALLY_OK;
     if (err == TALLY_OK) err = ledger_open(check->store, &check->ledger, check->diag);
     if (err == TALLY_OK) err = ledger_wait(check->ledger, check->diag);
     if (err == TALLY_OK) {

@@ -73,6 +73,38 @@ static enum tally_err restore_blocks(struct run *run, const struct safety_file_l
     return err;
 }
 
+bool run_open_if_torn(const char *path, const struct safety_file_log *recorded,
+                      struct safety_file_blocks carried, struct store **ret_store)
+{
+    struct store *store = NULL;
+
+    if (store_rocksdb_open_remains(path, &store, NULL) != TALLY_OK) return false;
+    if (!job_restorable(store, recorded, carried)) {
+        store_close(store);
+        return false;
+    }
+    *ret_store = store;
+    return true;
+}
+
+static enum tally_err open_store(struct run *run, const char *path,
+                                 const struct safety_file_log *recorded,
+                                 struct tally_diag *diag)
+{
+    const enum tally_err err = run->read_only
+                                   ? store_rocksdb_open_read_only(path, &run->store, diag)
+                                   : store_rocksdb_open(path, &run->store, diag);
+
+    if (err != TALLY_E_CORRUPT ||
+        !run_open_if_torn(path, recorded, safety_file_carried(run->safety_file), &run->store))
+        return err;
+    run_log(run, RUN_LOG_WARNING, "wal_tail_dropped", "blocks=%llu why=\"%s\"",
+            (unsigned long long)store_last(run->store), diag->text);
+    if (run->read_only) return TALLY_OK;
+    close_database(run);
+    return store_rocksdb_open_torn(path, &run->store, diag);
+}
+
 /* Open the database and check everything that startup reads from it. */
 static enum tally_err try_database(struct run *run, struct arena *arena,
                                    struct ledger_identity *ret_identity,
@@ -86,10 +118,7 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
     bool renewed = false;
     enum tally_err err = run_path(run->config->data, "db", path, diag);
 
-    if (err == TALLY_OK) {
-        err = run->read_only ? store_rocksdb_open_read_only(path, &run->store, diag)
-                             : store_rocksdb_open(path, &run->store, diag);
-    }
+    if (err == TALLY_OK) err = open_store(run, path, &safety_file.log, diag);
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT; /* the key implies a database */
     if (err == TALLY_OK && !run->read_only) run_space_spare(run);
     if (err == TALLY_OK && !run->read_only) err = restore_blocks(run, &safety_file.log, diag);

@@ -131,6 +131,10 @@ TALLY_NODISCARD enum tally_err job_repair(struct store *store, uint64_t index, j
                                           void *context, uint64_t *ret_last,
                                           struct tally_diag *diag);
 
+/* Return true if the log has the block that the safety file names, or if job_restore() can
+ * extend it to that block. */
+bool job_restorable(struct store *store, const struct safety_file_log *recorded,
+                    struct safety_file_blocks carried);
 /* At startup, restore blocks from the journal that a power failure removed from the log. Only
  * blocks on the hash chain to the one in the safety file are used. If they do not extend the
  * log, it is left unchanged. Errors: as store_append. */

@@ -58,6 +58,20 @@ static bool continues(struct store *store, const struct chained *chain, size_t c
            has(store, chain[count - 1].block.index - 1, &chain[count - 1].previous) == TALLY_OK;
 }
 
+bool job_restorable(struct store *store, const struct safety_file_log *recorded,
+                    struct safety_file_blocks carried)
+{
+    if (recorded->last_index == 0) return false;
+    if (has(store, recorded->last_index, &recorded->last_hash) == TALLY_OK) return true;
+    struct chained *chain = calloc(carried.count + 1, sizeof *chain);
+    const bool restorable =
+        chain != NULL &&
+        continues(store, chain, find_chain(carried, recorded->last_hash, chain));
+
+    free(chain);
+    return restorable;
+}
+
 enum tally_err job_restore(struct store *store, const struct safety_file_log *recorded,
                            struct safety_file_blocks carried, size_t *ret_restored,
                            struct tally_diag *diag)
