@@ -48,3 +48,38 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has records that no checkpoint covers, so they have no receipts"
           do: "Start the members that are down. The publication policy requires their cosignatures for a checkpoint."
+      - alert: TallyDiskFillingUp
+        expr: predict_linear(tally_disk_free_bytes[6h], 7 * 86400) < 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "At the rate of the last 6 hours, the disk of {{ $labels.instance }} will be full within 7 days"
+          do: "Enlarge the disk, because records are never deleted. If the growth is unexpected, find its source with 'tally log'."
+      - alert: TallyGrowingFast
+        expr: >
+          max by (job) (tally_server_records_applied_total) - max by (job) (tally_server_records_applied_total offset 1h)
+          > 10000 + 10 / 24 * (max by (job) (tally_server_records_applied_total offset 1h)
+                               - max by (job) (tally_server_records_applied_total offset 25h))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} grew by {{ $value | humanize }} records in an hour, over 10 times the rate of the day before"
+          do: "Find the principal that sends the events with 'tally log', and stop its program if the growth is unexpected."
+      # Only the leader counts, because a node that catches up applies old denials.
+      - alert: TallyManyDenials
+        expr: >
+          max by (job) (increase(tally_server_events_total{verdict="deny"}[10m])
+                        and on (job, instance) tally_server_is_leader == 1) > 20
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} recorded {{ $value | humanize }} denials in 10 minutes"
+          do: "Find the principal and the rule with 'tally log'. Correct the client, or revoke its key if the key is compromised."
+      # These metrics come from kube-state-metrics. A job that has never succeeded counts from its creation.
+      - alert: TallySnapshotOld
+        expr: >
+          time() - (max by (namespace) (kube_cronjob_status_last_successful_time{cronjob="tally-snapshot"})
+                    or max by (namespace) (kube_cronjob_created{cronjob="tally-snapshot"})) > 3 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "No snapshot has been saved in the namespace {{ $labels.namespace }} for {{ $value | humanizeDuration }}"
+          do: "Read the log of the last job of the CronJob tally-snapshot. Check the ConfigMap 'trust' and the free space on the snapshot's volume."

@@ -19,6 +19,15 @@ spec:
     - {name: clients, port: 7500}
     - {name: watch, port: 7600}
 ---
+# One address for clients, tls+tcp://ledger.tally:7500. It leads only to nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata: {name: ledger, namespace: tally}
+spec:
+  selector: {app: tally}
+  ports:
+    - {name: clients, port: 7500}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: nodes, namespace: tally}
@@ -146,3 +155,56 @@ spec:
     - from: [{podSelector: {matchLabels: {app: tally}}}]
       ports: [{port: 7400}]
     - ports: [{port: 7500}, {port: 7600}]
+---
+# Choose a storage class that does not fail together with the nodes' volumes.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: snapshot, namespace: tally}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 20Gi}}
+---
+# Adds the new records to the snapshot every hour. The alert TallySnapshotOld refers to this name.
+apiVersion: batch/v1
+kind: CronJob
+metadata: {name: tally-snapshot, namespace: tally}
+spec:
+  schedule: "17 * * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      activeDeadlineSeconds: 3300 # the next run resumes an interrupted one
+      template:
+        metadata: {labels: {app: tally-snapshot}}
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 7400
+            runAsGroup: 7400
+            fsGroup: 7400
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: {type: RuntimeDefault}
+          containers:
+            - name: snapshot
+              image: tally
+              command: [tally, snapshot, save]
+              # The nodes' own names also work without a leader, when no node is ready.
+              args:
+                - --cluster=tls+tcp://node-0.nodes.tally:7500,tls+tcp://node-1.nodes.tally:7500,tls+tcp://node-2.nodes.tally:7500
+                - --trust=/trust/ledger.trust
+                - /snapshot/ledger
+              resources:
+                requests: {cpu: 100m, memory: 256Mi}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
+              volumeMounts:
+                - {name: snapshot, mountPath: /snapshot}
+                - {name: trust, mountPath: /trust}
+          volumes:
+            - {name: snapshot, persistentVolumeClaim: {claimName: snapshot}}
+            - {name: trust, configMap: {name: trust}}

@@ -47,3 +47,62 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: 'ALERTS{alertname="TallyNotScrubbed", alertstate="firing", instance="n1", job="tally", severity="warning"}', value: 1}
+
+  - name: one disk will be full in four days, and another in a year
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x120"}
+      - {series: 'tally_disk_free_bytes{job="tally", instance="n1"}', values: "12000000000-2000000x120"}
+      - {series: 'tally_disk_free_bytes{job="tally", instance="n2"}', values: "12000000000-20000x120"}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 2h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallyDiskFillingUp", alertstate="firing", instance="n1", job="tally", severity="warning"}', value: 1}
+
+  - name: a quiet ledger suddenly grows, while another is always busy and has a new member that catches up
+    interval: 5m
+    input_series:
+      - {series: 'up{job="tally-a", instance="a1"}', values: "1x330"}
+      - {series: 'tally_server_records_applied_total{job="tally-a", instance="a1"}', values: "0+1x312 5000+5000x17"}
+      - {series: 'tally_server_records_applied_total{job="tally-b", instance="b1"}', values: "0+5000x330"}
+      - {series: 'tally_server_records_applied_total{job="tally-b", instance="b2"}', values: "0x312 0+90000x17"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 26h}
+      - expr: ALERTS
+        eval_time: 27h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallyGrowingFast", alertstate="firing", job="tally-a", severity="warning"}', value: 1}
+
+  - name: a follower applies old denials, and later the leader records many new ones
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x20"}
+      - {series: 'tally_server_is_leader{job="tally", instance="n1"}', values: "1x20"}
+      - {series: 'tally_server_is_leader{job="tally", instance="n2"}', values: "0x20"}
+      - {series: 'tally_server_events_total{job="tally", instance="n1", verdict="allow"}', values: "0+100x20"}
+      - {series: 'tally_server_events_total{job="tally", instance="n1", verdict="deny"}', values: "0+1x10 20+10x9"}
+      - {series: 'tally_server_events_total{job="tally", instance="n2", verdict="deny"}', values: "0+100x20"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: ALERTS
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallyManyDenials", alertstate="firing", job="tally", severity="warning"}', value: 1}
+
+  - name: of three snapshot jobs one succeeds, one has stopped succeeding and one has never succeeded
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x240"}
+      - {series: 'kube_cronjob_created{cronjob="tally-snapshot", namespace="good"}', values: "0x240"}
+      - {series: 'kube_cronjob_created{cronjob="tally-snapshot", namespace="stopped"}', values: "0x240"}
+      - {series: 'kube_cronjob_created{cronjob="tally-snapshot", namespace="never"}', values: "0x240"}
+      - {series: 'kube_cronjob_status_last_successful_time{cronjob="tally-snapshot", namespace="good"}', values: "0+60x240"}
+      - {series: 'kube_cronjob_status_last_successful_time{cronjob="tally-snapshot", namespace="stopped"}', values: "60x240"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 3h}
+      - expr: ALERTS
+        eval_time: 4h
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallySnapshotOld", alertstate="firing", namespace="never", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TallySnapshotOld", alertstate="firing", namespace="stopped", severity="warning"}', value: 1}
