@@ -19,10 +19,8 @@ enum tally_err report_open(struct cli *cli, const struct report_kind *kind,
 {
     struct report *report = ret_report;
 
-    *report =
-        (struct report){.cli = cli, .kind = kind, .rows = json_array(), .keys = json_object()};
+    *report = (struct report){.cli = cli, .kind = kind, .keys = json_object()};
     report->clock_ms = clock_wall_ms();
-    report->kept_end = &report->kept;
     for (size_t i = 0; i < CLI_COUNT(report->maps); i++) {
         report->maps[i] = json_object();
         if (report->maps[i] == NULL) return TALLY_E_NO_MEMORY;
@@ -31,8 +29,7 @@ enum tally_err report_open(struct cli *cli, const struct report_kind *kind,
         report->scopes[i].known = json_object();
         if (report->scopes[i].known == NULL) return TALLY_E_NO_MEMORY;
     }
-    return report->rows == NULL || report->keys == NULL ? TALLY_E_NO_MEMORY
-                                                        : arena_open(0, &report->arena);
+    return report->keys == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &report->arena);
 }
 
 void report_close(struct report *report)
@@ -41,7 +38,8 @@ void report_close(struct report *report)
     for (size_t i = 0; i < CLI_COUNT(report->maps); i++) json_decref(report->maps[i]);
     for (size_t i = 0; i < REPORT_SCOPES; i++) json_decref(report->scopes[i].known);
     json_decref(report->keys);
-    json_decref(report->rows);
+    spool_close(&report->rows);
+    spool_close(&report->kept);
     arena_close(report->arena);
 }
 
@@ -79,44 +77,66 @@ bool report_allowed(const struct replay_item *item)
 
 enum tally_err report_keep(struct report *report, const struct replay_item *item)
 {
-    struct report_kept *kept = arena_alloc(report->arena, sizeof *kept);
-
-    if (kept == NULL) return TALLY_E_NO_MEMORY;
-    *kept = (struct report_kept){.leaf = arena_copy(report->arena, item->leaf),
-                                 .index = item->record.index};
-    if (kept->leaf.data == NULL) return TALLY_E_NO_MEMORY;
-    *report->kept_end = kept;
-    report->kept_end = &kept->next;
-    return TALLY_OK;
+    return spool_add(&report->kept, item->record.index, item->leaf, &report->refusal);
 }
 
-enum tally_err report_item(const struct report_kept *kept, struct arena *arena,
-                           struct replay_item *ret_item)
+struct visitor {
+    struct report *report;
+    struct arena *arena;
+    report_item_fn *visit;
+};
+
+static enum tally_err visit_kept(void *context, uint64_t index, struct bytes leaf)
 {
+    const struct visitor *visitor = context;
+    struct replay_item item;
     struct tally_diag diag;
 
-    return replay_decode(kept->leaf, kept->index, arena, ret_item, &diag);
+    arena_reset(visitor->arena, 0);
+    const enum tally_err err = replay_decode(leaf, index, visitor->arena, &item, &diag);
+    return err == TALLY_OK ? visitor->visit(visitor->report, &item) : err;
+}
+
+enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
+{
+    struct visitor visitor = {.report = report, .visit = visit};
+    enum tally_err err = arena_open(0, &visitor.arena);
+
+    if (err == TALLY_OK)
+        err = spool_each(&report->kept, visit_kept, &visitor, &report->refusal);
+    arena_close(visitor.arena);
+    return err;
+}
+
+struct loader {
+    struct arena *arena;
+    struct history *history;
+};
+
+static enum tally_err load_kept(void *context, uint64_t index, struct bytes leaf)
+{
+    const struct loader *loader = context;
+    const struct bytes copy = arena_copy(loader->arena, leaf);
+    struct replay_item item;
+    struct tally_diag diag;
+
+    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = replay_decode(copy, index, loader->arena, &item, &diag);
+    if (err != TALLY_OK) return err;
+    loader->history->events[loader->history->count++] = (struct history_event){
+        .index = index, .time_ms = item.record.time_ms, .event = item.event};
+    return TALLY_OK;
 }
 
 enum tally_err report_history(struct report *report, struct history *ret_history)
 {
-    uint32_t count = 0;
+    struct loader loader = {.arena = report->arena, .history = ret_history};
 
-    for (const struct report_kept *kept = report->kept; kept != NULL; kept = kept->next)
-        count++;
-    *ret_history = (struct history){
-        .events = arena_zalloc(report->arena, count + 1, sizeof *ret_history->events)};
+    *ret_history =
+        (struct history){.events = arena_zalloc(report->arena, report->kept.count + 1,
+                                                sizeof *ret_history->events)};
     if (ret_history->events == NULL) return TALLY_E_NO_MEMORY;
-    for (const struct report_kept *kept = report->kept; kept != NULL; kept = kept->next) {
-        struct history_event *to = &ret_history->events[ret_history->count++];
-        struct replay_item item;
-        const enum tally_err err = report_item(kept, report->arena, &item);
-
-        if (err != TALLY_OK) return err;
-        *to = (struct history_event){
-            .index = kept->index, .time_ms = item.record.time_ms, .event = item.event};
-    }
-    return TALLY_OK;
+    return spool_each(&report->kept, load_kept, &loader, &report->refusal);
 }
 
 /* ---- rows ---- */
@@ -351,5 +371,12 @@ uint64_t report_number(const json_t *value)
 
 enum tally_err report_add(struct report *report, json_t *row)
 {
-    return json_array_append_new(report->rows, row) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    char *text = row == NULL ? NULL : json_dumps(row, JSON_COMPACT);
+
+    json_decref(row);
+    if (text == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err =
+        spool_add(&report->rows, 0, bytes_of(text, strlen(text)), &report->refusal);
+    free(text);
+    return err;
 }

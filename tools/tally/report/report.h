@@ -2,7 +2,7 @@
  *
  * Each kind of report receives every record of an audit (struct audit_sink in audit.h), keeps
  * the ones that it needs and produces rows. The rows are printed only if the audit finds no
- * fault. The rows and the kept records stay in memory until the end. One thread. */
+ * fault. Until then, the rows and the kept records are in spools (spool.h). One thread. */
 #ifndef REPORT_REPORT_H
 #define REPORT_REPORT_H
 
@@ -15,6 +15,7 @@
 #include "cli/cli.h"
 #include "client/workflow/history.h"
 #include "ledger/replay/replay.h"
+#include "report/spool.h"
 
 struct json_t;
 
@@ -26,14 +27,18 @@ struct report_scope {
 };
 enum { REPORT_MODEL, REPORT_ENVIRONMENT, REPORT_SCOPES };
 
-struct report_kept;
+struct report;
 struct source;
+/* Receives a kept record, which is valid during the call. */
+typedef enum tally_err report_item_fn(struct report *report, const struct replay_item *item);
+
 struct report {
     struct cli *cli;
     struct source *source; /* the log, while it is read */
     const struct report_kind *kind;
     struct arena *arena;
-    struct json_t *rows; /* objects with the kind's columns */
+    struct spool rows; /* JSON objects with the kind's columns */
+    uint64_t printed;  /* rows */
 
     /* Options; those that the kind does not have are zero. */
     bool has_from, has_to;
@@ -44,15 +49,16 @@ struct report {
     uint64_t threshold_ms, max_age_ms;
     struct report_scope scopes[REPORT_SCOPES];
 
-    uint64_t inside, last_ms; /* records in the interval; time of the newest record */
-    uint64_t clock_ms;        /* wall time when the report was opened */
-    struct json_t *maps[4];   /* objects, the kind's own */
-    void *state;              /* in the arena; the kind's own */
-    struct report_kept *kept, **kept_end;
+    uint64_t inside, last_ms;       /* records in the interval; time of the newest record */
+    uint64_t clock_ms;              /* wall time when the report was opened */
+    struct json_t *maps[4];         /* objects, the kind's own */
+    void *state;                    /* in the arena; the kind's own */
+    struct spool kept;              /* leaves, numbered by their index */
     struct report_policy *policies; /* that were published, the newest first */
     struct json_t *keys;            /* key id -> owner */
     bool found;                     /* the subject is named by an event */
     struct tally_diag refusal;      /* why the kind refused to produce a report */
+    report_item_fn *visit;          /* of report_bundle_each() */
     struct pack_work *work;         /* of `report pack` */
 };
 
@@ -63,13 +69,13 @@ struct report_kind {
     bool uncut;                 /* rows are not filtered by scope or interval */
     /* Validate the options before the log is read, and report errors; or NULL. */
     enum tally_err (*begin)(struct report *report);
-    /* Errors: TALLY_E_NO_MEMORY. */
+    /* Errors, here and below: TALLY_E_NO_MEMORY, or others with a text in `refusal`. */
     enum tally_err (*record)(struct report *report, const struct replay_item *item);
     /* Receives the state after the last record or, with `state_of_moment`, after the last
-     * record in the interval; or NULL. Errors: TALLY_E_NO_MEMORY. */
+     * record in the interval; or NULL. */
     enum tally_err (*state)(struct report *report, struct ledger_replay *replay);
     bool state_of_moment;
-    /* Called after the last record; or NULL. Errors: TALLY_E_NO_MEMORY. */
+    /* Called after the last record; or NULL. */
     enum tally_err (*end)(struct report *report);
     void (*close)(struct report *report); /* NULL: nothing is left to free */
 };
@@ -81,13 +87,7 @@ extern const struct report_kind report_live, report_overdue, report_breakglass, 
 
 /* ---- for the kinds ---- */
 
-/* A copy of a record, kept until the end of the audit. */
-struct report_kept {
-    struct report_kept *next;
-    struct bytes leaf;
-    uint64_t index;
-    bool compromised; /* the kind's own */
-};
+/* Keep a copy of a record until the end of the audit. Errors: those of spool_add(). */
 TALLY_NODISCARD enum tally_err report_keep(struct report *report,
                                            const struct replay_item *item);
 /* Collect the names that later rows need: those of policy rules and of key owners. Errors:
@@ -96,11 +96,12 @@ TALLY_NODISCARD enum tally_err report_learn(struct report *report,
                                             const struct replay_item *item);
 /* The record that published this version of the policy; false: it is not known. */
 bool report_policy_record(const struct report *report, uint64_t version, uint64_t *ret_index);
-/* Decode a kept record. The result borrows from `arena`. */
-TALLY_NODISCARD enum tally_err report_item(const struct report_kept *kept, struct arena *arena,
-                                           struct replay_item *ret_item);
+/* Visit the kept records in order. Errors: those of spool_each(). */
+TALLY_NODISCARD enum tally_err report_each_kept(struct report *report, report_item_fn *visit);
+/* Visit the records of the bundle, after the last record. Errors: those of spool_each(). */
+TALLY_NODISCARD enum tally_err report_bundle_each(struct report *report, report_item_fn *visit);
 
-/* Return all kept records, which must be events. Errors: TALLY_E_NO_MEMORY. */
+/* Load all kept records, which must be events. Errors: those of spool_each(). */
 TALLY_NODISCARD enum tally_err report_history(struct report *report,
                                               struct history *ret_history);
 
@@ -127,7 +128,8 @@ struct json_t *report_event(const struct report *report, const struct replay_ite
 struct json_t *report_payload(const struct replay_item *item);
 /* An unsigned number of event JSON, 0 when it is absent. */
 uint64_t report_number(const struct json_t *value);
-/* Append a row, taking ownership of it. Errors: TALLY_E_NO_MEMORY (also if it is NULL). */
+/* Append a finished row, taking ownership of it. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY (also
+ * if it is NULL). */
 TALLY_NODISCARD enum tally_err report_add(struct report *report, struct json_t *row);
 
 /* ---- for the command ---- */
@@ -140,12 +142,12 @@ void report_close(struct report *report);
 /* Update the scopes with a record. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_scope_learn(struct report *report,
                                                   const struct replay_item *item);
-/* Drop the rows that are outside the scopes or the interval. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err report_scope_cut(struct report *report);
+/* Return whether a row is inside the scopes and the interval, after the last record. */
+bool report_scope_has(const struct report *report, const struct json_t *row);
 
 struct audit_result;
 /* Print the rows and the part of the log that they cover, as text, JSON or CSV. Errors,
- * reported: TALLY_E_NO_MEMORY. */
+ * reported: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_print(struct report *report, const struct source *source,
                                             const struct audit_result *result);
 /* Write a quoted CSV field, escaped so that a spreadsheet does not evaluate it as a formula. */

@@ -17,7 +17,7 @@ static const char root_key[] = "root key";
 /* The period during which a key, a role or a suspension applies. It may still be open. */
 struct span {
     struct span *next;
-    json_t *row; /* borrowed from report->rows */
+    json_t *row; /* owned; see access_close() */
     uint64_t from_ms, until_ms;
 };
 struct access {
@@ -77,7 +77,7 @@ static enum tally_err begin_span(struct report *report, const char *name, json_t
     if (json_object_set_new(report->maps[0], name, json_integer((json_int_t)access->count++)) !=
         0)
         return TALLY_E_NO_MEMORY;
-    return report_add(report, row);
+    return TALLY_OK;
 }
 
 /* Ends a span; does nothing if the span is not open. */
@@ -287,18 +287,24 @@ static enum tally_err access_compromises(struct report *report, struct ledger_re
 static enum tally_err access_end(struct report *report)
 {
     const struct access *access = report->state;
-    json_t *rows = json_array();
+    enum tally_err err = TALLY_OK;
 
-    if (rows == NULL) return TALLY_E_NO_MEMORY;
-    for (const struct span *span = access == NULL ? NULL : access->first; span != NULL;
-         span = span->next) {
+    for (const struct span *span = access == NULL ? NULL : access->first;
+         span != NULL && err == TALLY_OK; span = span->next) {
         if (report->has_to && span->from_ms >= report->to_ms) continue;
         if (report->has_from && span->until_ms <= report->from_ms) continue;
-        (void)json_array_append(rows, span->row);
+        err = report_add(report, json_incref(span->row));
     }
-    json_decref(report->rows);
-    report->rows = rows;
-    return TALLY_OK;
+    return err;
+}
+
+static void access_close(struct report *report)
+{
+    const struct access *access = report->state;
+
+    for (const struct span *span = access == NULL ? NULL : access->first; span != NULL;
+         span = span->next)
+        json_decref(span->row);
 }
 
 static const char *const access_columns[] = {
@@ -309,7 +315,8 @@ const struct report_kind report_access = {.command = "report access",
                                           .head = 7,
                                           .record = access_record,
                                           .state = access_compromises,
-                                          .end = access_end};
+                                          .end = access_end,
+                                          .close = access_close};
 
 /* ---- compromised ---- */
 
@@ -319,39 +326,64 @@ struct compromised {
     uint64_t since, revoked;
 };
 
+struct compromises {
+    struct compromised *first, *last;
+    const struct compromised *current; /* the key whose rows are being added */
+    struct ledger_replay *replay;
+    uint64_t size;    /* the index of the last event, plus 1 */
+    uint8_t *pending; /* a bit for each record: it depends on a compromise and has no row yet */
+};
+
 static enum tally_err compromised(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    struct compromised *compromised, *last = report->state;
 
     if (item->record.kind != RECORD_EVENT) return TALLY_OK;
+    if (report->state == NULL)
+        report->state = arena_zalloc(report->arena, 1, sizeof(struct compromises));
+    struct compromises *all = report->state;
+    if (all == NULL) return TALLY_E_NO_MEMORY;
+    all->size = item->record.index + 1;
     if (report_allowed(item) && event->type == EVENT_KEY_REVOKED &&
         event->key_revoked.compromised) {
-        compromised = arena_alloc(report->arena, sizeof *compromised);
+        struct compromised *compromised = arena_alloc(report->arena, sizeof *compromised);
+
         if (compromised == NULL) return TALLY_E_NO_MEMORY;
         *compromised = (struct compromised){.key_id = event->key_revoked.key_id,
                                             .since = event->key_revoked.compromised_since,
                                             .revoked = item->record.index};
-        while (last != NULL && last->next != NULL) last = last->next;
-        if (last == NULL)
-            report->state = compromised;
+        if (all->last == NULL)
+            all->first = compromised;
         else
-            last->next = compromised;
+            all->last->next = compromised;
+        all->last = compromised;
     }
     return report_keep(report, item);
+}
+
+static enum tally_err find_compromise(void *context, uint64_t index, struct bytes leaf)
+{
+    const struct compromises *all = context;
+    struct tally_diag diag;
+    bool depends = false;
+    const enum tally_err err = replay_compromised(all->replay, index, &depends, &diag);
+
+    (void)leaf;
+    if (depends) all->pending[index / 8] |= (uint8_t)(1U << index % 8);
+    return err;
 }
 
 /* Find the events that depend on an attacker's events, even if their own keys were not
  * compromised. */
 static enum tally_err find_compromises(struct report *report, struct ledger_replay *replay)
 {
-    enum tally_err err = TALLY_OK;
-    struct tally_diag diag;
+    struct compromises *all = report->state;
 
-    for (struct report_kept *kept = report->kept; kept != NULL && err == TALLY_OK;
-         kept = kept->next)
-        err = replay_compromised(replay, kept->index, &kept->compromised, &diag);
-    return err;
+    if (all == NULL) return TALLY_OK;
+    all->replay = replay;
+    all->pending = arena_zalloc(report->arena, all->size / 8 + 1, 1);
+    if (all->pending == NULL) return TALLY_E_NO_MEMORY;
+    return spool_each(&report->kept, find_compromise, all, &report->refusal);
 }
 
 static bool signed_by(const struct record *record, const struct tally_hash *key_id)
@@ -380,59 +412,42 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
     return report_add(report, row);
 }
 
-static enum tally_err compromised_row(struct report *report,
-                                      const struct compromised *compromised,
-                                      struct report_kept *kept, struct arena *arena)
+static enum tally_err compromised_row(struct report *report, const struct replay_item *item)
 {
-    const bool revocation = kept->index == compromised->revoked;
-    struct replay_item item;
-    enum tally_err err;
+    const struct compromises *all = report->state;
+    const struct compromised *compromised = all->current;
+    const uint64_t index = item->record.index;
+    const bool revocation = index == compromised->revoked;
 
-    arena_reset(arena, 0);
-    err = report_item(kept, arena, &item);
-    if (err != TALLY_OK) return err;
-    if (!revocation && !signed_by(&item.record, &compromised->key_id)) return TALLY_OK;
-    kept->compromised = false; /* prevents a second row */
-    return add_row(report, &item, compromised,
+    if (index < compromised->since || index > compromised->revoked) return TALLY_OK;
+    if (!revocation && !signed_by(&item->record, &compromised->key_id)) return TALLY_OK;
+    all->pending[index / 8] &= (uint8_t) ~(1U << index % 8); /* prevents a second row */
+    return add_row(report, item, compromised,
                    revocation ? "the revocation" : "signed in the window");
 }
 
-/* Add the events that depend on a compromised key but were not signed by one. */
-static enum tally_err derived_rows(struct report *report, struct arena *arena)
+/* Add an event that depends on a compromised key but was not signed by one. */
+static enum tally_err derived_row(struct report *report, const struct replay_item *item)
 {
-    enum tally_err err = TALLY_OK;
+    const struct compromises *all = report->state;
+    const uint64_t index = item->record.index;
 
-    for (const struct report_kept *kept = report->kept; err == TALLY_OK && kept != NULL;
-         kept = kept->next) {
-        struct replay_item item;
-
-        if (!kept->compromised) continue;
-        arena_reset(arena, 0);
-        err = report_item(kept, arena, &item);
-        if (err == TALLY_OK)
-            err = add_row(report, &item, NULL, "rests on what a stolen key signed");
-    }
-    return err;
+    if ((all->pending[index / 8] >> index % 8 & 1) == 0) return TALLY_OK;
+    return add_row(report, item, NULL, "rests on what a stolen key signed");
 }
 
 /* Lists the events of each window [since, revocation], and then the events that depend on
  * them. */
 static enum tally_err compromised_end(struct report *report)
 {
-    struct arena *arena = NULL;
-    enum tally_err err = arena_open(0, &arena);
+    struct compromises *all = report->state;
+    enum tally_err err = TALLY_OK;
 
-    for (const struct compromised *compromised = report->state;
-         err == TALLY_OK && compromised != NULL; compromised = compromised->next) {
-        for (struct report_kept *kept = report->kept; err == TALLY_OK && kept != NULL;
-             kept = kept->next) {
-            if (kept->index >= compromised->since && kept->index <= compromised->revoked)
-                err = compromised_row(report, compromised, kept, arena);
-        }
-    }
-    if (err == TALLY_OK) err = derived_rows(report, arena);
-    arena_close(arena);
-    return err;
+    if (all == NULL) return TALLY_OK;
+    for (all->current = all->first; err == TALLY_OK && all->current != NULL;
+         all->current = all->current->next)
+        err = report_each_kept(report, compromised_row);
+    return err == TALLY_OK ? report_each_kept(report, derived_row) : err;
 }
 
 static const char *const compromised_columns[] = {REPORT_EVENT_COLUMNS, "key", "since_index",

@@ -53,8 +53,7 @@ static json_t *row_of(struct report *report, const char *subject, const char *ba
     row = json_pack("{s:s%, s:s, s:i, s:i, s:f, s:i, s:i, s:s}", "model", subject, (size_t)size,
                     "base", base, "runs_completed", 0, "runs_failed", 0, "compute_flop", 0.0,
                     "energy_wh", 0, "duration_ms", 0, "stated_cumulative_ratio_ppm", "");
-    if (row == NULL || json_object_set_new(report->maps[2], key, row) != 0) return NULL;
-    return report_add(report, json_incref(row)) == TALLY_OK ? row : NULL;
+    return json_object_set_new(report->maps[2], key, row) == 0 ? row : NULL;
 }
 
 static void add(json_t *row, const char *name, uint64_t value)
@@ -150,10 +149,10 @@ static enum tally_err compute(struct report *report, const struct replay_item *i
 /* Six digits suffice, because the sum is of estimates. */
 static enum tally_err compute_end(struct report *report)
 {
+    const char *key;
     json_t *row;
-    size_t i;
 
-    json_array_foreach(report->rows, i, row)
+    json_object_foreach(report->maps[2], key, row) /* in the order of insertion */
     {
         char text[32];
 
@@ -161,6 +160,8 @@ static enum tally_err compute_end(struct report *report)
                        json_real_value(json_object_get(row, "compute_flop")));
         if (json_object_set_new(row, "compute_flop", json_string(text)) != 0)
             return TALLY_E_NO_MEMORY;
+        const enum tally_err err = report_add(report, json_incref(row));
+        if (err != TALLY_OK) return err;
     }
     return TALLY_OK;
 }

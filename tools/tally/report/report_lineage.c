@@ -105,21 +105,36 @@ static enum tally_err derived_row(struct report *report, const struct replay_ite
     return report_add(report, row);
 }
 
+struct tested {
+    struct report *report;
+    struct ledger_replay *replay;
+};
+
+static enum tally_err add_tested(void *context, uint64_t number, struct bytes entry)
+{
+    const struct tested *tested = context;
+    json_t *row = json_loadb((const char *)entry.data, entry.size, JSON_ALLOW_NUL, NULL);
+    const char *version = json_string_value(json_object_get(row, "subject"));
+    bool failed = false;
+    enum tally_err err =
+        row == NULL ? TALLY_E_NO_MEMORY : replay_failed(tested->replay, version, &failed, NULL);
+
+    (void)number;
+    if (err == TALLY_OK) err = put(row, "tests", failed ? "failed" : "");
+    if (err == TALLY_OK) return report_add(tested->report, row);
+    json_decref(row);
+    return err;
+}
+
 /* Finds versions whose weights failed a test, under any name, and passed no newer one. */
 static enum tally_err derived_state(struct report *report, struct ledger_replay *replay)
 {
-    enum tally_err err = TALLY_OK;
-    json_t *row;
-    size_t i;
+    struct tested tested = {.report = report, .replay = replay};
+    struct spool rows = report->rows;
 
-    json_array_foreach(report->rows, i, row)
-    {
-        const char *version = json_string_value(json_object_get(row, "subject"));
-        bool failed = false;
-
-        if (err == TALLY_OK) err = replay_failed(replay, version, &failed, NULL);
-        (void)json_object_set_new(row, "tests", json_string(failed ? "failed" : ""));
-    }
+    report->rows = (struct spool){0};
+    const enum tally_err err = spool_each(&rows, add_tested, &tested, &report->refusal);
+    spool_close(&rows);
     return err;
 }
 
@@ -195,7 +210,8 @@ const struct report_kind report_derived = {.command = "report derived",
 
 /* ---- bundle ----
  * maps[0]: event hash -> subject, for kept events; maps[1]: the bundle's subjects; maps[2]:
- * records that are included individually; state: the version's artifact. */
+ * records that are included individually; maps[3]: subject -> its one shared string; state: the
+ * version's artifact. */
 
 struct bytes_of_version {
     struct tally_hash root, weights; /* weights: zeros when the registration names none */
@@ -287,7 +303,7 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
     const struct event *event = &item->event;
     const bool is_it =
         item->record.kind == RECORD_EVENT && strcmp(event->subject, report->subject) == 0;
-    char number[24], model[LIMIT_SUBJECT_SIZE + 1];
+    char number[24], model[LIMIT_SUBJECT_SIZE + 1], hex[OUT_HEX_SIZE];
     enum tally_err err;
 
     if (is_it) report->found = true;
@@ -303,8 +319,13 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
                strcmp(event->subject, model) != 0 && !has(report->maps[1], event->subject)) {
         return TALLY_OK;
     }
-    if (err == TALLY_OK) err = put_hash(report->maps[0], &event->hash, event->subject);
-    return err == TALLY_OK ? report_keep(report, item) : err;
+    if (err == TALLY_OK && !has(report->maps[3], event->subject))
+        err = put(report->maps[3], event->subject, event->subject);
+    if (err != TALLY_OK) return err;
+    if (json_object_set(report->maps[0], out_hex(event->hash.bytes, hex),
+                        json_object_get(report->maps[3], event->subject)) != 0)
+        return TALLY_E_NO_MEMORY;
+    return report_keep(report, item);
 }
 
 static enum tally_err add_origin(struct report *report, const char *subject, const char *how)
@@ -356,35 +377,13 @@ static const char *part_of(const struct event *event)
     }
 }
 
-/* Calls `each` for the kept events that belong to the bundle or, with `all`, for every one. */
-static enum tally_err each_of(struct report *report, bool all,
-                              enum tally_err (*each)(struct report *,
-                                                     const struct replay_item *))
+/* Returns whether a kept event belongs to the bundle. */
+static bool in_bundle(const struct report *report, const struct replay_item *item)
 {
-    struct arena *arena = NULL;
-    enum tally_err err = arena_open(0, &arena);
+    char number[24];
 
-    for (const struct report_kept *kept = report->kept; err == TALLY_OK && kept != NULL;
-         kept = kept->next) {
-        struct replay_item item;
-        char number[24];
-
-        arena_reset(arena, 0);
-        err = report_item(kept, arena, &item);
-        (void)snprintf(number, sizeof number, "%llu", (unsigned long long)kept->index);
-        if (err == TALLY_OK &&
-            (all || has(report->maps[1], item.event.subject) || has(report->maps[2], number)))
-            err = each(report, &item);
-    }
-    arena_close(arena);
-    return err;
-}
-
-static enum tally_err each_kept(struct report *report,
-                                enum tally_err (*each)(struct report *,
-                                                       const struct replay_item *))
-{
-    return each_of(report, false, each);
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
+    return has(report->maps[1], item->event.subject) || has(report->maps[2], number);
 }
 
 /* Finds other versions with the same artifact or weights, and adds their subjects to
@@ -431,7 +430,8 @@ static enum tally_err find_tests(struct report *report, const struct replay_item
 {
     enum tally_err err = TALLY_OK;
 
-    if (item->event.type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
+    if (item->event.type != EVENT_EVALUATION_RECORDED || !in_bundle(report, item))
+        return TALLY_OK;
     for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
         const char *subject = at_hash(report->maps[0], &item->event.refs[i].event_hash);
 
@@ -449,7 +449,12 @@ static enum tally_err bundle_row(struct report *report, const struct replay_item
     return report_add(report, row);
 }
 
-static enum tally_err bundle_end(struct report *report)
+static enum tally_err visit_member(struct report *report, const struct replay_item *item)
+{
+    return in_bundle(report, item) ? report->visit(report, item) : TALLY_OK;
+}
+
+enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
 {
     char model[LIMIT_SUBJECT_SIZE + 1];
     size_t before;
@@ -460,12 +465,18 @@ static enum tally_err bundle_end(struct report *report)
     if (err == TALLY_OK) err = put(report->maps[1], model, "");
     do {
         before = json_object_size(report->maps[1]);
-        if (err == TALLY_OK) err = each_kept(report, find_origins);
+        if (err == TALLY_OK) err = report_each_kept(report, find_origins);
     } while (err == TALLY_OK && json_object_size(report->maps[1]) > before);
-    if (err == TALLY_OK) err = each_of(report, true, find_twins);
-    if (err == TALLY_OK) err = each_of(report, true, find_failures);
-    if (err == TALLY_OK) err = each_kept(report, find_tests);
-    return err == TALLY_OK ? each_kept(report, bundle_row) : err;
+    if (err == TALLY_OK) err = report_each_kept(report, find_twins);
+    if (err == TALLY_OK) err = report_each_kept(report, find_failures);
+    if (err == TALLY_OK) err = report_each_kept(report, find_tests);
+    report->visit = visit;
+    return err == TALLY_OK ? report_each_kept(report, visit_member) : err;
+}
+
+static enum tally_err bundle_end(struct report *report)
+{
+    return report_bundle_each(report, bundle_row);
 }
 
 static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", NULL};

@@ -128,30 +128,57 @@ static uint32_t order_csv(const struct report_kind *kind, const char *to[COLUMNS
     return count;
 }
 
-static enum tally_err print_csv(struct report *report)
+static void print_csv_header(const struct report *report)
 {
     FILE *out = report->cli->out;
     const char *columns[COLUMNS_MAX];
     const uint32_t count = order_csv(report->kind, columns);
-    json_t *row;
-    size_t i;
 
     for (uint32_t c = 0; c < count; c++)
         (void)fprintf(out, "%s%s", c == 0 ? "" : ",", columns[c]);
     (void)fputs("\r\n", out);
-    json_array_foreach(report->rows, i, row)
-    {
-        for (uint32_t c = 0; c < count; c++) {
-            char *text = cell_text(json_object_get(row, columns[c]), false);
+}
 
-            if (text == NULL) return cli_fail(report->cli, TALLY_E_NO_MEMORY, NULL);
-            if (c > 0) (void)fputc(',', out);
-            report_csv_field(out, text);
-            free(text);
-        }
-        (void)fputs("\r\n", out);
+static enum tally_err print_csv_row(const struct report *report, const json_t *row)
+{
+    FILE *out = report->cli->out;
+    const char *columns[COLUMNS_MAX];
+    const uint32_t count = order_csv(report->kind, columns);
+
+    for (uint32_t c = 0; c < count; c++) {
+        char *text = cell_text(json_object_get(row, columns[c]), false);
+
+        if (text == NULL) return TALLY_E_NO_MEMORY;
+        if (c > 0) (void)fputc(',', out);
+        report_csv_field(out, text);
+        free(text);
     }
+    (void)fputs("\r\n", out);
     return TALLY_OK;
+}
+
+/* ---- JSON ---- */
+
+/* Prints a value as out_json() would print it inside a document, at this indentation. */
+static enum tally_err put_json(FILE *out, const json_t *value, const char *indentation)
+{
+    char *text = value == NULL ? NULL : json_dumps(value, JSON_INDENT(2));
+    const char *line = text;
+
+    if (text == NULL) return TALLY_E_NO_MEMORY;
+    for (const char *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
+        (void)fwrite(line, 1, (size_t)(end + 1 - line), out);
+        (void)fputs(indentation, out);
+    }
+    (void)fputs(line, out);
+    free(text);
+    return TALLY_OK;
+}
+
+static enum tally_err print_json_row(const struct report *report, const json_t *row)
+{
+    (void)fputs(report->printed == 0 ? "\n    " : ",\n    ", report->cli->out);
+    return put_json(report->cli->out, row, "    ");
 }
 
 /* ---- text ---- */
@@ -175,7 +202,7 @@ static enum tally_err print_row(const struct report *report, const json_t *row)
         const char *name = report->kind->columns[c];
         char *text = cell_text(json_object_get(row, name), true);
 
-        if (text == NULL) return cli_fail(report->cli, TALLY_E_NO_MEMORY, NULL);
+        if (text == NULL) return TALLY_E_NO_MEMORY;
         if (text[0] != '\0' && c < report->kind->head) {
             (void)fprintf(out, "%s", c == 0 ? "" : "  ");
             put_clean(out, text);
@@ -274,7 +301,7 @@ static void print_covers(const struct report *report, const struct source *sourc
     char from[OUT_TIME_SIZE], until[OUT_TIME_SIZE], hex[OUT_HEX_SIZE], reason[REASON_SIZE];
     const char *why = incomplete(report, source, reason);
 
-    (void)fprintf(to, "rows       %zu\n", json_array_size(report->rows));
+    (void)fprintf(to, "rows       %llu\n", (unsigned long long)report->printed);
     for (size_t i = 0; i < REPORT_SCOPES; i++)
         if (report->scopes[i].subject[0] != '\0')
             (void)fprintf(to, "only       %s\n", report->scopes[i].subject);
@@ -308,29 +335,62 @@ static void print_covers(const struct report *report, const struct source *sourc
         (void)fprintf(to, "unproven   %s\n", why);
 }
 
+/* ---- the whole report ---- */
+
+struct printer {
+    struct report *report;
+    enum tally_err (*print)(const struct report *report, const json_t *row);
+};
+
+static enum tally_err print_entry(void *context, uint64_t number, struct bytes entry)
+{
+    const struct printer *printer = context;
+    struct report *report = printer->report;
+    json_t *row = json_loadb((const char *)entry.data, entry.size, JSON_ALLOW_NUL, NULL);
+    enum tally_err err = TALLY_OK;
+
+    (void)number;
+    if (row == NULL) return TALLY_E_NO_MEMORY;
+    if (report->kind->uncut || report_scope_has(report, row)) {
+        err = printer->print(report, row);
+        report->printed++;
+    }
+    json_decref(row);
+    return err;
+}
+
+static enum tally_err print_json(struct report *report, const struct source *source,
+                                 const struct audit_result *result)
+{
+    struct printer printer = {.report = report, .print = print_json_row};
+    FILE *out = report->cli->out;
+
+    (void)fprintf(out, "{\n  \"report\": \"%s\",\n  \"ok\": true,\n  \"rows\": [",
+                  report->kind->command);
+    enum tally_err err = spool_each(&report->rows, print_entry, &printer, &report->refusal);
+    if (err != TALLY_OK) return err;
+    (void)fprintf(out, "%s],\n  \"covers\": ", report->printed == 0 ? "" : "\n  ");
+    json_t *covers = json_covers(report, source, result);
+    err = put_json(out, covers, "  ");
+    json_decref(covers);
+    if (err == TALLY_OK) (void)fputs("\n}\n", out);
+    return err;
+}
+
 enum tally_err report_print(struct report *report, const struct source *source,
                             const struct audit_result *result)
 {
     struct cli *cli = report->cli;
-    json_t *row;
-    size_t i;
+    const bool csv = cli_flag(cli, "csv");
+    struct printer printer = {.report = report, .print = csv ? print_csv_row : print_row};
+    enum tally_err err;
 
-    if (cli_flag(cli, "json"))
-        return out_json(cli, json_pack("{s:s, s:b, s:O, s:o}", "report", report->kind->command,
-                                       "ok", true, "rows", report->rows, "covers",
-                                       json_covers(report, source, result)));
-    if (cli_flag(cli, "csv")) {
-        const enum tally_err err = print_csv(report);
-
-        if (err == TALLY_OK) print_covers(report, source, result, cli->err);
-        return err;
+    if (cli_flag(cli, "json")) {
+        err = print_json(report, source, result);
+    } else {
+        if (csv) print_csv_header(report);
+        err = spool_each(&report->rows, print_entry, &printer, &report->refusal);
+        if (err == TALLY_OK) print_covers(report, source, result, csv ? cli->err : cli->out);
     }
-    json_array_foreach(report->rows, i, row)
-    {
-        const enum tally_err err = print_row(report, row);
-
-        if (err != TALLY_OK) return err;
-    }
-    print_covers(report, source, result, cli->out);
-    return TALLY_OK;
+    return err == TALLY_OK ? err : cli_fail(cli, err, &report->refusal);
 }

@@ -121,19 +121,8 @@ static bool is_row_inside(const struct report *report, const json_t *row)
             (!report->has_to || strcmp(time, out_time_ms(report->to_ms, to)) < 0));
 }
 
-enum tally_err report_scope_cut(struct report *report)
+bool report_scope_has(const struct report *report, const json_t *row)
 {
-    json_t *rows = json_array(), *row;
-    size_t i;
-
-    if (rows == NULL) return TALLY_E_NO_MEMORY;
-    json_array_foreach(report->rows, i, row)
-    {
-        if (is_row_inside(report, row) && is_row_about(&report->scopes[REPORT_MODEL], row) &&
-            is_row_about(&report->scopes[REPORT_ENVIRONMENT], row))
-            (void)json_array_append(rows, row);
-    }
-    json_decref(report->rows);
-    report->rows = rows;
-    return TALLY_OK;
+    return is_row_inside(report, row) && is_row_about(&report->scopes[REPORT_MODEL], row) &&
+           is_row_about(&report->scopes[REPORT_ENVIRONMENT], row);
 }

@@ -206,7 +206,7 @@ static enum tally_err ask(struct cli *cli, struct report *report, struct source 
             return cli_failf(cli, TALLY_E_NOT_FOUND, "the log does not contain %s",
                              report->scopes[i].subject);
     if (report->kind->end != NULL) err = report->kind->end(report);
-    if (err == TALLY_OK && !report->kind->uncut) err = report_scope_cut(report);
+    if (err == TALLY_OK) err = spool_flush(&report->rows, &report->refusal);
     if (err != TALLY_OK) return cli_fail(cli, err, &report->refusal);
     return report_print(report, source, &result);
 }
@@ -355,7 +355,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_NOT_FOUND, "a file is missing, no checkpoint has been published, or the log has "
                         "no event about the subject"},
     {TALLY_E_TIMEOUT, "no node responded before the timeout"},
-    {TALLY_E_IO, "a file cannot be read"},
+    {TALLY_E_IO, "a file cannot be read, or a temporary file cannot be written"},
     {TALLY_E_CONFLICT, "two records have the same event id"},
     {TALLY_E_QUORUM, "the checkpoint has fewer cosignatures than the trust file requires"},
     {TALLY_E_MISMATCH, "a record differs from the result of replaying the log"},

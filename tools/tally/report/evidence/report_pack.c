@@ -115,20 +115,10 @@ static enum tally_err pack_record(struct report *report, const struct replay_ite
     return pack_choose(report->work, item->record.index);
 }
 
-static enum tally_err choose_bundle(struct report *report)
+static enum tally_err choose_member(struct report *report, const struct replay_item *item)
 {
-    enum tally_err err = report_bundle.end(report);
-    json_t *row;
-    size_t i;
-
-    if (err == TALLY_OK) err = report_scope_cut(report); /* the interval */
-    json_array_foreach(report->rows, i, row)
-    {
-        if (err == TALLY_OK)
-            err = pack_choose(report->work, report_number(json_object_get(row, "index")));
-    }
-    (void)json_array_clear(report->rows);
-    return err;
+    if (!report_inside(report, item->record.time_ms)) return TALLY_OK;
+    return pack_choose(report->work, item->record.index);
 }
 
 /* ---- supporting records ------------------------------------------------------------------ */
@@ -286,7 +276,8 @@ static const char *subject_of(const struct report *report)
 static enum tally_err pack_state(struct report *report, struct ledger_replay *replay)
 {
     struct pack_work *work = report->work;
-    enum tally_err err = report->subject != NULL ? choose_bundle(report) : TALLY_OK;
+    enum tally_err err =
+        report->subject != NULL ? report_bundle_each(report, choose_member) : TALLY_OK;
 
     if (err == TALLY_OK && work->count == 0) {
         const bool known = report->found || report->scopes[REPORT_ENVIRONMENT].found;
