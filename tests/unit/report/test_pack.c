@@ -289,6 +289,29 @@ START_TEST(too_many)
 }
 END_TEST
 
+START_TEST(too_many_notes)
+{
+    enum { BATCH = PACK_RECORDS_MAX / 5 };
+    const struct fixture_spec spec = {
+        .type = EVENT_ANNOTATION_ADDED, .who = FIXTURE_EVERYONE, .subject = "model/m"};
+    struct bytes events[BATCH], batch;
+
+    setup_level(LEVEL_STATUS_PROOFS);
+    for (uint32_t i = 0; i < 5; i++) {
+        run.run.chain.time_ms += 1000;
+        for (uint32_t k = 0; k < BATCH; k++) events[k] = fixture_event(&run.run.fixture, &spec);
+        batch = fixture_batch(&run.run.fixture, FIXTURE_EVERYONE, events, BATCH);
+        ledger_run_batches(&run.run, &batch, 1, false);
+    }
+    export_log();
+    ck_assert_int_eq(cli_run(PACK VERSION), TALLY_E_TOO_LARGE);
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "more than 5000 records"));
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "with 'tally report bundle'"));
+    ck_assert(!cli_run_exists("pack"));
+    teardown();
+}
+END_TEST
+
 /* Receipts of events that were signed as one batch, of a ledger with every kind of record. */
 START_TEST(signed_together)
 {
@@ -367,6 +390,7 @@ static Suite *make_suite(void)
     tcase_add_test(own, old_level);
     tcase_add_loop_test(own, correction_is_no_override, 0, 2);
     tcase_add_test(own, too_many);
+    tcase_add_test(own, too_many_notes);
     tcase_add_test(own, signed_together);
     suite_add_tcase(suite, own);
     return suite;

@@ -12,8 +12,9 @@ struct pack_work {
     struct prover *prover;
     uint64_t records[PACK_RECORDS_MAX]; /* in the order in which they were found */
     uint32_t count;
-    struct json_t *chosen;       /* their numbers */
-    struct json_t *subjects;     /* subject -> how many of them are about it */
+    uint64_t certain;        /* records so far that a version's pack is certain to contain */
+    struct json_t *chosen;   /* their numbers */
+    struct json_t *subjects; /* subject -> how many of them are about it */
     struct json_t *environments; /* a list of the names of all of them */
     struct json_t *upgrades;     /* a list of the records that set the feature level */
     struct arena *item, *other;

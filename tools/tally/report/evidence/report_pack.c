@@ -67,18 +67,23 @@ static bool is_chosen(const struct pack_work *work, uint64_t index)
     return json_object_get(work->chosen, number) != NULL;
 }
 
+static enum tally_err refuse_size(struct report *report)
+{
+    tally_diag_set(&report->refusal,
+                   "the pack would have more than %d records; choose a shorter interval "
+                   "with --from and --to, or %s",
+                   PACK_RECORDS_MAX,
+                   report->subject == NULL ? "one version with --subject"
+                                           : "list the records with 'tally report bundle'");
+    return TALLY_E_TOO_LARGE;
+}
+
 enum tally_err pack_choose(struct pack_work *work, uint64_t index)
 {
     char number[24];
 
     if (is_chosen(work, index)) return TALLY_OK;
-    if (work->count == PACK_RECORDS_MAX) {
-        tally_diag_set(&work->report->refusal,
-                       "the pack would have more than %d records; choose a shorter interval "
-                       "with --from and --to, or one version with --subject",
-                       PACK_RECORDS_MAX);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (work->count == PACK_RECORDS_MAX) return refuse_size(work->report);
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
     work->records[work->count++] = index;
     return json_object_set_new(work->chosen, number, json_true()) == 0 ? TALLY_OK
@@ -98,6 +103,21 @@ static enum tally_err learn(struct pack_work *work, const struct replay_item *it
     return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
+/* A version's pack has every event about the version and every allowed event about its model.
+ * If these alone are too many, the rest of the log need not be read. */
+static enum tally_err version_record(struct report *report, const struct replay_item *item)
+{
+    char model[LIMIT_SUBJECT_SIZE + 1];
+
+    if (item->record.kind == RECORD_EVENT && report_inside(report, item->record.time_ms) &&
+        (strcmp(item->event.subject, report->subject) == 0 ||
+         (report_allowed(item) &&
+          strcmp(item->event.subject, report_model_of(report->subject, model)) == 0)))
+        report->work->certain++;
+    if (report->found && report->work->certain > PACK_RECORDS_MAX) return refuse_size(report);
+    return report_bundle.record(report, item);
+}
+
 static enum tally_err pack_record(struct report *report, const struct replay_item *item)
 {
     const struct report_scope *scope = &report->scopes[REPORT_ENVIRONMENT];
@@ -108,7 +128,7 @@ static enum tally_err pack_record(struct report *report, const struct replay_ite
     if (err == TALLY_OK) err = learn(report->work, item);
     if (err == TALLY_OK && report->subject == NULL) err = report_serving_learn(report, item);
     if (err != TALLY_OK) return err;
-    if (report->subject != NULL) return report_bundle.record(report, item);
+    if (report->subject != NULL) return version_record(report, item);
     if (item->record.kind != RECORD_EVENT || !report_inside(report, item->record.time_ms) ||
         json_object_get(scope->known, out_hex(item->event.hash.bytes, hex)) == NULL)
         return TALLY_OK;
