@@ -138,6 +138,7 @@ struct node_event {
             uint32_t events_count;
             bool proof;             /* answer with proof files */
             enum tally_err refused; /* the ingress error against applied state, or OK */
+            struct ledger_barred barred;
             uint64_t deadline_ms;
         } append;
         struct {

@@ -88,6 +88,16 @@ static void answer_all(struct node *node, struct pending_list *list, enum tally_
     list->count = 0;
 }
 
+/* A key, an event or a reinstatement may be in a block that is not applied yet. The leader can
+ * refuse definitively only after it has applied all earlier terms. */
+static void refuse(struct node *node, struct pending *pending, enum tally_err code)
+{
+    const bool sure =
+        node->applied >= node->term_block && node->lead_term == raft_term(node->raft);
+
+    answer(node, pending, sure ? code : TALLY_E_BUSY, NULL);
+}
+
 void node_client_append(struct node *node, const struct node_event *event)
 {
     struct pending pending = {
@@ -105,14 +115,11 @@ void node_client_append(struct node *node, const struct node_event *event)
     } else if (node_no_space(node)) {
         answer(node, &pending, TALLY_E_BUSY, NULL);
     } else if (event->append.refused != TALLY_OK) {
-        /* An unknown key or event may be in a block that is not applied yet. The leader can
-         * refuse definitively only after it has applied all earlier terms. */
-        const bool sure =
-            node->applied >= node->term_block && node->lead_term == raft_term(node->raft);
-
-        answer(node, &pending, sure ? event->append.refused : TALLY_E_BUSY, NULL);
+        refuse(node, &pending, event->append.refused);
     } else if (in_work >= LIMIT_REQUESTS_IN_WORK) {
         answer(node, &pending, TALLY_E_BUSY, NULL);
+    } else if (!denials_admit(&node->denials, &event->append.barred)) {
+        refuse(node, &pending, TALLY_E_SIGNERS);
     } else {
         list_add(&node->queue, &pending);
     }

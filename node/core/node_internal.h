@@ -15,6 +15,7 @@
 #ifndef CORE_NODE_INTERNAL_H
 #define CORE_NODE_INTERNAL_H
 
+#include "core/denials.h"
 #include "core/node.h"
 
 enum slot_check { CHECK_NONE, CHECK_ASKED, CHECK_OK, CHECK_FAILED };
@@ -81,6 +82,7 @@ struct node {
     uint64_t paused_ms;                  /* total time that the process was paused */
     const struct node_message *incoming; /* the AppendEntries that is handled */
     bool halted;
+    struct denials denials; /* the barred batches that this node admitted as the leader */
 
     /* log */
     struct slot *slots; /* RAFT_RING, by index */

@@ -373,4 +373,20 @@ TALLY_NODISCARD enum tally_err ledger_ingress(struct store *store, const struct 
                                               struct ledger_event_result *ret_results,
                                               struct tally_diag *diag);
 
+enum { LEDGER_BARRED_EVENTS = 64 }; /* the events that a leader admits for one account */
+
+/* A batch is barred if the applied state denies all of its events because a signing key is
+ * revoked, a party is suspended, or one of them depends on a compromised key. */
+struct ledger_barred {
+    uint32_t events_count;     /* 0: the batch is not barred */
+    struct tally_hash account; /* names the allowance of the first event's actor */
+    uint64_t batch_id;         /* the same for every retry of the batch */
+};
+/* Find out whether a new batch that passed ledger_ingress() is barred. If it is, `diag` holds
+ * the message for a refusal. Errors: those of reading. */
+TALLY_NODISCARD enum tally_err ledger_barred(struct store *store, const struct batch *batch,
+                                             struct arena *arena,
+                                             struct ledger_barred *ret_barred,
+                                             struct tally_diag *diag);
+
 #endif

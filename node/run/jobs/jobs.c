@@ -280,6 +280,8 @@ static enum tally_err ask_ledger(struct store *store, const struct batch *batch,
     if (err == TALLY_E_UNKNOWN_KEY || err == TALLY_E_SIGNERS) {
         ingress.refused = err;
         err = TALLY_OK;
+    } else if (err == TALLY_OK && !ingress.known) {
+        err = ledger_barred(store, batch, arena, &ingress.barred, diag);
     }
     if (err != TALLY_OK) return err;
     if (ingress.known) {
@@ -304,7 +306,8 @@ enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_
     err = batch_check(buffer_bytes(batch), ledger_id, own, &part->batch, diag);
     part->events_count = part->batch.events_count;
     if (err == TALLY_OK) err = ask_ledger(store, &part->batch, arena, ret_ingress, diag);
-    if (err == TALLY_OK && !ret_ingress->known && ret_ingress->refused == TALLY_OK)
+    if (err == TALLY_OK && !ret_ingress->known && ret_ingress->refused == TALLY_OK &&
+        ret_ingress->barred.events_count == 0)
         batch_cache_put(batch_cache, part, 1, own, batch);
     else
         arena_close(own);

@@ -68,6 +68,7 @@ struct job_ingress {
     struct node_answer_event *events; /* in the arena; NULL unless known */
     uint64_t index_max;
     enum tally_err refused; /* from ledger_ingress, for the leader to confirm; see the diag */
+    struct ledger_barred barred; /* the leader limits these batches; see the diag */
 };
 /* Check an append against the limits, its signatures and the applied state, and add a new batch
  * to the decoded-batch cache. Errors: as batch_check, and those of reading. An error of

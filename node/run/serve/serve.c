@@ -165,6 +165,7 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
     inbox->event.append.events_count = ingress.events_count;
     inbox->event.append.proof = append->ack == TALLY_ACK_PROOF;
     inbox->event.append.refused = ingress.refused;
+    inbox->event.append.barred = ingress.barred;
     request->refused = diag;
     inbox->event.append.deadline_ms = request->arrived_ms + append->timeout_ms;
     run_post(run, inbox);
