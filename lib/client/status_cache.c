@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,8 +18,9 @@
 #include "crypto/hash.h"
 
 enum {
-    FUTURE_MS = 5 * 60 * 1000, /* the tolerated clock skew */
-    NEW_MS = 10 * 60 * 1000,   /* the maximum age of a proof that a node has just returned */
+    FUTURE_MS = 5 * 60 * 1000,    /* the tolerated clock skew */
+    NEW_MS = 10 * 60 * 1000,      /* the maximum age of a proof that a node has just returned */
+    COSIGNATURES_PAUSE_MS = 1280, /* the longest pause; all of them take twice as long */
     HEX_SIZE = 2 * TALLY_HASH_BYTES + 1,
     NAME_SIZE = 96,                                     /* of a file in the subdirectory */
     DIRECTORY_SIZE_MAX = DISK_PATH_MAX - 4 * NAME_SIZE, /* leaves space for the names below */
@@ -287,6 +289,27 @@ static enum tally_err take_answer(struct slot *slot, const struct tally_check_re
     return answer->answer == TALLY_OK ? err : forget(slot, err, diag);
 }
 
+/* A trust file can require more cosignatures than the nodes wait for before they publish a
+ * checkpoint. The others normally follow within one round trip, so ask again for a while. */
+static enum tally_err await_cosignatures(struct status_cache_node node, struct slot *slot,
+                                         struct verified **ret_verified,
+                                         struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_E_QUORUM;
+
+    for (int pause_ms = 10; pause_ms <= COSIGNATURES_PAUSE_MS && err == TALLY_E_QUORUM;
+         pause_ms *= 2) {
+        const struct tally_answer *answer = NULL;
+
+        slot_unlock(slot);
+        (void)poll(NULL, 0, pause_ms);
+        if (node.answer(node.client, slot->question, &answer, NULL) != TALLY_OK) break;
+        err = take_answer(slot, &answer->check, ret_verified, diag);
+        node.free_result(answer);
+    }
+    return err;
+}
+
 /* ---- no node answered ---- */
 
 static enum tally_err load(struct slot *slot, const struct tally_diag *outage,
@@ -360,6 +383,7 @@ enum tally_err status_cache_answer(struct status_cache_node node,
     if (err == TALLY_OK) {
         err = take_answer(&slot, &answer->check, &verified, diag);
         node.free_result(answer);
+        if (err == TALLY_E_QUORUM) err = await_cosignatures(node, &slot, &verified, diag);
     } else if (err == TALLY_E_TIMEOUT && cache->source != TALLY_CACHE_ONLINE) {
         err = load(&slot, &why, &verified, diag);
     } else {

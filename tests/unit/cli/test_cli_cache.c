@@ -21,7 +21,8 @@
 
 static struct stage_run run;
 static struct tally_answer yes, no, newer_yes; /* in this order; `no` is for another model */
-static const struct tally_answer *node_answer;
+static const struct tally_answer *node_answer,
+    *early_answer; /* the latter is returned once, first */
 static enum tally_err node_err;
 static char root[2 * TALLY_HASH_BYTES + 1];
 static const char other[] = "--model=other";
@@ -43,7 +44,8 @@ static enum tally_err answer(struct tally_client *client, const struct tally_que
                              const struct tally_answer **ret_answer, struct tally_diag *diag)
 {
     (void)client, (void)question, (void)diag;
-    *ret_answer = node_answer;
+    *ret_answer = early_answer != NULL ? early_answer : node_answer;
+    early_answer = NULL;
     return node_err;
 }
 
@@ -226,6 +228,27 @@ START_TEST(a_no_that_cannot_be_stored)
 }
 END_TEST
 
+START_TEST(late_cosignatures_are_awaited)
+{
+    static char text[32 * 1024];
+    struct tally_answer early = yes;
+    struct tally_bytes *proof = &early.check.proof;
+
+    /* Remove the first signature line, which is a cosignature. */
+    ck_assert_uint_lt(proof->size, sizeof text);
+    memcpy(text, proof->data, proof->size);
+    char *line = strstr(text, "\n\u2014");
+    ck_assert_ptr_nonnull(line);
+    const char *next = strchr(line + 1, '\n');
+    ck_assert_ptr_nonnull(next);
+    memmove(line, next, strlen(next) + 1);
+    *proof = (struct tally_bytes){.data = (const uint8_t *)text, .size = strlen(text)};
+    early_answer = &early;
+    must(0, online(&yes, ""));
+    must(0, offline(""));
+}
+END_TEST
+
 START_TEST(an_unusable_directory_is_reported)
 {
     cli_run_write_text("cache", "a file");
@@ -248,6 +271,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, the_newest_proof_wins);
     tcase_add_test(all, a_lagging_node_cannot_undo_a_revocation);
     tcase_add_loop_test(all, a_no_that_cannot_be_stored, 0, 3);
+    tcase_add_test(all, late_cosignatures_are_awaited);
     tcase_add_test(all, an_unusable_directory_is_reported);
     suite_add_tcase(suite, all);
     return suite;
