@@ -18,8 +18,6 @@
 #include "crypto/hash.h"
 
 enum {
-    FUTURE_MS = 5 * 60 * 1000,    /* the tolerated clock skew */
-    NEW_MS = 10 * 60 * 1000,      /* the maximum age of a proof that a node has just returned */
     COSIGNATURES_PAUSE_MS = 1280, /* the longest pause; all of them take twice as long */
     HEX_SIZE = 2 * TALLY_HASH_BYTES + 1,
     NAME_SIZE = 96,                                     /* of a file in the subdirectory */
@@ -62,7 +60,7 @@ static enum tally_err check_time(const struct tally_status *status, uint64_t now
 
     if (status->receipt->expires_s != 0 && now_ms / 1000 >= status->receipt->expires_s)
         tally_diag_set(diag, "the trust file has expired");
-    else if (status->time_ms > now_ms + FUTURE_MS)
+    else if (status->time_ms > now_ms + STATUS_FUTURE_MS)
         tally_diag_set(diag, "the status proof is dated in the future; check whether this "
                              "machine's clock is behind");
     else if (now_ms > status->time_ms && now_ms - status->time_ms > max_age_ms)
@@ -283,7 +281,7 @@ static enum tally_err take_answer(struct slot *slot, const struct tally_check_re
         tally_diag_set(diag, "the node that answered does not support status proofs, which the "
                              "cache requires; upgrade it");
     else
-        err = verify(slot, bytes_of(answer->proof.data, answer->proof.size), NEW_MS,
+        err = verify(slot, bytes_of(answer->proof.data, answer->proof.size), STATUS_NEW_MS,
                      ret_verified, diag);
     if (err == TALLY_OK) return store(slot, *ret_verified, diag);
     return answer->answer == TALLY_OK ? err : forget(slot, err, diag);

@@ -14,6 +14,14 @@
 
 #include <tally/status.h>
 
+/* Bounds on the time of a status proof, with or without a cache. */
+enum {
+    STATUS_FUTURE_MS = 5 * 60 * 1000, /* the tolerated clock skew */
+    /* The maximum age of a proof that a node has just returned. It covers the skew and a node's
+     * minute between checkpoints. */
+    STATUS_NEW_MS = 10 * 60 * 1000,
+};
+
 /* The client and its functions, which tests replace. */
 struct status_cache_node {
     struct tally_client *client;

@@ -7,11 +7,7 @@
 #include "base/os/clock.h"
 #include "base/text/duration.h"
 #include "cli/out.h"
-
-enum {
-    FUTURE_MS = 5 * 60 * 1000, /* the tolerated clock skew */
-    NEW_MS = 10 * 60 * 1000    /* covers skew and a node's minute between checkpoints */
-};
+#include "client/status_cache.h"
 
 /* ---- JSON ---- */
 
@@ -276,7 +272,7 @@ static enum tally_err check_age(struct cli *cli, uint64_t time_ms, uint64_t max_
     char time[OUT_TIME_SIZE], age[DURATION_TEXT_SIZE];
     const uint64_t now_ms = clock_wall_ms();
 
-    if (time_ms > now_ms + FUTURE_MS)
+    if (time_ms > now_ms + STATUS_FUTURE_MS)
         return cli_failf(cli, TALLY_E_STALE,
                          "the proof is dated %s, which is in the future; check whether this "
                          "machine's clock is behind",
@@ -295,6 +291,6 @@ enum tally_err answer_check_age(struct cli *cli, uint64_t time_ms, uint64_t max_
 enum tally_err answer_check_new(struct cli *cli, uint64_t time_ms)
 {
     return check_age(
-        cli, time_ms, NEW_MS,
+        cli, time_ms, STATUS_NEW_MS,
         "either the node is withholding newer records, or this machine's clock is ahead");
 }
