@@ -448,7 +448,7 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("report");
-    TCase *rows_case = tcase_create("rows"), *attacker = tcase_create("thief");
+    TCase *rows_case = tcase_create("rows"), *attacker = tcase_create("attacker");
 
     tcase_add_checked_fixture(rows_case, setup, teardown);
     tcase_add_test(rows_case, interval);
