@@ -102,6 +102,7 @@ static enum tally_err status(struct tally_client *client,
                              struct tally_diag *diag)
 {
     struct tally_status_result *result = must_alloc(sizeof *result);
+    struct ledger_identity identity;
 
     (void)client;
     result->ledger = FIXTURE_LEDGER_NAME;
@@ -111,6 +112,12 @@ static enum tally_err status(struct tally_client *client,
                            diag) != TALLY_OK ||
         ledger_read_level(ledger_cluster.run.store, &result->feature_level, diag) != TALLY_OK)
         return TALLY_E_CORRUPT;
+    if (ledger_read_identity(ledger_cluster.run.store, arena, &identity, diag) != TALLY_OK ||
+        ledger_read_next_member(ledger_cluster.run.store, &result->next_member, diag) !=
+            TALLY_OK)
+        return TALLY_E_CORRUPT;
+    result->config = (struct tally_bytes){identity.config.data, identity.config.size};
+    if (ledger_cluster.after_status != NULL) ledger_cluster.after_status();
     memcpy(result->ledger_id, ledger_cluster.run.fixture.ledger_id.bytes, TALLY_HASH_BYTES);
     *ret_result = result;
     return TALLY_OK;

@@ -17,6 +17,7 @@ struct ledger_cluster {
     enum tally_err refuse; /* the next append is refused with this; TALLY_OK: not */
     bool lose_answer;      /* the next append is recorded, and its answer lost */
     uint32_t appends;
+    void (*after_status)(void); /* runs when a status response is complete; may be NULL */
 };
 extern struct ledger_cluster ledger_cluster;
 

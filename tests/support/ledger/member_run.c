@@ -20,6 +20,11 @@ void member_run_open(struct ledger_run *ledger_run)
 void member_run_open_level(struct ledger_run *ledger_run, uint32_t feature_level)
 {
     ledger_run_open_level(ledger_run, feature_level);
+    member_run_use(ledger_run);
+}
+
+void member_run_use(struct ledger_run *ledger_run)
+{
     run = ledger_run;
     blocks_count = 0;
 }

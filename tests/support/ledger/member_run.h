@@ -14,6 +14,8 @@ enum { MEMBER_RUN_BLOCKS = 32 };
 /* Open a ledger_run and work on it; end it with ledger_run_close(). */
 void member_run_open(struct ledger_run *ledger_run);
 void member_run_open_level(struct ledger_run *ledger_run, uint32_t feature_level);
+/* Work on a ledger_run that is already open. */
+void member_run_use(struct ledger_run *ledger_run);
 /* All blocks that were applied since, for a second replica. */
 const struct bytes *member_run_blocks(uint32_t *ret_count);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "formats/event/level.h"
 #include "log/cluster.h"
 
 enum {
@@ -21,7 +22,7 @@ enum tally_err members_ask(struct submit *submit, struct members *ret_members)
     enum tally_err err;
 
     ret_members->status = NULL;
-    err = tally_client_status(submit->client, &ret_members->status, &diag);
+    err = cluster_calls->status(submit->client, &ret_members->status, &diag);
 
     if (err == TALLY_OK) {
         err = ledger_config_decode(
@@ -29,12 +30,13 @@ enum tally_err members_ask(struct submit *submit, struct members *ret_members)
             submit->arena, &ret_members->config, &diag);
         if (err != TALLY_OK) members_free(ret_members);
     }
-    return err == TALLY_OK ? TALLY_OK : cluster_fail(submit->cli, err, &diag);
+    if (err != TALLY_OK) (void)cluster_fail(submit->cli, err, &diag);
+    return err;
 }
 
 void members_free(struct members *members)
 {
-    tally_client_result_free(members->status);
+    if (members->status != NULL) cluster_calls->free_result(members->status);
     members->status = NULL;
 }
 
@@ -42,6 +44,32 @@ void members_free(struct members *members)
 void members_pause(void)
 {
     (void)poll(NULL, 0, PAUSE_MS);
+}
+
+/* Naming a log key is the only change of the Config that no event authorises. */
+static bool awaits_log_key(const struct members *members)
+{
+    return members->status->feature_level >= LEVEL_STATUS_PROOFS &&
+           !sign_key_given(members->config.log_key);
+}
+
+enum tally_err members_ask_stable(struct submit *submit, struct members *ret_members)
+{
+    const uint64_t timeout_s = cli_number(submit->cli, "timeout", CLUSTER_TIMEOUT_S);
+    const uint64_t until = cluster_now_ms() + timeout_s * 1000;
+
+    do {
+        const enum tally_err err = members_ask(submit, ret_members);
+
+        if (err != TALLY_OK || !awaits_log_key(ret_members)) return err;
+        members_free(ret_members);
+        members_pause();
+    } while (cluster_now_ms() < until);
+    return cli_failf(submit->cli, TALLY_E_TIMEOUT,
+                     "the membership change was not submitted, because the cluster has not "
+                     "agreed on its log key after %llu s; check with 'tally cluster status' "
+                     "that enough members are running to publish checkpoints",
+                     (unsigned long long)timeout_s);
 }
 
 enum tally_err members_find(struct submit *submit, struct members *members,

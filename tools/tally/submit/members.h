@@ -23,6 +23,12 @@ struct members {
 
 /* Fetches the membership. Errors: those of tally_client_status(), TALLY_E_MALFORMED. */
 TALLY_NODISCARD enum tally_err members_ask(struct submit *submit, struct members *ret_members);
+/* Fetches a membership that only another administrator's event can change. While the Config
+ * names no log key, the leader is about to replace it, so this waits for that successor. Use it
+ * to prepare an event that contains the Config's version. Errors: those of members_ask(), and
+ * TALLY_E_TIMEOUT after --timeout. */
+TALLY_NODISCARD enum tally_err members_ask_stable(struct submit *submit,
+                                                  struct members *ret_members);
 void members_free(struct members *members);
 
 /* Finds the member named by the command's first argument. Error: TALLY_E_NOT_FOUND. */

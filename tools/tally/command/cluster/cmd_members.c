@@ -197,7 +197,7 @@ static enum tally_err promote(struct submit *submit, struct members *now)
     err = members_wait_learner(submit, member);
     if (err != TALLY_OK) return err;
     members_free(now); /* the membership may have changed during the wait */
-    err = members_ask(submit, now);
+    err = members_ask_stable(submit, now);
     if (err == TALLY_OK) err = members_find(submit, now, &member);
     if (err != TALLY_OK) return err;
     member->voter = true;
@@ -259,7 +259,7 @@ static enum tally_err change(struct cli *cli,
 
     submit.quiet = true;
     if (err == TALLY_OK) err = submit_ledger(&submit);
-    if (err == TALLY_OK) err = members_ask(&submit, &now);
+    if (err == TALLY_OK) err = members_ask_stable(&submit, &now);
     if (err == TALLY_OK) {
         err = what(&submit, &now);
         members_free(&now);
