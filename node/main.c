@@ -19,6 +19,7 @@
 #include "fastpath/hash_lanes.h"
 #include "fastpath/known_keys.h"
 #include "run/data/setup.h"
+#include "run/memory.h"
 #include "run/run.h"
 
 enum { EXIT_USAGE = 64 };
@@ -77,6 +78,12 @@ static void print_error(const char *text)
     } else {
         fputs(text, stderr);
     }
+}
+
+static void print_last(const char *text)
+{
+    print_error(text);
+    if (is_node) run_log_flush();
 }
 
 static int fail(enum tally_err err, const struct tally_diag *diag)
@@ -461,6 +468,7 @@ int main(int argc, char **argv)
 
     for (int i = 1; i < argc; i++) text_cut_end(argv[i]);
     restart_arguments = argv;
+    run_memory_guard(print_last);
     poptContext context = poptGetContext(NULL, argc, (const char **)argv, table, 0);
     while ((got = poptGetNextOpt(context)) == 'h') {
         fputs(usage, stdout);

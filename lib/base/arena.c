@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
+
 enum { CHUNK_SIZE = 64 * 1024, ALIGNMENT = alignof(max_align_t) };
 
 struct chunk {
@@ -22,7 +24,10 @@ enum tally_err arena_open(size_t size_max, struct arena **ret_arena)
 {
     struct arena *arena = calloc(1, sizeof *arena);
 
-    if (arena == NULL) return TALLY_E_NO_MEMORY;
+    if (arena == NULL) {
+        alloc_failed();
+        return TALLY_E_NO_MEMORY;
+    }
     arena->size_max = size_max == 0 ? SIZE_MAX : size_max;
     *ret_arena = arena;
     return TALLY_OK;
@@ -62,7 +67,10 @@ static struct chunk *chunk_with_space(struct arena *arena, size_t size)
     const size_t capacity = size > CHUNK_SIZE ? size : CHUNK_SIZE;
 
     chunk = malloc(sizeof *chunk + capacity);
-    if (chunk == NULL) return NULL;
+    if (chunk == NULL) {
+        alloc_failed();
+        return NULL;
+    }
     chunk->next = NULL;
     chunk->size = capacity;
     chunk->used = 0;

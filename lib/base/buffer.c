@@ -3,13 +3,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 
 struct buffer *buffer_new(size_t size)
 {
     struct buffer *buffer = malloc(sizeof *buffer + size);
 
-    if (buffer == NULL) return NULL;
+    if (buffer == NULL) {
+        alloc_failed();
+        return NULL;
+    }
     atomic_init(&buffer->holders, 1);
     buffer->size = size;
     return buffer;

@@ -1,7 +1,7 @@
 /* The action list: appending to it, and releasing the resources of actions. */
 #include <stdlib.h>
 
-#include "base/assert.h"
+#include "base/alloc.h"
 #include "core/node_internal.h"
 
 struct node_action *node_action_add(struct node_actions *actions, enum node_action_type type)
@@ -10,7 +10,7 @@ struct node_action *node_action_add(struct node_actions *actions, enum node_acti
         const size_t capacity = actions->capacity == 0 ? 32 : actions->capacity * 2;
         struct node_action *items = realloc(actions->items, capacity * sizeof *items);
 
-        ASSERT(items != NULL); /* abort on out of memory, so no step is half done */
+        ALLOCATED(items != NULL);
         actions->items = items;
         actions->capacity = capacity;
     }

@@ -302,7 +302,7 @@ void node_close(struct node *node); /* NULL is accepted */
 void node_abandon(struct node *node, struct node_actions *actions);
 
 /* Handle one event and append the resulting actions to `actions`, which starts zeroed. Running
- * out of memory aborts the process, so no step is left half done. */
+ * out of memory ends the process, so no step is left half done. */
 void node_step(struct node *node, const struct node_event *event, struct node_actions *actions);
 
 /* Release the resources of one action, or of all actions. */

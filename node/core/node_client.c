@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "formats/record/block.h"
@@ -139,7 +140,7 @@ struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term
     struct bytes *batches = calloc(node->queue.count + 1, sizeof *batches);
     struct buffer *body;
 
-    ASSERT(batches != NULL);
+    ALLOCATED(batches != NULL);
     while (count < node->queue.count) {
         const struct pending *next = &node->queue.items[count];
         const size_t more = block_batch_size(next->batch->size);
@@ -151,7 +152,7 @@ struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term
         events += next->events_count;
     }
     body = buffer_new(size);
-    ASSERT(body != NULL);
+    ALLOCATED(body != NULL);
     block_body_put(batches, count, body->data, size);
     for (; taken < count; taken++) {
         struct pending *moved = list_add(&node->proposed, &node->queue.items[taken]);
@@ -189,7 +190,7 @@ static enum tally_err take_results(struct pending *pending,
                                    const struct ledger_event_result *events)
 {
     pending->events = calloc(pending->events_count, sizeof *pending->events);
-    ASSERT(pending->events != NULL);
+    ALLOCATED(pending->events != NULL);
     for (uint32_t i = 0; i < pending->events_count; i++) {
         if (events[i].outcome == LEDGER_CONFLICT) return TALLY_E_CONFLICT;
         if (events[i].outcome == LEDGER_VOID) return TALLY_E_SIGNERS;

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
@@ -13,7 +14,7 @@ static struct node_message *message_new(enum node_message_kind kind)
 {
     struct node_message *message = calloc(1, sizeof *message);
 
-    ASSERT(message != NULL);
+    ALLOCATED(message != NULL);
     message->kind = kind;
     return message;
 }

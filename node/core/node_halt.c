@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "base/alloc.h"
 #include "core/node_internal.h"
 #include "formats/record/block.h"
 
@@ -28,7 +28,7 @@ static char *blocks_text(struct node *node, const struct block_header *header,
     char ours[HEADER_HEX] = "in the database", hash[65] = "", theirs[HEADER_HEX];
     char *text = malloc(EVIDENCE_SIZE);
 
-    ASSERT(text != NULL);
+    ALLOCATED(text != NULL);
     if (slot != NULL) bytes_hex(slot->hash.bytes, sizeof slot->hash.bytes, hash);
     if (slot != NULL && slot->block != NULL) {
         bytes_hex(slot->block->data, BLOCK_HEADER_SIZE, ours);
@@ -73,7 +73,7 @@ void node_halt_roots(struct node *node)
 
     if (node->halted) return;
     text = malloc(EVIDENCE_SIZE);
-    ASSERT(text != NULL);
+    ALLOCATED(text != NULL);
     bytes_hex(other->root.bytes, sizeof other->root.bytes, root);
     bytes_hex(other->bytes, sizeof other->bytes, bytes);
     (void)snprintf(text, EVIDENCE_SIZE,

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
@@ -30,7 +31,8 @@ static void propose(struct node *node, enum block_kind kind, bool boundary, stru
     };
     struct buffer *block = buffer_new(BLOCK_HEADER_SIZE + body->size);
 
-    ASSERT(block != NULL && previous != NULL);
+    ALLOCATED(block != NULL);
+    ASSERT(previous != NULL);
     header.time_ms = node->wall_ms > previous->time_ms ? node->wall_ms : previous->time_ms;
     header.previous = previous->hash;
     hash_sha256(body->data, body->size, &header.body_hash);
@@ -68,7 +70,7 @@ static void propose_empty(struct node *node, enum block_kind kind, bool boundary
 {
     struct buffer *body = buffer_new(0);
 
-    ASSERT(body != NULL);
+    ALLOCATED(body != NULL);
     propose(node, kind, boundary, body);
     buffer_release(body);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "formats/record/block.h"
@@ -137,7 +138,7 @@ void node_write_begin(struct node *node)
     if (node->write.from > 0) {
         count = (size_t)(node->write.to - node->write.from + 1);
         action->write.blocks = calloc(count, sizeof *action->write.blocks);
-        ASSERT(action->write.blocks != NULL);
+        ALLOCATED(action->write.blocks != NULL);
         for (size_t i = 0; i < count; i++) {
             const struct slot *slot = node_slot(node, node->write.from + i);
 
@@ -168,7 +169,7 @@ void node_hold(struct node *node, uint64_t write, uint32_t to, struct node_messa
         const size_t capacity = node->held_capacity == 0 ? 64 : node->held_capacity * 2;
         struct held_message *held = realloc(node->held, capacity * sizeof *held);
 
-        ASSERT(held != NULL);
+        ALLOCATED(held != NULL);
         node->held = held;
         node->held_capacity = capacity;
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "formats/event/ledger_config.h"
@@ -32,7 +33,7 @@ static void know(struct node *node, const struct publish_member *member)
         const uint32_t capacity = 2 * node->known_capacity + 8;
         struct publish_member *grown = realloc(node->known, capacity * sizeof *grown);
 
-        ASSERT(grown != NULL);
+        ALLOCATED(grown != NULL);
         node->known = grown;
         node->known_capacity = capacity;
     }
@@ -54,7 +55,7 @@ bool node_members_decode(struct node *node, struct bytes config,
     struct publish_config *next = malloc(sizeof *next); /* too large for the stack */
     enum tally_err err;
 
-    ASSERT(next != NULL);
+    ALLOCATED(next != NULL);
     err = publish_config_change(node->config.publish, config, next, NULL);
     if (err == TALLY_OK) {
         members_of(next, ret_members);
@@ -92,7 +93,7 @@ static void connect(struct node *node)
     uint32_t count = 0;
 
     action->members.list = calloc(NODE_PEERS_MAX, sizeof *action->members.list);
-    ASSERT(action->members.list != NULL);
+    ALLOCATED(action->members.list != NULL);
     for (uint32_t i = 0; i < node->peers_count && count < NODE_PEERS_MAX; i++) {
         const struct publish_member *member = known_find(node, node->peers[i].id);
 
@@ -200,7 +201,7 @@ enum tally_err node_members_start(struct node *node, const struct node_start *st
     *ret_count = count;
     if (start->pending.size > 0) {
         node->pending = buffer_copy(start->pending);
-        ASSERT(node->pending != NULL);
+        ALLOCATED(node->pending != NULL);
         node->pending_index = start->pending_index;
     }
     return TALLY_OK;
@@ -221,7 +222,7 @@ void node_members_applied(struct node *node, const struct ledger_block_result *r
 
     if (result->config.size > 0) {
         next = malloc(sizeof *next);
-        ASSERT(next != NULL);
+        ALLOCATED(next != NULL);
         if (publish_config_change(node->config.publish, result->config, next, &diag) !=
                 TALLY_OK ||
             publish_change(node->publish, next, result->first_record + 1, &diag) != TALLY_OK) {
@@ -237,7 +238,7 @@ void node_members_applied(struct node *node, const struct ledger_block_result *r
     if (result->pending.size > 0) {
         buffer_release(node->pending);
         node->pending = buffer_copy(result->pending);
-        ASSERT(node->pending != NULL);
+        ALLOCATED(node->pending != NULL);
         node->pending_index = result->pending_index;
     }
 }

@@ -4,7 +4,7 @@
  * to form a quorum with it have replied and the rest have had some time. */
 #include <stdlib.h>
 
-#include "base/assert.h"
+#include "base/alloc.h"
 #include "core/node_internal.h"
 
 enum {
@@ -17,7 +17,7 @@ static void send(struct node *node, uint32_t to, const struct peer_memory *memor
     struct node_message *message = calloc(1, sizeof *message);
     struct node_action *action;
 
-    ASSERT(message != NULL); /* abort on out of memory, so no step is half done */
+    ALLOCATED(message != NULL);
     message->kind = NODE_MESSAGE_MEMORY;
     message->memory = *memory;
     action = node_action_add(node->out, NODE_SEND);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/note/checkpoint.h"
@@ -253,7 +254,7 @@ static struct buffer *note_assemble(const struct publish *publish, struct candid
         put_log_line(&writer, &ledger, &publish->ledger_key, text, &candidate->logs[1]);
     ASSERT(!writer.bad);
     struct buffer *buffer = buffer_copy(bytes_of(note, writer.at));
-    ASSERT(buffer != NULL); /* abort on out of memory, so no step is half done */
+    ALLOCATED(buffer != NULL);
     return buffer;
 }
 
@@ -423,7 +424,7 @@ void publish_restore(struct publish *publish, struct bytes note)
     candidate = candidate_new(publish, found.checkpoint.size, &found.checkpoint.root);
     take_shares(publish, &parsed, candidate);
     candidate->note = buffer_copy(note);
-    ASSERT(candidate->note != NULL);
+    ALLOCATED(candidate->note != NULL);
     publish->published_size = candidate->size;
 }
 

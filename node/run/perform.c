@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "net/peer_codec.h"
 #include "run/run_internal.h"
@@ -44,7 +44,7 @@ static void hand_over(struct queue *queue, struct node_action *action)
 {
     struct node_action *copy = malloc(sizeof *copy);
 
-    ASSERT(copy != NULL);
+    ALLOCATED(copy != NULL);
     *copy = *action;
     action->type = NODE_LOG; /* the copy owns its resources */
     if (!queue_push(queue, copy)) {
@@ -184,7 +184,7 @@ void run_peer_message(struct run *run, uint32_t from, struct bytes bytes)
         if (decoded.raft.type != RAFT_APPEND) break;
         for (uint32_t i = 0; i < decoded.raft.entries_count; i++) {
             message->blocks[i] = buffer_copy(decoded.blocks[i]);
-            ASSERT(message->blocks[i] != NULL);
+            ALLOCATED(message->blocks[i] != NULL);
         }
         break;
     case PEER_MESSAGE_COSIGNATURE:

@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/assert.h"
+#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "crypto/secret.h"
 #include "run/run_internal.h"
@@ -47,7 +47,7 @@ struct inbox *run_inbox_new(enum node_event_type type)
 {
     struct inbox *inbox = calloc(1, sizeof *inbox);
 
-    ASSERT(inbox != NULL);
+    ALLOCATED(inbox != NULL);
     inbox->event.type = type;
     return inbox;
 }
@@ -71,7 +71,7 @@ struct work *run_work_new(enum work_kind kind)
 {
     struct work *work = calloc(1, sizeof *work);
 
-    ASSERT(work != NULL);
+    ALLOCATED(work != NULL);
     work->kind = kind;
     return work;
 }

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/arena.h"
-#include "base/assert.h"
 #include "store/store_internal.h"
 
 /* A heap's key is this prefix and the heap's number (u64). Its value is an array of
@@ -38,7 +38,7 @@ struct index_buffer *index_buffer_open(void)
 {
     struct index_buffer *index_buffer = calloc(1, sizeof *index_buffer);
 
-    if (index_buffer == NULL || arena_open(0, &index_buffer->arena) != TALLY_OK) abort();
+    ALLOCATED(index_buffer != NULL && arena_open(0, &index_buffer->arena) == TALLY_OK);
     (void)pthread_mutex_init(&index_buffer->writing, NULL);
     (void)pthread_mutex_init(&index_buffer->lock, NULL);
     return index_buffer;
@@ -72,7 +72,7 @@ static void bin_add(struct bin *bin, const struct entry *entry)
         bin->capacity = bin->capacity == 0 ? INDEX_BUFFER_STEP * 5 / 4 : 2 * bin->capacity;
         bin->entries = realloc(bin->entries, bin->capacity * sizeof *bin->entries);
         bin->tags = realloc(bin->tags, bin->capacity * sizeof *bin->tags);
-        ASSERT(bin->entries != NULL && bin->tags != NULL);
+        ALLOCATED(bin->entries != NULL && bin->tags != NULL);
     }
     bin->tags[bin->count] = tag_of(entry->key);
     bin->entries[bin->count++] = *entry;
@@ -128,7 +128,7 @@ bool index_buffer_get(struct index_buffer *index_buffer, struct bytes key,
         if (bin->tags[i] != tag || memcmp(bin->entries[i].key, key.data, key.size) != 0)
             continue;
         value = malloc(STORE_INDEX_BUFFER_VALUE_SIZE);
-        ASSERT(value != NULL);
+        ALLOCATED(value != NULL);
         memcpy(value, bin->entries[i].value, STORE_INDEX_BUFFER_VALUE_SIZE);
         break;
     }
@@ -180,7 +180,7 @@ static void *take(struct index_buffer *index_buffer, size_t size)
 {
     void *memory = arena_alloc(index_buffer->arena, size);
 
-    ASSERT(memory != NULL);
+    ALLOCATED(memory != NULL);
     return memory;
 }
 

@@ -9,7 +9,7 @@
  * the same write as the last bin that may contain one of its keys.
  *
  * The buffer uses about 64 bytes for each of INDEX_BUFFER_BINS * INDEX_BUFFER_STEP keys.
- * Running out of memory aborts the process. As with the store, one thread writes and any thread
+ * Running out of memory ends the process. As with the store, one thread writes and any thread
  * may read. */
 #ifndef STORE_INDEX_BUFFER_H
 #define STORE_INDEX_BUFFER_H

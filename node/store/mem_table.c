@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "base/alloc.h"
 
 /* Where an item is, or would go. */
 struct position {
@@ -14,7 +14,7 @@ struct mem_item *mem_item_new(struct bytes key, struct bytes value)
 {
     struct mem_item *item = malloc(sizeof *item + key.size + value.size);
 
-    ASSERT(item != NULL);
+    ALLOCATED(item != NULL);
     item->key_size = key.size;
     item->value_size = value.size;
     memcpy(item->data, key.data, key.size);
@@ -108,12 +108,12 @@ static struct mem_leaf *add_leaf(struct mem_table *table, size_t at)
 {
     struct mem_leaf *leaf = malloc(sizeof *leaf);
 
-    ASSERT(leaf != NULL);
+    ALLOCATED(leaf != NULL);
     leaf->count = 0;
     if (table->count == table->capacity) {
         table->capacity = table->capacity == 0 ? 16 : 2 * table->capacity;
         table->leaves = realloc(table->leaves, table->capacity * sizeof(void *));
-        ASSERT(table->leaves != NULL);
+        ALLOCATED(table->leaves != NULL);
     }
     memmove(&table->leaves[at + 1], &table->leaves[at], (table->count - at) * sizeof(void *));
     table->leaves[at] = leaf;

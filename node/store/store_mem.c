@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "store/mem_table.h"
 #include "store/store_internal.h"
@@ -109,7 +110,7 @@ static void note_undo(struct store_mem *self, size_t table, struct bytes key,
     if (self->undo_count == self->undo_capacity) {
         self->undo_capacity = self->undo_capacity == 0 ? 64 : 2 * self->undo_capacity;
         self->undo = realloc(self->undo, self->undo_capacity * sizeof *self->undo);
-        ASSERT(self->undo != NULL);
+        ALLOCATED(self->undo != NULL);
     }
     self->undo[self->undo_count++] = (struct undo){
         self->unsynced, table, before, mem_item_new(key, (struct bytes){0}), self->hard_state};
@@ -120,7 +121,7 @@ static void frame_block(struct store_mem *self, const struct store_block *block)
     const size_t size = STORE_FRAME_SIZE + block->data.size;
     uint8_t *framed = malloc(size), key[8];
 
-    ASSERT(framed != NULL);
+    ALLOCATED(framed != NULL);
     store_frame(&self->store, block->index, block->data, framed);
     if (block->data.size > 0) {
         memcpy(framed + STORE_FRAME_SIZE, block->data.data, block->data.size);
@@ -311,7 +312,7 @@ static enum tally_err scan_back_mem(struct store *store, enum store_family famil
             capacity = capacity == 0 ? 64 : 2 * capacity;
             struct mem_item **more_items = realloc(items, capacity * sizeof *items);
 
-            ASSERT(more_items != NULL);
+            ALLOCATED(more_items != NULL);
             items = more_items;
         }
         items[count++] = item;

@@ -229,11 +229,14 @@ static enum tally_err open_database(const char *path, enum open_mode mode,
     err = open_families(self, path, mode, diag);
     if (err == TALLY_OK) err = store_rocksdb_load(self, diag);
     if (err == TALLY_OK) index_buffer_load(self->store.index_buffer, &self->store);
+    if (err == TALLY_OK && mode < OPEN_READ) {
+        self->store.path = strdup(path);
+        if (self->store.path == NULL) err = TALLY_E_NO_MEMORY;
+    }
     if (err != TALLY_OK) {
         store_rocksdb_close(&self->store);
         return err;
     }
-    if (mode < OPEN_READ) self->store.path = strdup(path);
     *ret_store = &self->store;
     return TALLY_OK;
 }

@@ -1,6 +1,9 @@
 /* main - The entry point of the tally program. */
+#include <jansson.h>
 #include <malloc.h>
+#include <stdlib.h>
 
+#include "base/alloc.h"
 #include "cli/cli.h"
 
 int main(int argc, char **argv)
@@ -11,5 +14,6 @@ int main(int argc, char **argv)
     (void)mallopt(M_MMAP_THRESHOLD, 4 << 20);
     (void)mallopt(M_TRIM_THRESHOLD, 16 << 20);
 #endif
+    json_set_alloc_funcs(alloc_or_stop, free);
     return cli_main(argc, (const char *const *)argv, stdout, stderr);
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "formats/state_tree/state_tree_internal.h"
 
@@ -9,7 +10,7 @@ struct state_tree *state_tree_open(void)
 {
     struct state_tree *state_tree = calloc(1, sizeof *state_tree);
 
-    ASSERT(state_tree != NULL);
+    ALLOCATED(state_tree != NULL);
     (void)pthread_mutex_init(&state_tree->lock, NULL);
     state_tree->file.fd = -1;
     return state_tree;
@@ -57,7 +58,7 @@ static void replaced(struct state_tree *state_tree, struct node *node)
     if (old->count == old->capacity) {
         old->capacity = old->capacity == 0 ? 64 : 2 * old->capacity;
         old->items = realloc(old->items, old->capacity * sizeof *old->items);
-        ASSERT(old->items != NULL);
+        ALLOCATED(old->items != NULL);
     }
     old->items[old->count++] = node;
 }
@@ -86,7 +87,7 @@ static struct side make_fork(const struct side *left, const struct side *right)
     struct fork *fork = malloc(sizeof *fork);
     struct side side = {.node = NULL};
 
-    ASSERT(fork != NULL);
+    ALLOCATED(fork != NULL);
     fork->node.leaves_count = 0;
     fork->sides[0] = *left;
     fork->sides[1] = *right;
@@ -109,7 +110,7 @@ static struct side make_tree(const struct state_tree_leaf *leaves, size_t count,
     if (count > 0) {
         struct bucket *bucket = malloc(sizeof *bucket + count * sizeof *leaves);
 
-        ASSERT(bucket != NULL);
+        ALLOCATED(bucket != NULL);
         bucket->node.leaves_count = (uint32_t)count;
         memcpy(bucket->leaves, leaves, count * sizeof *leaves);
         state_tree_hash_leaves(leaves, count, depth, &side.hash);
@@ -216,7 +217,7 @@ bool state_tree_put(struct state_tree *state_tree, struct state_tree_leaf *leave
         state_tree->merge_capacity = count + BUCKET_MAX;
         free(state_tree->merge);
         state_tree->merge = malloc(state_tree->merge_capacity * sizeof *state_tree->merge);
-        ASSERT(state_tree->merge != NULL);
+        ALLOCATED(state_tree->merge != NULL);
     }
     state_tree->root = change_tree(state_tree, &state_tree->root, leaves, count, 0);
     return true;

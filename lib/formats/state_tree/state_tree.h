@@ -10,7 +10,7 @@
  * A tree can be saved to a file. A loaded tree reads nodes on demand and checks each against
  * its parent's hash. Without the file, the caller must insert all leaves again.
  *
- * Each leaf in memory takes about 90 bytes. Running out of memory aborts the process. One
+ * Each leaf in memory takes about 90 bytes. Running out of memory ends the process. One
  * thread may modify the tree while any number of threads call state_tree_prove(). */
 #ifndef STATE_TREE_STATE_TREE_H
 #define STATE_TREE_STATE_TREE_H

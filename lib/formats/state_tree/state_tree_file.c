@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
@@ -104,7 +105,7 @@ static bool fetch(struct state_tree *state_tree, struct side *side,
 
         if (node == NULL) return false;
         side->node = malloc(size);
-        ASSERT(side->node != NULL);
+        ALLOCATED(side->node != NULL);
         memcpy(side->node, node, size);
     }
     if (side->node->leaves_count > 0) return true;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/os/disk.h"
 #include "crypto/hash.h"
@@ -108,7 +109,7 @@ static void add_note(struct changes *changes, struct bytes note)
     if (changes->count + count > changes->capacity) {
         changes->capacity = 2 * (changes->count + count);
         changes->items = realloc(changes->items, changes->capacity * sizeof *changes->items);
-        ASSERT(changes->items != NULL);
+        ALLOCATED(changes->items != NULL);
     }
     for (size_t i = 0; i < count; i++) {
         struct change *change = &changes->items[changes->count++];
@@ -153,7 +154,7 @@ static bool put_changes(struct state_tree *state_tree, const struct changes *cha
     struct state_tree_leaf *leaves = malloc((changes->count + 1) * sizeof *leaves);
     size_t count = 0;
 
-    ASSERT(leaves != NULL);
+    ALLOCATED(leaves != NULL);
     for (size_t i = 0; i < changes->count; i++)
         if (count == 0 || state_tree_compare(&leaves[count - 1], &changes->items[i].leaf) != 0)
             leaves[count++] = changes->items[i].leaf;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "base/alloc.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/state/governance.h"
@@ -31,7 +31,7 @@ static void add(void *context, struct bytes key, struct bytes value)
     if (leaves->count == leaves->capacity) {
         leaves->capacity = leaves->capacity == 0 ? 256 : 2 * leaves->capacity;
         leaves->items = realloc(leaves->items, leaves->capacity * sizeof *leaves->items);
-        ASSERT(leaves->items != NULL);
+        ALLOCATED(leaves->items != NULL);
     }
     shown_leaf(key, part, &leaves->items[leaves->count++]);
 }
@@ -101,7 +101,7 @@ static enum tally_err read_stored(const struct ledger *ledger, const atomic_bool
         count += readers[i].leaves.count;
     }
     ret_leaves->items = malloc((count + 1) * sizeof *ret_leaves->items);
-    ASSERT(ret_leaves->items != NULL);
+    ALLOCATED(ret_leaves->items != NULL);
     for (size_t i = 0; i < TAGS; i++) {
         const struct leaves *read = &readers[i].leaves;
 

@@ -2,6 +2,7 @@
  * while the other members can still repair it. */
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
@@ -210,7 +211,7 @@ void *run_scrub_main(void *context)
     struct arena *arena = NULL;
     enum outcome outcome;
 
-    if (arena_open(0, &arena) != TALLY_OK) abort();
+    ALLOCATED(arena_open(0, &arena) == TALLY_OK);
     run_step_back();
     do {
         run_certificates(run);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <tally/client.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/note/checkpoint.h"
@@ -34,7 +35,7 @@ static bool verify_events(const struct tally_hash *ledger_id, struct buffer *blo
         err = body_decode(block_body(buffer_bytes(block)), NULL, NULL, ledger_id, arena, &body,
                           diag);
     if (err == TALLY_OK && faultless(&body)) body_verify(&body, ledger_id, diag);
-    ASSERT(err != TALLY_E_NO_MEMORY);
+    ALLOCATED(err != TALLY_E_NO_MEMORY);
     if (err != TALLY_OK || !faultless(&body)) {
         arena_close(arena);
         return false;
@@ -90,7 +91,7 @@ static void copy_configs(struct job_applied *applied)
     }
     if (size == 0) return;
     applied->configs = malloc(size);
-    ASSERT(applied->configs != NULL);
+    ALLOCATED(applied->configs != NULL);
     for (size_t i = 0; i < applied->count; i++) {
         struct ledger_block_result *result = &applied->results[i];
 
@@ -112,7 +113,7 @@ static void copy_results(struct job_applied *applied)
     }
     applied->events = calloc(events + 1, sizeof *applied->events);
     applied->rules = calloc(rules + 1, sizeof *applied->rules);
-    ASSERT(applied->events != NULL && applied->rules != NULL);
+    ALLOCATED(applied->events != NULL && applied->rules != NULL);
     events = rules = 0;
     for (size_t i = 0; i < applied->count; i++) {
         struct ledger_block_result *result = &applied->results[i];
@@ -159,7 +160,7 @@ enum tally_err job_apply(struct store *store, struct ledger *ledger, uint64_t fr
 
     ASSERT(from <= to);
     applied.results = calloc((size_t)(to - from + 1), sizeof *applied.results);
-    ASSERT(applied.results != NULL);
+    ALLOCATED(applied.results != NULL);
     err = apply_range(store, ledger, from, to, verified, &applied, diag);
     if (err == TALLY_OK) {
         copy_results(&applied);
@@ -232,7 +233,8 @@ enum tally_err job_read(struct store *store, const struct node_action *action,
     size_t count = (size_t)(to - from + 1);
     enum tally_err err = TALLY_OK;
 
-    ASSERT(message != NULL && from <= to && action->type == NODE_READ);
+    ALLOCATED(message != NULL);
+    ASSERT(from <= to && action->type == NODE_READ);
     message->kind = NODE_MESSAGE_RAFT;
     message->raft = action->read.message;
     if (action->read.answer) err = name_previous(store, from, &message->raft, diag);
@@ -247,7 +249,7 @@ enum tally_err job_read(struct store *store, const struct node_action *action,
     *ret_size = 0;
     for (size_t i = 0; i < count; i++) {
         message->blocks[i] = buffer_copy(blocks[i].data);
-        ASSERT(message->blocks[i] != NULL);
+        ALLOCATED(message->blocks[i] != NULL);
         *ret_size += blocks[i].data.size;
     }
     message->raft.entries_count = (uint32_t)count;
@@ -302,7 +304,10 @@ enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_
     enum tally_err err = arena_open(0, &own);
     struct body_part *part = err == TALLY_OK ? arena_zalloc(own, 1, sizeof *part) : NULL;
 
-    ASSERT(part != NULL);
+    if (part == NULL) {
+        arena_close(own);
+        return TALLY_E_NO_MEMORY;
+    }
     err = batch_check(buffer_bytes(batch), ledger_id, own, &part->batch, diag);
     part->events_count = part->batch.events_count;
     if (err == TALLY_OK) err = ask_ledger(store, &part->batch, arena, ret_ingress, diag);
@@ -451,7 +456,7 @@ enum tally_err job_write(struct store *store, const struct node_action *write, b
     };
     enum tally_err err;
 
-    ASSERT(blocks != NULL);
+    ALLOCATED(blocks != NULL);
     for (size_t i = 0; i < write->write.blocks_count; i++) {
         blocks[i] =
             (struct store_block){write->write.first + i, buffer_bytes(write->write.blocks[i])};

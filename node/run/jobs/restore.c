@@ -2,7 +2,7 @@
  * log, or a part just before the end; see docs/internals/storage.md. */
 #include <stdlib.h>
 
-#include "base/assert.h"
+#include "base/alloc.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 #include "run/jobs/jobs.h"
@@ -79,7 +79,7 @@ enum tally_err job_restore(struct store *store, const struct safety_file_log *re
     struct chained *chain = calloc(carried.count + 1, sizeof *chain);
     enum tally_err err = TALLY_OK;
 
-    ASSERT(chain != NULL);
+    ALLOCATED(chain != NULL);
     size_t count = find_chain(carried, recorded->last_hash, chain);
     if (!continues(store, chain, count)) count = 0;
     for (*ret_restored = 0; count > 0 && err == TALLY_OK; count--) {

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
+#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "net/page_net.h"
@@ -138,7 +138,7 @@ void run_monitor_open(struct run *run)
 
     if (address == NULL) return;
     watch = calloc(1, sizeof *watch);
-    ASSERT(watch != NULL);
+    ALLOCATED(watch != NULL);
     (void)pthread_mutex_init(&watch->lock, NULL);
     watch->started_ms = clock_wall_ms() - (clock_monotonic_ms() - run->started_ms);
     run->watch = watch;

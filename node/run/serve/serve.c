@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/os/clock.h"
 #include "run/run_internal.h"
@@ -175,7 +176,7 @@ static void serve_append(struct run *run, struct served_request *request)
 {
     struct buffer *batch = buffer_copy(request->rpc.append.batch);
 
-    ASSERT(batch != NULL);
+    ALLOCATED(batch != NULL);
     serve_batch(run, request, batch);
     buffer_release(batch);
 }
@@ -459,11 +460,11 @@ void serve_request(struct run *run, struct client_request *client)
     struct tally_diag diag = {{0}};
     enum tally_err err;
 
-    ASSERT(request != NULL);
+    ALLOCATED(request != NULL);
     request->client = client;
     request->arrived_ms = clock_monotonic_ms();
     err = arena_open(0, &request->arena);
-    ASSERT(err == TALLY_OK);
+    ALLOCATED(err == TALLY_OK);
     err =
         rpc_request_decode(client_request_bytes(client), request->arena, &request->rpc, &diag);
     if (err != TALLY_OK) {
