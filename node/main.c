@@ -20,6 +20,7 @@
 #include "fastpath/known_keys.h"
 #include "run/data/setup.h"
 #include "run/memory.h"
+#include "run/rate_limits.h"
 #include "run/run.h"
 
 enum { EXIT_USAGE = 64 };
@@ -197,6 +198,7 @@ static char **restart_arguments; /* those of main() */
 static int run_node(const struct node_config *node)
 {
     struct run_peer *peers = calloc(node->peers_count + 1, sizeof *peers);
+    struct rate_override overrides[NODE_CONFIG_RATES_MAX];
     struct run_config config = {
         .data = node->data,
         .restart = restart_arguments,
@@ -215,6 +217,7 @@ static int run_node(const struct node_config *node)
         .future_ms = node->future_ms,
         .log_level = (enum run_log_level)node->log_level,
         .watch = node->watch,
+        .rate_limits = rate_limits_of(&node->rate_limits, overrides),
     };
     struct tally_diag diag = {{0}};
     struct run *run = NULL;

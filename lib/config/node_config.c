@@ -33,6 +33,7 @@ struct node_file {
     struct tls_section tls;
     struct config_text profile, log, watch;
     struct config_number future_ms;
+    struct node_config_rates rate_limits;
 };
 
 enum { FUTURE_MS_MIN = 500, FUTURE_MS_DEFAULT = 5000, FUTURE_MS_MAX = 600000 };
@@ -151,6 +152,10 @@ static const struct config_field node_fields[] = {
      .offset = offsetof(struct node_file, log),
      .choices = log_levels},
     URL("watch", false, offsetof(struct node_file, watch)),
+    {.key = "rate_limits",
+     .type = CONFIG_MAP,
+     .offset = offsetof(struct node_file, rate_limits),
+     .table = &node_config_rates_table},
 };
 static const struct config_table node_table = {node_fields, COUNT(node_fields),
                                                sizeof(struct node_file)};
@@ -206,6 +211,7 @@ static void check_file(struct config *config, const struct node_file *file)
         config_fault(config, file->watch.location,
                      "'%.80s' is not of the form address:port, such as 127.0.0.1:7600",
                      file->watch.text);
+    node_config_rates_check(config, &file->rate_limits);
     check_url(config, &file->listen.peers);
     check_url(config, &file->listen.clients);
     check_url(config, &file->advertise);
@@ -284,6 +290,7 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
         .future_ms = file.future_ms.value != 0 ? file.future_ms.value : FUTURE_MS_DEFAULT,
         .log_level = (enum node_log_level)choice(file.log.text, log_levels, NODE_LOG_INFO),
         .watch = file.watch.text,
+        .rate_limits = file.rate_limits,
     };
     return TALLY_OK;
 }
@@ -319,6 +326,29 @@ static void print_tls(FILE *out, const char *name, const struct node_config_tls 
     if (tls->ca.text != NULL) print_pair(out, "    ca: ", tls->ca.text, "\n");
 }
 
+static void print_rate(FILE *out, const struct node_config_rate *rate)
+{
+    (void)fprintf(out, "events_per_second: %u, burst: %u}\n",
+                  (unsigned)rate->events_per_second.value, (unsigned)node_config_burst(rate));
+}
+
+static void print_rates(FILE *out, const struct node_config_rates *rates)
+{
+    const struct node_config_rate *principals = rates->principals.items;
+
+    if (rates->others.location.line == 0 && rates->principals.count == 0) return;
+    (void)fputs("rate_limits:\n", out);
+    if (rates->others.location.line != 0) {
+        (void)fputs("  default: {", out);
+        print_rate(out, &rates->others);
+    }
+    if (rates->principals.count > 0) (void)fputs("  principals:\n", out);
+    for (uint32_t i = 0; i < rates->principals.count; i++) {
+        print_pair(out, "    - {name: ", principals[i].name.text, ", ");
+        print_rate(out, &principals[i]);
+    }
+}
+
 void node_config_print(const struct node_config *config, FILE *out)
 {
     print_pair(out, "data: ", config->data, "\n");
@@ -345,4 +375,5 @@ void node_config_print(const struct node_config *config, FILE *out)
     (void)fprintf(out, "profile: %s\nfuture_ms: %u\nlog: %s\n", profiles[config->profile],
                   (unsigned)config->future_ms, log_levels[config->log_level]);
     if (config->watch != NULL) print_pair(out, "watch: ", config->watch, "\n");
+    print_rates(out, &config->rate_limits);
 }

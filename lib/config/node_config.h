@@ -16,6 +16,7 @@
  *   future_ms: 5000                         how far a block's time may be ahead of the clock
  *   log: info                               or debug, warning, error
  *   watch: 127.0.0.1:7600                   the HTTP monitoring endpoint; default: none
+ *   rate_limits: ...                        see node_config_rates.h; default: none
  *
  * Nothing that affects durability, identity or trust has a default. Relative paths start at the
  * file's folder. A struct belongs to one thread at a time. */
@@ -28,6 +29,7 @@
 #include <tally/err.h>
 
 #include "config/config.h"
+#include "config/node_config_rates.h"
 
 enum node_profile { NODE_PROFILE_LAN, NODE_PROFILE_WAN };
 enum node_log_level { NODE_LOG_DEBUG, NODE_LOG_INFO, NODE_LOG_WARNING, NODE_LOG_ERROR };
@@ -64,6 +66,7 @@ struct node_config {
     uint64_t future_ms;
     enum node_log_level log_level;
     const char *watch; /* NULL: off */
+    struct node_config_rates rate_limits;
 };
 
 /* Read and validate the file. Faults are collected in `config`. Errors: TALLY_E_MALFORMED (see

@@ -32,6 +32,7 @@
 
 #include "base/buffer.h"
 #include "base/limits.h"
+#include "core/admission.h"
 #include "core/publish.h"
 #include "core/space.h"
 #include "ledger/ledger.h"
@@ -138,7 +139,7 @@ struct node_event {
             uint32_t events_count;
             bool proof;             /* answer with proof files */
             enum tally_err refused; /* the ingress error against applied state, or OK */
-            struct ledger_barred barred;
+            struct admission admission;
             uint64_t deadline_ms;
         } append;
         struct {
@@ -251,8 +252,9 @@ struct node_action {
         struct {
             uint64_t handle;
             enum tally_err code;
-            uint32_t leader;                  /* with E_NOT_LEADER */
-            const char *why;                  /* with E_BUSY; static */
+            uint32_t leader;   /* with E_NOT_LEADER */
+            const char *why;   /* with E_BUSY; static */
+            bool rate_limited; /* with E_BUSY: the message from ingress is more precise */
             struct node_answer_event *events; /* owned; NULL unless code is OK */
             uint32_t events_count;
             struct buffer *checkpoint; /* set when proofs are to be made from it */
@@ -276,6 +278,7 @@ struct node_action {
         struct {
             const char *name; /* static, a stable event name */
             uint64_t a, b;
+            char actor[ADMISSION_ACTOR_SIZE]; /* if not empty, it replaces a and b */
         } log;
         struct {
             const char *why; /* static: why this node must stop */
@@ -319,9 +322,10 @@ struct node_status {
     uint64_t last, commit, applied, size, published;
     uint64_t lost; /* the block that a rolled-back log must reach; 0: none */
     enum tally_trouble trouble;
-    uint64_t leader_size; /* records that the leader is known to have signed */
-    int64_t clock_off_ms; /* a leader's clock against the median of the voters' */
-    uint32_t successor;   /* target of a leadership transfer, or 0 */
+    uint64_t leader_size;               /* records that the leader is known to have signed */
+    int64_t clock_off_ms;               /* a leader's clock against the median of the voters' */
+    uint32_t successor;                 /* target of a leadership transfer, or 0 */
+    uint64_t refused[ADMISSION_LIMITS]; /* appends since the start */
     uint32_t members_count;
     struct {
         uint32_t id;

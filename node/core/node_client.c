@@ -70,6 +70,7 @@ static void answer(struct node *node, struct pending *pending, enum tally_err co
     action->answer_append.code = code;
     action->answer_append.leader = raft_leader(node->raft);
     if (code == TALLY_E_BUSY) action->answer_append.why = busy_why(node);
+    action->answer_append.rate_limited = pending->rate_limited;
     pending->handle = ANSWERED;
     if (code == TALLY_OK) {
         action->answer_append.events = pending->events;
@@ -99,6 +100,17 @@ static void refuse(struct node *node, struct pending *pending, enum tally_err co
     answer(node, pending, sure ? code : TALLY_E_BUSY, NULL);
 }
 
+/* Count and log a refusal by one of the limits. */
+static void note_refusal(struct node *node, const struct admission *admission,
+                         enum admission_limit limit)
+{
+    struct node_action *action = node_action_add(node->out, NODE_LOG);
+
+    node->refused[limit]++;
+    action->log.name = limit == ADMISSION_RATE ? "rate_limited" : "denials_limited";
+    memcpy(action->log.actor, admission->actor, sizeof action->log.actor);
+}
+
 void node_client_append(struct node *node, const struct node_event *event)
 {
     struct pending pending = {
@@ -108,6 +120,7 @@ void node_client_append(struct node *node, const struct node_event *event)
         .proof = event->append.proof,
         .deadline_ms = event->append.deadline_ms,
     };
+    const struct admission *admission = &event->append.admission;
     const size_t in_work = node->queue.count + node->proposed.count + node->proving.count;
 
     ASSERT(event->append.events_count > 0);
@@ -119,8 +132,13 @@ void node_client_append(struct node *node, const struct node_event *event)
         refuse(node, &pending, event->append.refused);
     } else if (in_work >= LIMIT_REQUESTS_IN_WORK) {
         answer(node, &pending, TALLY_E_BUSY, NULL);
-    } else if (!denials_admit(&node->denials, &event->append.barred)) {
+    } else if (!denials_admit(&node->denials, &admission->barred)) {
+        note_refusal(node, admission, ADMISSION_DENIALS);
         refuse(node, &pending, TALLY_E_SIGNERS);
+    } else if (!rates_admit(&node->rates, &admission->charge, event->now_ms)) {
+        note_refusal(node, admission, ADMISSION_RATE);
+        pending.rate_limited = true;
+        answer(node, &pending, TALLY_E_BUSY, NULL);
     } else {
         list_add(&node->queue, &pending);
     }

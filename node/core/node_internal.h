@@ -44,6 +44,7 @@ struct pending {
     struct buffer *batch; /* until it is proposed */
     uint32_t events_count;
     bool proof;
+    bool rate_limited;
     uint64_t deadline_ms;
     uint64_t block, term;             /* where it was proposed */
     uint64_t index_max;               /* highest record of its results */
@@ -83,6 +84,8 @@ struct node {
     const struct node_message *incoming; /* the AppendEntries that is handled */
     bool halted;
     struct denials denials; /* the barred batches that this node admitted as the leader */
+    struct rates rates;
+    uint64_t refused[ADMISSION_LIMITS]; /* appends since the start */
 
     /* log */
     struct slot *slots; /* RAFT_RING, by index */

@@ -166,6 +166,7 @@ void node_status(const struct node *node, uint64_t now_ms, struct node_status *r
         .successor = raft_successor(node->raft),
         .members_count = members->count,
     };
+    memcpy(ret_status->refused, node->refused, sizeof node->refused);
     for (uint32_t i = 0; i < members->count; i++) {
         const struct publish_member *member = node_member(node, members->ids[i]);
         uint64_t heard_ms = 0;

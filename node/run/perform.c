@@ -70,7 +70,7 @@ static enum run_log_level level_of(const char *name)
         "block_refused",       "term_absurd",      "second_leader",  "two_blocks_one_place",
         "blocks_malformed",    "blocks_unchained", "root_divergent", "void_recorded",
         "peer_remembers_more", "log_lost",         "clock_wrong",    "disk_slow",
-        "peer_clock_wrong",    "blocks_in_future"};
+        "peer_clock_wrong",    "blocks_in_future", "rate_limited",   "denials_limited"};
 
     for (size_t i = 0; i < sizeof marked / sizeof marked[0]; i++)
         if (strcmp(name, marked[i]) == 0) return RUN_LOG_WARNING;
@@ -89,7 +89,9 @@ static void log_line(struct run *run, const struct node_action *action)
     if (left_out > 0) {
         run_log(run, level, action->log.name, "left_out=%llu", (unsigned long long)left_out);
     }
-    if (strcmp(action->log.name, "log_lost") == 0)
+    if (action->log.actor[0] != '\0')
+        run_log(run, level, action->log.name, "actor=%s", action->log.actor);
+    else if (strcmp(action->log.name, "log_lost") == 0)
         run_log(run, level, action->log.name, "a=%llu b=%llu why=\"%s\"", a, b,
                 serve_trouble(TALLY_TROUBLE_LOG_LOST));
     else

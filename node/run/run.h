@@ -22,6 +22,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "core/rates.h"
 #include "wire/wire.h"
 
 enum run_log_level { RUN_LOG_DEBUG, RUN_LOG_INFO, RUN_LOG_WARNING, RUN_LOG_ERROR };
@@ -47,6 +48,7 @@ struct run_config {
     uint64_t future_ms; /* how far a block may be ahead of our clock */
     enum run_log_level log_level;
     const char *watch; /* address:port of the monitoring endpoint, or NULL */
+    struct rate_limits rate_limits;
 };
 
 /* Create the data directory `data` from a sealed genesis. The node's key file `key_path` is

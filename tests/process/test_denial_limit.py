@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Goal: keys without authority add only a few denials, and the limit affects nobody else."""
+"""Goal: keys without authority add only a few denials, and the limit affects nobody else. A configured rate
+limit reaches the leader, and its refusal reaches the client."""
+import pathlib
 import secrets
 
 from support import Cluster, check, model, until
@@ -17,7 +19,7 @@ def main() -> None:
 
         def append(who: str, status: int, *options: str, text: str = "") -> None:
             result = cluster.append(who, model("m" + secrets.token_hex(4)), *options)
-            check(result.status == status and text in result.text, result.text)
+            check(result.status == status and text in result.text and "must be enrolled" not in result.text, result.text)
 
         def by_job() -> int:
             return sum("principal/job" in line for line in cluster.records(cluster.urls[0]))
@@ -56,6 +58,21 @@ def main() -> None:
 
         append("author", DENIED, "--with=" + cluster.key("job"))  # the job cannot hide this denial
         append("author", 0)
+
+        cluster.local("kill", "--node=n1")
+        with open(cluster.path("n1.yaml"), "a", encoding="utf-8") as file:
+            file.write("rate_limits: {principals: [{name: author, events_per_second: 1}]}\n")
+        cluster.local("restart", "--node=n1")
+        log = pathlib.Path(cluster.path("n1.log"))
+
+        def refused() -> bool:
+            """One batch leaves a debt of half an hour. A slow node may cause a timeout instead."""
+            result = cluster.tally("bench", "--key=" + cluster.key("author"), "--clients=1", "--batch=2000", "--size=400",
+                                   "--seconds=1", "--timeout=1")
+            return "principal/author is over its limit of 1 events a second" in result.text
+
+        until(refused, "the rate limit refuses a batch")
+        until(lambda: "rate_limited actor=principal/author" in log.read_text(encoding="utf-8"), "the refusal is logged")
 
 
 main()

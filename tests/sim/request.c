@@ -107,8 +107,9 @@ static void request_append(struct machine *machine, const struct client *client,
 
     err = arena_open(0, &arena);
     ASSERT(err == TALLY_OK);
-    err = job_ingress(machine->store, &machine->publish.ledger_id, client->batch,
-                      ledger_batch_cache(machine->ledger), arena, &ingress, &diag);
+    err =
+        job_ingress(machine->store, &machine->publish.ledger_id, &(struct rate_limits){0},
+                    client->batch, ledger_batch_cache(machine->ledger), arena, &ingress, &diag);
     if (err == TALLY_E_CORRUPT) {
         machine_break(machine, diag.text);
         arena_close(arena);

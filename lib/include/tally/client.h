@@ -90,7 +90,11 @@ TALLY_API void tally_client_result_free(const void *result);
  *   TALLY_E_CONFLICT      An event id is already recorded with different content or occurs
  *                         twice, or the batch mixes new and recorded events.
  *   TALLY_E_UNKNOWN_KEY   A signing key is not enrolled.
- *   TALLY_E_SIGNERS       The signers are not the ones that the events require.
+ *   TALLY_E_SIGNERS       The signers are not the ones that the events require; or a key is
+ *                         revoked or a principal suspended, and the ledger has recorded as many
+ *                         of their denials as it allows.
+ *   TALLY_E_BUSY          The actor was over its rate limit, or the nodes were overloaded,
+ *                         until the deadline.
  *   TALLY_E_SIGNATURE     A signature does not verify.
  *   TALLY_E_WRONG_LEDGER  The events are for a different ledger. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_client_append(

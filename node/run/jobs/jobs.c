@@ -1,5 +1,6 @@
 #include "run/jobs/jobs.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <tally/client.h>
@@ -267,9 +268,23 @@ static void first_results(const struct ledger_event_result *results, uint32_t co
     }
 }
 
-static enum tally_err ask_ledger(struct store *store, const struct batch *batch,
-                                 struct arena *arena, struct job_ingress *ret_ingress,
-                                 struct tally_diag *diag)
+/* Find the limit that applies to a new batch whose signers are authenticated. */
+static enum tally_err find_admission(struct store *store, const struct rate_limits *limits,
+                                     const struct batch *batch, struct arena *arena,
+                                     struct admission *to, struct tally_diag *diag)
+{
+    const enum tally_err err = ledger_barred(store, batch, arena, &to->barred, diag);
+
+    if (err == TALLY_OK && to->barred.events_count == 0)
+        to->charge = rates_charge_of(limits, batch, diag);
+    (void)snprintf(to->actor, sizeof to->actor, "%.*s", ADMISSION_ACTOR_SIZE - 1,
+                   batch->events[0].actor);
+    return err;
+}
+
+static enum tally_err ask_ledger(struct store *store, const struct rate_limits *limits,
+                                 const struct batch *batch, struct arena *arena,
+                                 struct job_ingress *ret_ingress, struct tally_diag *diag)
 {
     struct job_ingress ingress = {0};
     struct ledger_event_result *results;
@@ -283,7 +298,7 @@ static enum tally_err ask_ledger(struct store *store, const struct batch *batch,
         ingress.refused = err;
         err = TALLY_OK;
     } else if (err == TALLY_OK && !ingress.known) {
-        err = ledger_barred(store, batch, arena, &ingress.barred, diag);
+        err = find_admission(store, limits, batch, arena, &ingress.admission, diag);
     }
     if (err != TALLY_OK) return err;
     if (ingress.known) {
@@ -296,9 +311,9 @@ static enum tally_err ask_ledger(struct store *store, const struct batch *batch,
 }
 
 enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_id,
-                           struct buffer *batch, struct batch_cache *batch_cache,
-                           struct arena *arena, struct job_ingress *ret_ingress,
-                           struct tally_diag *diag)
+                           const struct rate_limits *limits, struct buffer *batch,
+                           struct batch_cache *batch_cache, struct arena *arena,
+                           struct job_ingress *ret_ingress, struct tally_diag *diag)
 {
     struct arena *own = NULL;
     enum tally_err err = arena_open(0, &own);
@@ -310,9 +325,10 @@ enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_
     }
     err = batch_check(buffer_bytes(batch), ledger_id, own, &part->batch, diag);
     part->events_count = part->batch.events_count;
-    if (err == TALLY_OK) err = ask_ledger(store, &part->batch, arena, ret_ingress, diag);
+    if (err == TALLY_OK)
+        err = ask_ledger(store, limits, &part->batch, arena, ret_ingress, diag);
     if (err == TALLY_OK && !ret_ingress->known && ret_ingress->refused == TALLY_OK &&
-        ret_ingress->barred.events_count == 0)
+        ret_ingress->admission.barred.events_count == 0)
         batch_cache_put(batch_cache, part, 1, own, batch);
     else
         arena_close(own);

@@ -68,17 +68,15 @@ struct job_ingress {
     struct node_answer_event *events; /* in the arena; NULL unless known */
     uint64_t index_max;
     enum tally_err refused; /* from ledger_ingress, for the leader to confirm; see the diag */
-    struct ledger_barred barred; /* the leader limits these batches; see the diag */
+    struct admission admission; /* the diag has the message for a refusal by a limit */
 };
 /* Check an append against the limits, its signatures and the applied state, and add a new batch
  * to the decoded-batch cache. Errors: as batch_check, and those of reading. An error of
  * ledger_ingress that newer state could resolve is returned in `refused` instead. */
-TALLY_NODISCARD enum tally_err job_ingress(struct store *store,
-                                           const struct tally_hash *ledger_id,
-                                           struct buffer *batch,
-                                           struct batch_cache *batch_cache, struct arena *arena,
-                                           struct job_ingress *ret_ingress,
-                                           struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err job_ingress(
+    struct store *store, const struct tally_hash *ledger_id, const struct rate_limits *limits,
+    struct buffer *batch, struct batch_cache *batch_cache, struct arena *arena,
+    struct job_ingress *ret_ingress, struct tally_diag *diag);
 
 /* The proof file of a record under a published checkpoint that covers it.
  *   leaf  of the record before, or zeros: see ledger_read_next_leaf()

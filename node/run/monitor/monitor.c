@@ -181,10 +181,22 @@ static void put_machine(struct text *to, const struct watch *watch,
             "Resident memory of the process, in bytes.");
 }
 
+static void put_refusals(struct text *to, const struct node_status *status)
+{
+    static const char name[] = "tally_server_appends_refused_total";
+
+    put_head(to, name, "counter",
+             "Number of append requests that this node has refused as the leader since it "
+             "started, by the limit that they exceeded.");
+    put_labelled(to, name, "limit", "denials", status->refused[ADMISSION_DENIALS]);
+    put_labelled(to, name, "limit", "rate", status->refused[ADMISSION_RATE]);
+}
+
 void monitor_metrics(const struct watch *watch, const struct monitor_values *metrics,
                      struct text *to)
 {
     put_ledger(to, watch, metrics);
+    put_refusals(to, &watch->status);
     put_syncs(to, metrics);
     put_machine(to, watch, metrics);
 }

@@ -134,8 +134,8 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
     struct job_ingress ingress;
     struct inbox *inbox;
     enum tally_err err =
-        job_ingress(run->store, &run->publish.ledger_id, batch, ledger_batch_cache(run->ledger),
-                    request->arena, &ingress, &diag);
+        job_ingress(run->store, &run->publish.ledger_id, &run->config->rate_limits, batch,
+                    ledger_batch_cache(run->ledger), request->arena, &ingress, &diag);
 
     if (err == TALLY_OK && append->ack == TALLY_ACK_PROOF &&
         ingress.events_count > NODE_PROOF_EVENTS_MAX) {
@@ -166,7 +166,7 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
     inbox->event.append.events_count = ingress.events_count;
     inbox->event.append.proof = append->ack == TALLY_ACK_PROOF;
     inbox->event.append.refused = ingress.refused;
-    inbox->event.append.barred = ingress.barred;
+    inbox->event.append.admission = ingress.admission;
     request->refused = diag;
     inbox->event.append.deadline_ms = request->arrived_ms + append->timeout_ms;
     run_post(run, inbox);
@@ -204,7 +204,8 @@ void serve_append_answer(struct run *run, const struct node_action *action)
                            "request again, which cannot record them twice";
         break;
     case TALLY_E_BUSY:
-        response.message = action->answer_append.why;
+        response.message = action->answer_append.rate_limited ? request->refused.text
+                                                              : action->answer_append.why;
         break;
     case TALLY_E_UNKNOWN_KEY:
     case TALLY_E_SIGNERS:

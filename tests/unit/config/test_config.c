@@ -124,7 +124,9 @@ static char *print_node(void)
 /* It reads the same. */
 START_TEST(node_printed)
 {
-    ck_assert_int_eq(read_node(TLS "watch: '[::1]:7600'\ninit: {genesis: g, key: /k}\n"),
+    ck_assert_int_eq(read_node(TLS "watch: '[::1]:7600'\ninit: {genesis: g, key: /k}\n"
+                                   "rate_limits: {default: {events_per_second: 5}, principals: "
+                                   "[{name: ci, events_per_second: 7, burst: 9}]}\n"),
                      TALLY_OK);
     ck_assert_str_eq(node.init.genesis.text, "etc/g");
     ck_assert_str_eq(node.init.key.text, "/k");
@@ -139,6 +141,9 @@ START_TEST(node_printed)
     ck_assert_str_eq(text, again);
     ck_assert_ptr_nonnull(strstr(text, "profile: lan\nfuture_ms: 5000\nlog: info\n"
                                        "watch: \"[::1]:7600\"\n"));
+    ck_assert_ptr_nonnull(strstr(text,
+                                 "  default: {events_per_second: 5, burst: 5}\n  principals:\n"
+                                 "    - {name: \"ci\", events_per_second: 7, burst: 9}\n"));
     free(text);
     free(again);
 }
@@ -163,7 +168,15 @@ static const struct row node_rows[] = {
      "etc/n1.yaml:1:7: YAML tags (!...) are not supported\n"},
     {PLAIN "lok: info\n", "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, listen, "
                           "advertise, peers, tls, "
-                          "profile, future_ms, log, watch\n"},
+                          "profile, future_ms, log, watch, rate_limits\n"},
+    {PLAIN "rate_limits: {default: {burst: 1}}\n",
+     "etc/n1.yaml:4:24: key 'events_per_second' is missing\n"},
+    {PLAIN
+     "rate_limits:\n principals:\n - {name: a, events_per_second: 1}\n"
+     " - {name: principal/a, events_per_second: 1}\n - {name: model/a, events_per_second: 1}\n",
+     "etc/n1.yaml:7:11: 'principal/a' appears twice\n"
+     "etc/n1.yaml:8:11: 'model/a' is not the name of a principal, such as ci or "
+     "principal/ci\n"},
     {PLAIN "data: e\n", "etc/n1.yaml:4:1: key 'data' appears twice\n"},
     {PLAIN "log: loud\n",
      "etc/n1.yaml:4:6: 'log' must be one of debug, info, warning, error, not 'loud'\n"},
@@ -195,7 +208,7 @@ static const struct row node_rows[] = {
     {"lok: 1\npeers: 3\ndata: ''\n",
      "etc/n1.yaml:1:1: unknown key 'lok'; valid keys: data, init, listen, advertise, peers, "
      "tls, "
-     "profile, future_ms, log, watch\n"
+     "profile, future_ms, log, watch, rate_limits\n"
      "etc/n1.yaml:1:1: key 'listen' is missing\n"
      "etc/n1.yaml:2:8: 'peers' must be a list of mappings\n"
      "etc/n1.yaml:3:7: 'data' must have 1 to 1024 characters, not 0\n"},

@@ -284,7 +284,9 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
     struct cli *cli = submit->cli;
 
     (void)cluster_fail(cli, err, diag);
-    if (err == TALLY_E_SIGNERS && submit->has_key)
+    /* The limit on denials has the same code, and its message already gives the remedy. */
+    if (err == TALLY_E_SIGNERS && submit->has_key &&
+        strstr(diag->text, "recorded denials") == NULL)
         cli_note(cli,
                  "the key is named '%s', so it signs as principal/%s and must be enrolled for "
                  "that principal",
