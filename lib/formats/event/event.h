@@ -104,6 +104,15 @@ struct event_rotation {
     struct tally_hash previous;             /* event */
 };
 
+/* ledger.recovered */
+struct event_recovery {
+    uint64_t size, time_ms;
+    struct tally_hash root;
+    struct bytes config; /* encoded Config, see ledger_config.h */
+    uint32_t level, keys_count, threshold;
+    const uint8_t (*keys)[EVENT_KEY_BYTES]; /* the root keys, ascending */
+};
+
 struct event_breakglass {
     /* opened */
     uint32_t actions; /* 1 << BreakglassAction */
@@ -262,6 +271,10 @@ struct event {
         } audit_exported;
         struct event_upgrade upgraded;
         struct event_rotation root_rotated;
+        struct event_recovery recovered;
+        struct {
+            struct tally_hash recovery; /* the hash of the ledger.recovered event */
+        } recovery_acknowledged;
         struct event_breakglass breakglass; /* breakglass.* */
         struct {
             const char *field;

@@ -67,6 +67,26 @@ static Tally__ShownEntry **put_shown(const struct proof_extra *extra, struct are
     return list;
 }
 
+/* NULL without memory. */
+static ProtobufCBinaryData *put_history(const struct proof_extra *extra, struct arena *arena)
+{
+    ProtobufCBinaryData *list = arena_zalloc(arena, extra->root_history_count, sizeof *list);
+
+    for (uint32_t i = 0; list != NULL && i < extra->root_history_count; i++)
+        list[i] = canon_data(extra->root_history[i].data, extra->root_history[i].size);
+    return list;
+}
+
+/* NULL without memory. */
+static struct bytes *take_history(const Tally__ProofExtra *message, struct arena *arena)
+{
+    struct bytes *list = arena_zalloc(arena, message->n_root_history, sizeof *list);
+
+    for (size_t i = 0; list != NULL && i < message->n_root_history; i++)
+        list[i] = canon_bytes(message->root_history[i]);
+    return list;
+}
+
 struct bytes proof_extra_encode(const struct proof_extra *extra, struct arena *arena)
 {
     Tally__ProofExtra message = TALLY__PROOF_EXTRA__INIT;
@@ -88,7 +108,9 @@ struct bytes proof_extra_encode(const struct proof_extra *extra, struct arena *a
     message.n_shown = extra->shown_count;
     message.shown = put_shown(extra, arena);
     message.map_proof = canon_data(extra->map_proof.data, extra->map_proof.size);
-    if (message.shown == NULL) return (struct bytes){0};
+    message.n_root_history = extra->root_history_count;
+    message.root_history = put_history(extra, arena);
+    if (message.shown == NULL || message.root_history == NULL) return (struct bytes){0};
     return canon_pack(&message, arena);
 }
 
@@ -196,6 +218,9 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
         .shown = shown,
         .shown_count = (uint32_t)message->n_shown,
         .map_proof = canon_bytes(message->map_proof),
+        .root_history = take_history(message, arena),
+        .root_history_count = (uint32_t)message->n_root_history,
     };
+    if (ret_extra->root_history == NULL) return TALLY_E_NO_MEMORY;
     return check_form(ret_extra, bytes, arena, diag);
 }

@@ -36,6 +36,9 @@ struct proof_extra {
     const struct shown_entry *shown;
     uint32_t shown_count;
     struct bytes map_proof; /* formats/state_tree/state_tree_proof.h */
+    /* For a recovery: the encoded extra data of each record that set the root keys. */
+    const struct bytes *root_history;
+    uint32_t root_history_count;
 };
 
 /* Encode into the arena; counts are within LIMIT_GENESIS_SIGNERS, PROOF_EXTRA_PATH_MAX and

@@ -91,10 +91,11 @@ static bool subject_possible(const struct policy_match *match,
     return match->subjects_count == 0;
 }
 
-/* Genesis and the rotation of root keys are not subject to a policy. */
+/* Genesis, recoveries and the rotation of root keys are not subject to a policy. */
 static bool is_asked(const struct event_type_info *info)
 {
-    return info->type != EVENT_LEDGER_GENESIS && info->type != EVENT_ROOT_ROTATED;
+    return info->closed == NULL && info->type != EVENT_ROOT_ROTATED &&
+           info->type != EVENT_RECOVERY_ACKNOWLEDGED;
 }
 
 static bool can_match(const struct policy_match *match, uint32_t event)

@@ -75,7 +75,8 @@ static uint32_t event_begins(const struct event *event)
     return info == NULL ? 0 : info->level;
 }
 
-/* Does the ledger's feature level support the batch's event types and their fields? */
+/* Does the ledger's feature level support the batch's event types and their fields? No level
+ * supports appending a recovery. */
 static enum tally_err types_known(const struct entries *entries, const struct batch *batch)
 {
     uint32_t begins = 0;
@@ -85,6 +86,12 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
     for (uint32_t i = 0; i < batch->events_count; i++) {
         const uint32_t level = event_begins(&batch->events[i]);
 
+        if (batch->events[i].type == EVENT_LEDGER_RECOVERED) {
+            tally_diag_set(entries->diag,
+                           "a ledger.recovered event cannot be appended to a running ledger; "
+                           "repeat 'tally cluster recover' to create the new cluster");
+            return TALLY_E_MALFORMED;
+        }
         if (level > begins) begins = level;
     }
     if (level_knows(0, begins)) return TALLY_OK;

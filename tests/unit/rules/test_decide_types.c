@@ -391,7 +391,7 @@ START_TEST(closed_types)
         }
         closed++;
     }
-    ck_assert_uint_eq(closed, 1);
+    ck_assert_uint_eq(closed, 2);
 }
 END_TEST
 

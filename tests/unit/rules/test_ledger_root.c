@@ -279,7 +279,7 @@ START_TEST(every_type)
         struct fixture_spec spec = {
             .type = event_types[i]->type, .refs = refs, .expected_head = &version};
 
-        if (spec.type == EVENT_LEDGER_GENESIS) continue;
+        if (event_types[i]->closed != NULL || event_types[i]->level > LEVEL_ROOT_KEYS) continue;
         spec.refs_count = must_have(spec.type, &base, refs);
         if (spec.type == EVENT_VERSION_REGISTERED) spec.subject = "model/m/version/2";
         if (spec.type == EVENT_ROOT_ROTATED) spec = rotate(&genesis);

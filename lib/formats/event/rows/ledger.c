@@ -231,6 +231,49 @@ EVENT_TYPE(ledger_upgraded, "ledger.upgraded",
            .roles = ADMIN, .head = HEAD_MOVES, .policy = 2, .check = check_upgraded,
            .view = view_upgraded);
 
+static const struct event_field ledger_recovered[] = {
+    FIELD_NUMBER("size", 1, 0, "1", "the number of records from which the ledger continues",
+                 INTO(recovered.size)),
+    FIELD_HASH("root", "the Merkle root of those records", INTO(recovered.root)),
+    FIELD_TIME("time_ms", "1700000000000", "the time of the recovery", INTO(recovered.time_ms)),
+    FIELD_PART("config", &part_config, "the members of the new cluster, and their quorum"),
+    FIELD_NUMBER("feature_level", LEVEL_ELIGIBILITY, LEVEL_NEWEST, "4",
+                 "the feature level that applies from the next record on",
+                 INTO(recovered.level)),
+    FIELD_KEY("root_keys", "the current 1 to 16 root keys, sorted", SORTED,
+              INTO_LIST(recovered.keys)),
+    FIELD_NUMBER("root_threshold", 1, LIMIT_ROOT_THRESHOLD, "1",
+                 "the number of root keys that must sign together", INTO(recovered.threshold)),
+};
+static const char *check_recovered(const Tally__Event *event)
+{
+    const Tally__LedgerRecovered *recovered = event->ledger_recovered;
+
+    if (recovered->n_root_keys > LIMIT_GENESIS_SIGNERS)
+        return "ledger_recovered.root_keys must have 1 to 16 elements";
+    if (recovered->root_threshold > recovered->n_root_keys)
+        return "ledger_recovered.root_threshold must be between 1 and the number of root keys";
+    return NULL;
+}
+static bool view_recovered(const Tally__Event *event, struct arena *arena, struct event *to)
+{
+    to->recovered.config = canon_pack(event->ledger_recovered->config, arena);
+    return to->recovered.config.data != NULL;
+}
+EVENT_TYPE(ledger_recovered, "ledger.recovered",
+           "a new cluster continued the ledger from a snapshot", .subject = SUBJECT_LEDGER,
+           .head = HEAD_MOVES, .policy = 71, .level = LEVEL_ELIGIBILITY,
+           .closed = "this event starts a new cluster, and 'tally cluster recover' creates it",
+           .check = check_recovered, .view = view_recovered);
+
+static const struct event_field recovery_acknowledged[] = {
+    FIELD_HASH("recovery", "the hash of the ledger.recovered event",
+               INTO(recovery_acknowledged.recovery)),
+};
+EVENT_TYPE(recovery_acknowledged, "recovery.acknowledged",
+           "an administrator acknowledged that a recovery may have lost records",
+           .subject = SUBJECT_LEDGER, .roles = ADMIN, .policy = 72, .level = LEVEL_ELIGIBILITY);
+
 static const struct event_field root_rotated[] = {
     FIELD_KEY("root_keys", "the complete new set of 1 to 16 root keys, sorted", SORTED,
               INTO_LIST(root_rotated.keys)),
