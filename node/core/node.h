@@ -274,6 +274,7 @@ struct node_action {
         struct {
             uint64_t size;
             struct buffer *checkpoint;
+            bool superseded; /* a larger one follows; this one only proves a Config */
         } publish;
         struct {
             const char *name; /* static, a stable event name */

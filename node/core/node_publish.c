@@ -11,12 +11,13 @@
 enum { REPEAT_HEARTBEATS = 10 }; /* resend interval once a cosignature is published */
 
 /* Takes ownership of `note`. */
-static void publish_note(struct node *node, uint64_t size, struct buffer *note)
+static void publish_note(struct node *node, uint64_t size, struct buffer *note, bool superseded)
 {
     struct node_action *action = node_action_add(node->out, NODE_PUBLISH);
 
     action->publish.size = size;
     action->publish.checkpoint = note;
+    action->publish.superseded = superseded;
 }
 
 void node_published(struct node *node, enum publish_result result)
@@ -42,10 +43,10 @@ void node_published(struct node *node, enum publish_result result)
         /* Restart the timer here, because the next boundary may already be pending. */
         if (result == PUBLISH_NEW) node->unpublished_since_ms = 0;
         if (change != NULL && change != newest)
-            publish_note(node, change_size, change);
+            publish_note(node, change_size, change, true);
         else
             buffer_release(change);
-        publish_note(node, size, newest);
+        publish_note(node, size, newest, false);
         node_client_published(node);
         return;
     }

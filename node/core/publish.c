@@ -135,6 +135,7 @@ enum tally_err publish_change(struct publish *publish, const struct publish_conf
     take_over(old, publish);
     publish->changing = true;
     publish->changed_size = size;
+    publish->change_note_size = 0;
     free(old);
     return TALLY_OK;
 }
@@ -212,11 +213,13 @@ static bool may_publish(const struct publish *publish, const struct candidate *c
     return old || satisfied(publish, &publish->now, candidate);
 }
 
-/* Does this signer's line belong on checkpoints now? */
-static bool counts(const struct publish *publish, uint32_t position)
+/* Does this signer's line belong on the checkpoint of this size? A removed voter's line still
+ * belongs on the checkpoint that proves its removal. */
+static bool counts(const struct publish *publish, uint32_t position, uint64_t size)
 {
     return publish->now.voter[position] ||
-           (publish->changing && publish->before.voter[position]);
+           (publish->before.voter[position] &&
+            (publish->changing || size == publish->change_note_size));
 }
 
 static void put_log_line(struct bytes_writer *writer, const struct vkey *vkey,
@@ -243,7 +246,7 @@ static struct buffer *note_assemble(const struct publish *publish, struct candid
 
     note_put_text(&writer, text);
     for (uint32_t i = 0; i < publish->signers_count; i++) {
-        if (!counts(publish, i) || !candidate->given[i]) continue;
+        if (!counts(publish, i, candidate->size) || !candidate->given[i]) continue;
         note_put_line(&writer, &publish->signers[i].vkey, candidate->shares[i],
                       PUBLISH_COSIGNATURE_BYTES);
     }
@@ -269,15 +272,16 @@ static enum publish_result candidate_publish(struct publish *publish,
     if (!published && candidate->size <= publish->published_size) return PUBLISH_NOTHING;
     buffer_release(candidate->note);
     candidate->note = note_assemble(publish, candidate);
-    if (published) return PUBLISH_MERGED;
-    publish->published_size = candidate->size;
-    if (publish->changing && candidate->size > publish->changed_size) {
+    if (!published) publish->published_size = candidate->size;
+    if (!published && publish->changing && candidate->size > publish->changed_size) {
         publish->changing = false;
-        buffer_release(publish->change_note);
-        publish->change_note = buffer_hold(candidate->note);
         publish->change_note_size = candidate->size;
     }
-    return PUBLISH_NEW;
+    if (candidate->size == publish->change_note_size) {
+        buffer_release(publish->change_note);
+        publish->change_note = buffer_hold(candidate->note);
+    }
+    return published ? PUBLISH_MERGED : PUBLISH_NEW;
 }
 
 /* Publish the newest candidate that qualifies, once the previous members' cosignatures have
@@ -348,7 +352,7 @@ enum publish_result publish_add(struct publish *publish,
     if (cosignature->size == 0 || cosignature->size > INT64_MAX) return PUBLISH_REFUSED;
     if (position == publish->signers_count)
         return PUBLISH_NOTHING; /* not in an applied Config */
-    if (!counts(publish, position))
+    if (!counts(publish, position, cosignature->size))
         return PUBLISH_NOTHING; /* learners' cosignatures do not count */
     candidate = candidate_find(publish, cosignature->size);
     if (candidate == NULL && cosignature->size <= publish->applied_size) return PUBLISH_NOTHING;

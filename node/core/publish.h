@@ -97,6 +97,12 @@ TALLY_NODISCARD enum tally_err publish_config_follow(const struct publish_config
                                                      struct bytes proof,
                                                      struct publish_config *ret_next,
                                                      struct tally_diag *diag);
+/* Rank a checkpoint that this node published as the proof of a Config, given the publication
+ * policy `former` of the Config before. One that satisfies the policy ranks above all others,
+ * and more cosignatures by its voters rank higher. The result is at least 1, and UINT32_MAX if
+ * all of them cosigned. Signatures are not verified again. */
+struct trust;
+uint32_t publish_proof_rank(const struct trust *former, struct bytes checkpoint);
 const struct publish_member *publish_member(const struct publish_config *config, uint32_t id);
 
 /* Format the checkpoint text that members sign, in `text_buffer` (CHECKPOINT_TEXT_MAX
@@ -129,7 +135,8 @@ const struct publish_config *publish_now(const struct publish *publish);
 enum publish_result publish_log_key(struct publish *publish, const struct sign_key *key);
 /* Take the checkpoint that both the old and new members of the last change signed. It is kept
  * separately because a newer one, without the old members, may be published in the same step.
- * The caller owns the result, which is NULL if there is none or it was already taken. */
+ * It can be taken again whenever it has gained a cosignature. The caller owns the result, which
+ * is NULL if there is none or it was already taken. */
 struct buffer *publish_take_change(struct publish *publish, uint64_t *ret_size);
 /* Return true if a published checkpoint covers the last membership change, or publish_let_go()
  * was called. */

@@ -7,6 +7,7 @@
 #include "formats/event/ledger_config.h"
 #include "formats/note/checkpoint.h"
 #include "formats/note/cosignature.h"
+#include "formats/note/note.h"
 #include "formats/note/trust.h"
 #include "formats/receipt/config_proof.h"
 #include "ledger/ledger.h"
@@ -167,6 +168,21 @@ enum tally_err publish_config_follow(const struct publish_config *now, struct by
     err = follow(now, proof, arena, ret_next, diag);
     arena_close(arena);
     return err;
+}
+
+uint32_t publish_proof_rank(const struct trust *former, struct bytes checkpoint)
+{
+    uint32_t cosigners = 0;
+    struct note note;
+
+    if (note_parse(checkpoint.data, checkpoint.size, &note, NULL) != TALLY_OK) return 1;
+    for (uint32_t i = 0; i < former->witnesses_count; i++)
+        for (uint32_t line = 0; line < note.lines_count; line++)
+            if (note_line_by(&note.lines[line], &former->witnesses[i].key))
+                cosigners |= UINT32_C(1) << i;
+    const uint32_t count = (uint32_t)__builtin_popcount(cosigners);
+    if (count == former->witnesses_count) return UINT32_MAX;
+    return 1 + count + (trust_satisfied(former, cosigners) ? TRUST_WITNESSES_MAX : 0);
 }
 
 struct bytes publish_text(const struct publish_config *config, uint64_t size,

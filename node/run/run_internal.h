@@ -40,6 +40,7 @@
 #include "core/space.h"
 #include "crypto/certificate.h"
 #include "crypto/seal.h"
+#include "formats/note/trust.h"
 #include "ledger/ledger.h"
 #include "net/client_net.h"
 #include "net/peer_net.h"
@@ -119,7 +120,9 @@ struct run {
     struct {
         pthread_t thread;
         atomic_bool started; /* read by the apply thread */
-        uint64_t record;     /* of a Config that is not proven yet; 0: none. Apply thread */
+        uint64_t record;     /* of a Config whose proof is incomplete; 0: none. Apply thread */
+        uint32_t rank;       /* of its stored proof; 0: none. Apply thread */
+        struct trust former; /* the publication policy before it, if rank > 0. Apply thread */
         pthread_mutex_t lock;
         uint32_t met_count; /* members to connect to that our log lacks; under the lock */
         struct publish_member met[LIMIT_MEMBERS];

@@ -119,8 +119,11 @@ void *run_apply_main(void *context)
             apply_blocks(run, action);
         } else {
             struct tally_diag diag = {{0}};
-            const enum tally_err err = job_keep_checkpoint(
-                run->store, buffer_bytes(action->publish.checkpoint), &diag);
+            const enum tally_err err =
+                action->publish.superseded
+                    ? TALLY_OK
+                    : job_keep_checkpoint(run->store, buffer_bytes(action->publish.checkpoint),
+                                          &diag);
 
             if (err != TALLY_OK) run_fatal(run, "checkpoint_failed", err, &diag);
             run_follow_published(run, action->publish.size,

@@ -214,7 +214,8 @@ static void do_apply(struct machine *machine, const struct node_action *action)
 static void do_publish(struct machine *machine, const struct node_action *action)
 {
     const struct bytes note = buffer_bytes(action->publish.checkpoint);
-    const enum tally_err err = job_keep_checkpoint(machine->store, note, NULL);
+    const enum tally_err err =
+        action->publish.superseded ? TALLY_OK : job_keep_checkpoint(machine->store, note, NULL);
 
     ASSERT(err == TALLY_OK);
     check_published(machine->world, note);

@@ -16,6 +16,7 @@
 #include "base/os/file.h"
 #include "client/perform.h"
 #include "formats/event/ledger_config.h"
+#include "formats/receipt/trust_file.h"
 #include "run/run_internal.h"
 #include "wire/wire.h"
 
@@ -93,23 +94,48 @@ static uint64_t own_version(struct run *run)
 
 void run_follow_applied(struct run *run, const struct ledger_block_result *result)
 {
-    if (result->config.size > 0) run->follow.record = result->first_record;
+    if (result->config.size == 0) return;
+    run->follow.record = result->first_record;
+    run->follow.rank = 0;
 }
 
+/* Load the publication policy of the Config before the one in force. */
+static bool load_former(struct run *run, struct arena *arena)
+{
+    struct ledger_config *config = arena_alloc(arena, sizeof *config);
+    struct ledger_identity identity;
+    struct bytes before;
+
+    return config != NULL &&
+           ledger_read_identity(run->store, arena, &identity, NULL) == TALLY_OK &&
+           ledger_read_former(run->store, arena, &before, NULL) == TALLY_OK &&
+           ledger_config_decode(before, arena, config, NULL) == TALLY_OK &&
+           trust_file_make(identity.name, &identity.ledger_id, config, config->publication,
+                           &run->follow.former, NULL) == TALLY_OK;
+}
+
+/* A trust file may require more cosignatures than the publication policy. The proof of the
+ * newest Config is therefore replaced whenever a checkpoint has more of them. */
 void run_follow_published(struct run *run, uint64_t size, struct bytes checkpoint)
 {
     struct ledger_leaf leaf = {.block = 0};
     struct arena *arena = NULL;
     struct bytes proof;
+    uint32_t rank = 0;
 
     if (run->follow.record == 0 || size <= run->follow.record || !run->follow.started) return;
     if (arena_open(0, &arena) != TALLY_OK) return;
-    const uint64_t version = own_version(run);
+    if (run->follow.rank > 0 || load_former(run, arena))
+        rank = publish_proof_rank(&run->follow.former, checkpoint);
+    if (rank > run->follow.rank) {
+        const uint64_t version = own_version(run);
 
-    if (version > 0 && job_receipt(run->store, run->follow.record, checkpoint, arena, &leaf,
-                                   &proof, NULL) == TALLY_OK)
-        keep(run, version, proof);
-    run->follow.record = 0;
+        if (version > 0 && job_receipt(run->store, run->follow.record, checkpoint, arena, &leaf,
+                                       &proof, NULL) == TALLY_OK)
+            keep(run, version, proof);
+        run->follow.rank = rank;
+    }
+    if (rank == UINT32_MAX) run->follow.record = 0;
     arena_close(arena);
 }
 

@@ -67,6 +67,18 @@ START_TEST(begun)
 }
 END_TEST
 
+START_TEST(warns_if_one_failure_stops_receipts)
+{
+    static const char *const options[] = {"--stolen-keys=0", "--stolen-keys=1",
+                                          "--stolen-keys=1 --json"};
+    char words[128];
+
+    (void)snprintf(words, sizeof words, "--name=acme --people=a:admin,b:admin %s", options[_i]);
+    ck_assert_int_eq(setup(words), 0);
+    ck_assert_int_eq(strstr(cli_run_out, "one failed voter stops receipts") != NULL, _i > 0);
+}
+END_TEST
+
 /* For who tries it out alone. */
 START_TEST(without_policy)
 {
@@ -189,6 +201,7 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(all, open_folder, cli_run_close);
     tcase_add_test(all, begun);
     tcase_add_test(all, without_policy);
+    tcase_add_loop_test(all, warns_if_one_failure_stops_receipts, 0, 3);
     tcase_add_test(all, older_level);
     tcase_add_loop_test(all, edition_for_the_level, LEVEL_STATUS_PROOFS, LEVEL_NEWEST + 1);
     tcase_add_test(all, policy_above_the_level);

@@ -360,6 +360,50 @@ static struct bytes make_proof(enum wrong wrong)
     return proof;
 }
 
+/* Returns the rank of the checkpoint that publish_take_change() offers, or 0 if there is
+ * none. */
+static uint32_t change_rank(void)
+{
+    static struct trust former;
+    uint64_t size = 0;
+    struct buffer *note = publish_take_change(publish, &size);
+
+    if (note == NULL) return 0;
+    ck_assert_uint_eq(size, SIZE);
+    ck_assert_int_eq(
+        trust_parse(configs[0].trust_text, strlen(configs[0].trust_text), &former, NULL),
+        TALLY_OK);
+    const uint32_t rank = publish_proof_rank(&former, buffer_bytes(note));
+    buffer_release(note);
+    return rank;
+}
+
+/* Goal: a trust file that requires all members can follow a change. Method: member 3 is
+ * removed, and its cosignature arrives after a later checkpoint was published. */
+START_TEST(the_proof_of_a_change_gains_late_cosignatures)
+{
+    static struct publish_config next;
+
+    begin();
+    ck_assert_int_eq(publish_config_follow(&configs[0], make_proof(HONEST), &next, NULL),
+                     TALLY_OK);
+    ck_assert_int_eq(publish_change(publish, &next, SIZE - 1, NULL), TALLY_OK);
+    apply(SIZE, 1);
+    apply(SIZE + 5, 2);
+    ck_assert_int_eq(add(say(1, SIZE, 1)), PUBLISH_NOTHING);
+    ck_assert_int_eq(add(say(2, SIZE, 1)), PUBLISH_NEW);
+    const uint32_t first = change_rank();
+    ck_assert(first > 0 && first < UINT32_MAX);
+    ck_assert_int_eq(add(say(1, SIZE + 5, 2)), PUBLISH_NEW);
+    ck_assert_int_eq(add(say(3, SIZE + 5, 2)), PUBLISH_NOTHING);
+    ck_assert_uint_eq(change_rank(), 0);
+    ck_assert_int_eq(add(say(3, SIZE, 1)), PUBLISH_MERGED);
+    ck_assert_uint_eq(change_rank(), UINT32_MAX);
+    ck_assert_uint_eq(publish_size(publish), SIZE + 5);
+    end();
+}
+END_TEST
+
 /* Goal: who was away believes the members of now when those that it knows signed for them, and
  * nobody else. Method: a good proof, with one thing changed in each row. */
 START_TEST(follows_whom_the_known_signed_for)
@@ -387,6 +431,7 @@ static Suite *make_suite(void)
 
     tcase_add_test(tcase, majority_publishes);
     tcase_add_test(tcase, the_next_one_follows_a_change);
+    tcase_add_test(tcase, the_proof_of_a_change_gains_late_cosignatures);
     tcase_add_test(tcase, not_before_it_is_applied);
     tcase_add_loop_test(tcase, who_stays_behind_publishes, 0, 3);
     tcase_add_loop_test(tcase, what_is_no_cosignature, 0, sizeof shares / sizeof shares[0]);

@@ -15,6 +15,7 @@
 #include "formats/event/roles.h"
 #include "formats/receipt/trust_file.h"
 #include "governance/policy/policy_gate.h"
+#include "submit/publication.h"
 
 static const char segment_rule[] =
     "'%.80s' is not a valid name; use only a-z 0-9 . _ -, and not dots alone";
@@ -299,11 +300,10 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, uint64
     if (err != TALLY_OK) return err;
     if (config_result(config) != TALLY_OK) return TALLY_E_MALFORMED;
 
-    /* Publication needs only a majority. The verifiers' requirement goes in the trust file. */
     char policy[LEDGER_PUBLICATION_SIZE];
-    err = trust_file_policy(members, stolen_keys, policy, diag);
-    if (err == TALLY_OK) err = trust_file_policy(members, 0, members->publication, diag);
+    err = trust_file_policy(members, stolen_keys, policy, diag); /* are there enough voters? */
     if (err != TALLY_OK) return err;
+    publication_default(members, stolen_keys, members->publication);
     const struct genesis_spec spec = {
         .name = file.name.text,
         .time_ms = time_ms,

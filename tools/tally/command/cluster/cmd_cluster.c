@@ -89,11 +89,13 @@ static enum tally_err print_json(struct cli *cli, const struct nodes *nodes,
     for (size_t i = 0; i < nodes->count; i++)
         (void)json_array_append_new(list, json_node(&nodes->list[i]));
     return out_json(
-        cli, json_pack("{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o}", "takes_events",
-                       health->err == TALLY_OK, "why", health->why, "do", health->todo,
-                       "ledger", any->ledger, "ledger_id", out_json_hex(any->ledger_id, 32),
-                       "origin", any->origin, "leader",
-                       best == NULL ? "" : nodes_name(best, best->leader_id), "nodes", list));
+        cli,
+        json_pack("{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:o*}", "takes_events",
+                  health->err == TALLY_OK, "why", health->why, "do", health->todo, "ledger",
+                  any->ledger, "ledger_id", out_json_hex(any->ledger_id, 32), "origin",
+                  any->origin, "leader", best == NULL ? "" : nodes_name(best, best->leader_id),
+                  "nodes", list, "receipts",
+                  health->margin.voters == 0 ? NULL : publication_json(&health->margin)));
 }
 
 /* Prints the leader's view of the members: the role and replication lag of each. */
@@ -162,6 +164,7 @@ static void print_text(struct cli *cli, const struct nodes *nodes, const struct 
                  (unsigned)any->feature_level);
         out_line(cli, "leader", "%s",
                  best == NULL ? "unknown" : nodes_name(best, best->leader_id));
+        publication_print(cli, &health->margin);
     }
     (void)fprintf(cli->out, "\n%-10s %-10s %8s %12s %12s %12s  %s\n", "node", "role", "term",
                   "records", "published", "blocks", "url");

@@ -9,30 +9,52 @@
 #include "crypto/keyfile.h"
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
-#include "formats/receipt/trust_file.h"
 #include "log/cluster.h"
 #include "submit/members.h"
+#include "submit/publication.h"
 #include "submit/signers.h"
+
+/* One run of a membership command. */
+struct change {
+    struct submit submit;
+    struct members now;
+    struct ledger_config next; /* the voters and publication policy after the command */
+    uint32_t stolen_keys;      /* from the genesis */
+};
 
 /* ---- the event ---- */
 
-static enum tally_err policy_of(struct cli *cli, struct arena *arena,
-                                const struct ledger_config *next, const char **ret_policy)
+/* Sets the publication policy of `next`: the one in --policy, else a custom policy in force,
+ * else the default for the new voters. */
+static enum tally_err choose_policy(struct change *change, const struct ledger_member *member)
 {
+    struct cli *cli = change->submit.cli;
     const char *path = cli_text(cli, "policy");
-    char *policy = arena_zalloc(arena, 1, LEDGER_PUBLICATION_SIZE);
+    struct ledger_config *next = &change->next;
     struct tally_diag diag = {""};
     struct bytes file;
-    enum tally_err err = policy == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
-    if (err == TALLY_OK && path == NULL) {
-        err = trust_file_policy(next, 0, policy, &diag);
-    } else if (err == TALLY_OK) {
-        err = disk_read_trust(path, LEDGER_PUBLICATION_SIZE - 1, arena, &file, &diag);
-        if (err == TALLY_OK && file.size > 0) memcpy(policy, file.data, file.size);
+    if (path != NULL) {
+        const enum tally_err err = disk_read_trust(path, LEDGER_PUBLICATION_SIZE - 1,
+                                                   change->submit.arena, &file, &diag);
+
+        if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+        memset(next->publication, 0, sizeof next->publication);
+        if (file.size > 0) memcpy(next->publication, file.data, file.size);
+    } else if (!publication_is_custom(&change->now.config, change->stolen_keys)) {
+        publication_default(next, change->stolen_keys, next->publication);
+    } else if (!publication_is_valid(next)) {
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "the custom publication policy names %s; pass --policy=FILE with a "
+                         "policy for the remaining voters; the policy in force is:\n%s",
+                         member->name, next->publication);
+    } else if (ledger_config_voters(next) > ledger_config_voters(&change->now.config)) {
+        cli_note(cli,
+                 "the custom publication policy stays in force, so the cosignatures of %s do "
+                 "not count towards it",
+                 member->name);
     }
-    *ret_policy = policy;
-    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+    return TALLY_OK;
 }
 
 static json_t *member_json(const struct ledger_member *member)
@@ -55,17 +77,17 @@ static json_t *member_json(const struct ledger_member *member)
     return json;
 }
 
-/* Signs and appends the membership change. `next` is the resulting membership. */
-static enum tally_err authorise(struct submit *submit, const struct members *now,
-                                const char *action, const struct ledger_member *member,
-                                const struct ledger_config *next)
+/* Signs and appends the change that leads to `change->next`, and waits for its effect. */
+static enum tally_err carry_out(struct change *change, const char *action,
+                                const struct ledger_member *member)
 {
+    struct submit *submit = &change->submit;
+    const struct members *now = &change->now;
     char subject[LIMIT_SUBJECT_SIZE + 1];
     const bool new_log_key =
         cli_has(submit->cli, "new-log-key") && cli_flag(submit->cli, "new-log-key");
-    const char *policy = NULL;
     json_t *draft;
-    enum tally_err err = policy_of(submit->cli, submit->arena, next, &policy);
+    enum tally_err err = choose_policy(change, member);
 
     if (err != TALLY_OK) return err;
     if (new_log_key && now->status->feature_level < LEVEL_STATUS_PROOFS)
@@ -74,31 +96,35 @@ static enum tally_err authorise(struct submit *submit, const struct members *now
             "--new-log-key requires feature level 3; at lower levels each member has its own "
             "log key, which is retired with the member, so omit the option");
     (void)snprintf(subject, sizeof subject, "ledger/%s", now->status->ledger);
-    draft =
-        json_pack("{s:s, s:{s:s, s:o, s:s, s:o}}", "subject", subject, "ledger_member_changed",
-                  "action", action, "member", member_json(member), "publication_policy", policy,
-                  "config_version", out_json_number(now->config.version + 1));
+    draft = json_pack("{s:s, s:{s:s, s:o, s:s, s:o}}", "subject", subject,
+                      "ledger_member_changed", "action", action, "member", member_json(member),
+                      "publication_policy", change->next.publication, "config_version",
+                      out_json_number(now->config.version + 1));
     if (draft == NULL) return cli_fail(submit->cli, TALLY_E_NO_MEMORY, NULL);
     if (new_log_key)
         (void)json_object_set_new(json_object_get(draft, "ledger_member_changed"),
                                   "new_log_key", json_true());
     err = signers_append(submit, EVENT_LEDGER_MEMBER_CHANGED, draft);
     json_decref(draft);
-    return err;
+    return err == TALLY_OK ? members_wait_config(submit, now->config.version + 1) : err;
 }
 
 /* ---- add, promote, remove ---- */
 
 /* Prints the member's state. `what` is the value of "is" in JSON output. `record` is the index
  * of the record that made the change, or 0 if no change was needed. */
-static enum tally_err say(struct cli *cli, const char *what, const struct ledger_member *member,
-                          uint64_t record)
+static enum tally_err say(const struct change *change, const char *what,
+                          const struct ledger_member *member, uint64_t record)
 {
     const bool already = record == 0, removed = strcmp(what, "no member") == 0;
+    struct cli *cli = change->submit.cli;
+    struct publication_margin margin;
 
+    publication_margin(&change->next, change->stolen_keys, &margin);
     if (cli_flag(cli, "json")) {
-        json_t *json = json_pack("{s:s, s:i, s:s, s:b}", "member", member->name, "id",
-                                 (int)member->id, "is", what, "already", already);
+        json_t *json = json_pack("{s:s, s:i, s:s, s:b, s:o}", "member", member->name, "id",
+                                 (int)member->id, "is", what, "already", already, "receipts",
+                                 publication_json(&margin));
 
         if (!already) (void)json_object_set_new(json, "record", out_json_number(record));
         return out_json(cli, json);
@@ -107,6 +133,7 @@ static enum tally_err say(struct cli *cli, const char *what, const struct ledger
              removed ? "not a member" : what);
     out_line(cli, "id", "%u", (unsigned)member->id);
     if (!already) out_line(cli, "record", "%llu", (unsigned long long)record);
+    publication_print(cli, &margin);
     if (cli_has(cli, "node") && strcmp(what, "a learner") == 0) {
         if (cli_text(cli, "node") != NULL)
             out_line(cli, "next",
@@ -165,67 +192,77 @@ static enum tally_err take_node(struct cli *cli, struct ledger_member *member)
     return TALLY_OK;
 }
 
-static enum tally_err add(struct submit *submit, struct members *now)
+/* Fetches the membership again. `next` starts as a copy of it. */
+static enum tally_err refresh(struct change *change)
 {
-    struct ledger_config *next = arena_zalloc(submit->arena, 1, sizeof *next);
+    members_free(&change->now);
+    const enum tally_err err = members_ask_stable(&change->submit, &change->now);
+
+    change->next = change->now.config;
+    return err;
+}
+
+/* Returns the entry of `next` for a member of the current Config. */
+static struct ledger_member *in_next(struct change *change, const struct ledger_member *member)
+{
+    return &change->next.members[member - change->now.config.members];
+}
+
+static enum tally_err add(struct change *change)
+{
+    const struct members *now = &change->now;
     struct ledger_member member = {0};
     const struct ledger_member *known;
-    enum tally_err err = take_node(submit->cli, &member);
+    enum tally_err err = take_node(change->submit.cli, &member);
 
     if (err != TALLY_OK) return err;
-    if (next == NULL) return cli_fail(submit->cli, TALLY_E_NO_MEMORY, NULL);
     member.id = now->status->next_member;
     known = ledger_config_named(&now->config, member.name);
     if (known != NULL && memcmp(known->peer_key, member.peer_key, SIGN_PUBLIC_BYTES) == 0) {
-        return say(submit->cli, known->voter ? "a voter" : "a learner", known, 0);
+        return say(change, known->voter ? "a voter" : "a learner", known, 0);
     }
     if (now->status->feature_level < LEVEL_STATUS_PROOFS)
         memset(member.tls_key, 0, sizeof member.tls_key);
-    *next = now->config; /* adding a learner leaves the publication policy unchanged */
-    err = authorise(submit, now, "MEMBER_ACTION_ADD", &member, next);
-    if (err == TALLY_OK) err = members_wait_config(submit, now->config.version + 1);
-    return err == TALLY_OK ? say(submit->cli, "a learner", &member, submit->index) : err;
+    err = carry_out(change, "MEMBER_ACTION_ADD", &member);
+    return err == TALLY_OK ? say(change, "a learner", &member, change->submit.index) : err;
 }
 
-static enum tally_err promote(struct submit *submit, struct members *now)
+static enum tally_err promote(struct change *change)
 {
+    struct submit *submit = &change->submit;
     struct ledger_member *member = NULL;
-    enum tally_err err = members_find(submit, now, &member);
+    enum tally_err err = members_find(submit, &change->now, &member);
 
     if (err != TALLY_OK) return err;
-    if (member->voter) return say(submit->cli, "a voter", member, 0);
+    if (member->voter) return say(change, "a voter", member, 0);
     err = members_wait_learner(submit, member);
+    /* The membership may have changed during the wait. */
+    if (err == TALLY_OK) err = refresh(change);
+    if (err == TALLY_OK) err = members_find(submit, &change->now, &member);
     if (err != TALLY_OK) return err;
-    members_free(now); /* the membership may have changed during the wait */
-    err = members_ask_stable(submit, now);
-    if (err == TALLY_OK) err = members_find(submit, now, &member);
-    if (err != TALLY_OK) return err;
+    member = in_next(change, member);
     member->voter = true;
-    err = authorise(submit, now, "MEMBER_ACTION_PROMOTE", member, &now->config);
-    if (err == TALLY_OK) err = members_wait_config(submit, now->config.version + 1);
-    return err == TALLY_OK ? say(submit->cli, "a voter", member, submit->index) : err;
+    err = carry_out(change, "MEMBER_ACTION_PROMOTE", member);
+    return err == TALLY_OK ? say(change, "a voter", member, submit->index) : err;
 }
 
-static enum tally_err remove_member(struct submit *submit, struct members *now)
+static enum tally_err remove_member(struct change *change)
 {
-    const char *name = submit->cli->arguments[0];
-    struct ledger_member member = {0}, *found = NULL;
-    enum tally_err err;
-    size_t at;
+    const char *name = change->submit.cli->arguments[0];
+    const struct ledger_member *member = ledger_config_named(&change->now.config, name);
+    struct ledger_config *next = &change->next;
 
-    if (ledger_config_named(&now->config, name) == NULL) {
-        strncat(member.name, name, LIMIT_NAME_SIZE);
-        return say(submit->cli, "no member", &member, 0);
+    if (member == NULL) {
+        struct ledger_member absent = {0};
+
+        strncat(absent.name, name, LIMIT_NAME_SIZE);
+        return say(change, "no member", &absent, 0);
     }
-    err = members_find(submit, now, &found);
-    if (err != TALLY_OK) return err;
-    member = *found;
-    at = (size_t)(found - now->config.members);
-    now->config.members_count--;
-    memmove(found, found + 1, (now->config.members_count - at) * sizeof *found);
-    err = authorise(submit, now, "MEMBER_ACTION_REMOVE", &member, &now->config);
-    if (err == TALLY_OK) err = members_wait_config(submit, now->config.version + 1);
-    return err == TALLY_OK ? say(submit->cli, "no member", &member, submit->index) : err;
+    struct ledger_member *gap = in_next(change, member);
+    next->members_count--;
+    memmove(gap, gap + 1, (next->members_count - (size_t)(gap - next->members)) * sizeof *gap);
+    const enum tally_err err = carry_out(change, "MEMBER_ACTION_REMOVE", member);
+    return err == TALLY_OK ? say(change, "no member", member, change->submit.index) : err;
 }
 
 /* Names the receipt after the member, unless --out is given. */
@@ -246,41 +283,41 @@ static enum tally_err name_receipt(struct cli *cli, char receipt[DISK_PATH_MAX])
     return TALLY_OK;
 }
 
-static enum tally_err change(struct cli *cli,
-                             enum tally_err (*what)(struct submit *submit, struct members *now))
+static enum tally_err run(struct cli *cli, enum tally_err (*command)(struct change *change))
 {
     char receipt[DISK_PATH_MAX];
-    struct submit submit;
-    struct members now;
+    struct tally_diag diag = {""};
+    struct change change = {.stolen_keys = 0};
     enum tally_err err = name_receipt(cli, receipt);
 
     if (err != TALLY_OK) return err;
-    err = submit_open(cli, &submit);
-
-    submit.quiet = true;
-    if (err == TALLY_OK) err = submit_ledger(&submit);
-    if (err == TALLY_OK) err = members_ask_stable(&submit, &now);
+    err = submit_open(cli, &change.submit);
+    change.submit.quiet = true;
+    if (err == TALLY_OK) err = submit_ledger(&change.submit);
     if (err == TALLY_OK) {
-        err = what(&submit, &now);
-        members_free(&now);
+        err = publication_stolen_keys(change.submit.client, &change.stolen_keys, &diag);
+        if (err != TALLY_OK) (void)cluster_fail(cli, err, &diag);
     }
-    submit_close(&submit);
+    if (err == TALLY_OK) err = refresh(&change);
+    if (err == TALLY_OK) err = command(&change);
+    members_free(&change.now);
+    submit_close(&change.submit);
     return err;
 }
 
 static enum tally_err run_add(struct cli *cli)
 {
-    return change(cli, add);
+    return run(cli, add);
 }
 
 static enum tally_err run_promote(struct cli *cli)
 {
-    return change(cli, promote);
+    return run(cli, promote);
 }
 
 static enum tally_err run_remove(struct cli *cli)
 {
-    return change(cli, remove_member);
+    return run(cli, remove_member);
 }
 
 #define CHANGE_OPTIONS                                                                         \
@@ -290,7 +327,8 @@ static enum tally_err run_remove(struct cli *cli)
          .type = CLI_TEXT,                                                                     \
          .argument = "FILE",                                                                   \
          .text = "file with the 'group' and 'quorum' lines of the publication policy to "      \
-                 "apply after the change (default: a majority of the voters)"},                \
+                 "apply after the change (default: a custom policy in force, or else the "     \
+                 "quorum of the trust file)"},                                                 \
         {.name = "no-wait",                                                                    \
          .type = CLI_FLAG,                                                                     \
          .text = "do not wait for the change to take effect"},                                 \
@@ -332,6 +370,7 @@ static const struct cli_option add_options[] = {
     CHANGE_OPTIONS,
 };
 static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID, "an option is invalid, or a custom publication policy needs --policy"},
     {TALLY_E_NOT_FOUND, "the ledger has no member with this name"},
     {TALLY_E_TIMEOUT, "the operation did not finish in time; run the same command again"},
     SUBMIT_DENIED,

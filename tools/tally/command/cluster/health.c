@@ -114,20 +114,17 @@ static void look_at_voters(const struct nodes *nodes, const struct tally_status_
 }
 
 /* Returns whether the available voters can satisfy the publication policy. */
-static bool is_published(const struct voters *voters, struct arena *arena)
+static bool is_published(const struct voters *voters, const struct ledger_config *config,
+                         struct arena *arena)
 {
     const struct tally_status_result *view = voters->view;
     struct trust *trust = arena_zalloc(arena, 1, sizeof *trust);
-    struct ledger_config *config = arena_zalloc(arena, 1, sizeof *config);
     struct tally_hash id;
     uint32_t working = 0;
 
-    if (trust == NULL || config == NULL) return true;
     memcpy(id.bytes, view->ledger_id, sizeof id.bytes);
-    if (ledger_config_decode(bytes_of(view->config.data, view->config.size), arena, config,
-                             NULL) != TALLY_OK ||
-        trust_file_make(view->ledger, &id, config, config->publication, trust, NULL) !=
-            TALLY_OK)
+    if (trust == NULL || trust_file_make(view->ledger, &id, config, config->publication, trust,
+                                         NULL) != TALLY_OK)
         return true;
     for (uint32_t i = 0; i < trust->witnesses_count; i++)
         for (size_t k = 0; k < view->members_count; k++)
@@ -135,6 +132,28 @@ static bool is_published(const struct voters *voters, struct arena *arena)
                 strcmp(view->members[k].name, trust->witnesses[i].name) == 0)
                 working |= 1U << i;
     return trust_satisfied(trust, working);
+}
+
+/* Fills in the margin, and returns whether receipts wait for voters that are unavailable. */
+static bool look_at_receipts(const struct nodes *nodes, const struct voters *voters,
+                             struct publication_margin *ret_margin)
+{
+    const struct tally_bytes *encoded = &voters->view->config;
+    struct ledger_config config;
+    struct arena *arena = NULL;
+    bool delayed = false;
+
+    if (arena_open(ARENA_SIZE_MAX, &arena) != TALLY_OK) return false;
+    if (ledger_config_decode(bytes_of(encoded->data, encoded->size), arena, &config, NULL) ==
+        TALLY_OK) {
+        for (size_t i = 0; i < nodes->count; i++)
+            if (nodes->list[i].has_genesis)
+                publication_margin(&config, nodes->list[i].stolen_keys, ret_margin);
+        delayed = voters->absent != 0 && (voters->working < ret_margin->needed ||
+                                          !is_published(voters, &config, arena));
+    }
+    arena_close(arena);
+    return delayed;
 }
 
 /* ---- messages -------------------------------------------------------------------------- */
@@ -174,8 +193,6 @@ static void advise_election(const struct nodes *nodes, const struct voters *vote
 static void say_taken(const struct tally_status_result *newest, const struct voters *voters,
                       struct text *why)
 {
-    struct arena *arena = NULL;
-
     text_put(why, "accepted: %s is the leader, %u of %u voters are available, ",
              nodes_name(newest, newest->leader_id), (unsigned)voters->working,
              (unsigned)voters->count);
@@ -185,10 +202,6 @@ static void say_taken(const struct tally_status_result *newest, const struct vot
         text_put(why, "so no further failure can be tolerated");
     else
         text_put(why, "so %u may fail", (unsigned)(voters->working - voters->needed));
-    if (voters->absent == 0 || arena_open(ARENA_SIZE_MAX, &arena) != TALLY_OK) return;
-    if (!is_published(voters, arena))
-        text_put(why, "; receipts are delayed until more voters are available");
-    arena_close(arena);
 }
 
 static void judge(const struct nodes *nodes, struct health *health, struct text *why,
@@ -202,6 +215,7 @@ static void judge(const struct nodes *nodes, struct health *health, struct text 
     if (leader != NULL && strcmp(leader->role, "leader") != 0) leader = NULL;
     if (leader != NULL) voters.view = leader;
     look_at_voters(nodes, leader, &voters);
+    const bool delayed = look_at_receipts(nodes, &voters, &health->margin);
     for (int i = 0; i < FAULTS; i++)
         if (voters.faulty[i].count > 0)
             part(todo, advice[i][0], voters.faulty[i].names, advice[i][1]);
@@ -224,6 +238,7 @@ static void judge(const struct nodes *nodes, struct health *health, struct text 
     } else {
         health->err = TALLY_OK;
         say_taken(newest, &voters, why);
+        if (delayed) text_put(why, "; receipts are delayed until more voters are available");
     }
 }
 
@@ -233,6 +248,7 @@ void health_of(const struct nodes *nodes, struct health *health)
     struct text todo = text_begin(health->todo, sizeof health->todo);
 
     health->err = TALLY_OK;
+    health->margin = (struct publication_margin){.voters = 0};
     if (nodes_first(nodes) != NULL) {
         judge(nodes, health, &why, &todo);
         return;

@@ -7,14 +7,16 @@
 #define CLUSTER_HEALTH_H
 
 #include "command/cluster/nodes.h"
+#include "submit/publication.h"
 
 struct health {
     /* TALLY_OK: the ledger accepts events. TALLY_E_QUORUM: there is no quorum or no leader.
      * TALLY_E_BUSY: the leader has a problem, such as a full disk. Any other value: no node
      * responded, and this is the first node's error. */
     enum tally_err err;
-    char why[512];  /* the diagnosis: one line without a full stop */
-    char todo[512]; /* the remedy, in the same form; "" if there is none */
+    char why[512];                    /* the diagnosis: one line without a full stop */
+    char todo[512];                   /* the remedy, in the same form; "" if there is none */
+    struct publication_margin margin; /* `voters` is 0 if it is unknown */
 };
 
 void health_of(const struct nodes *nodes, struct health *ret_health);

@@ -4,6 +4,7 @@
 
 #include "cli/pool.h"
 #include "log/cluster.h"
+#include "submit/publication.h"
 
 struct nodes nodes_named(struct cli *cli, uint32_t timeout_ms)
 {
@@ -30,6 +31,9 @@ static void ask(void *argument)
                                  &client, &node->diag);
     if (node->err != TALLY_OK) return;
     node->err = tally_client_status(client, &node->status, &node->diag);
+    if (node->err == TALLY_OK && !node->has_genesis && node->status->trouble[0] == '\0')
+        node->has_genesis =
+            publication_stolen_keys(client, &node->stolen_keys, NULL) == TALLY_OK;
     tally_client_close(client);
 }
 

@@ -18,6 +18,8 @@ struct node {
     struct tally_diag diag;                   /* why there was no response */
     enum tally_err err;
     uint32_t timeout_ms;
+    bool has_genesis;     /* the node has supplied its genesis record ... */
+    uint32_t stolen_keys; /* ... which tolerates this many compromised keys */
 };
 
 struct nodes {

@@ -12,6 +12,7 @@
 #include "formats/note/trust.h"
 #include "formats/record/genesis.h"
 #include "submit/genesis_build.h"
+#include "submit/publication.h"
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
 
@@ -70,13 +71,17 @@ static void print_genesis(struct cli *cli, const struct genesis *genesis)
 static enum tally_err print_unsealed(struct cli *cli, const struct genesis *genesis,
                                      const char *path, const char *policy)
 {
+    struct publication_margin margin;
+
+    publication_margin(&genesis->config, genesis->event.genesis.stolen_keys, &margin);
     if (cli_flag(cli, "json"))
-        return out_json(cli,
-                        json_pack("{s:s, s:s, s:s*, s:o, s:o}", "file", path, "name",
-                                  genesis->event.genesis.name, "policy", policy, "event_hash",
-                                  out_json_hex(genesis->event.hash.bytes, TALLY_HASH_BYTES),
-                                  "missing", json_missing(genesis)));
+        return out_json(
+            cli, json_pack("{s:s, s:s, s:s*, s:o, s:o, s:o}", "file", path, "name",
+                           genesis->event.genesis.name, "policy", policy, "event_hash",
+                           out_json_hex(genesis->event.hash.bytes, TALLY_HASH_BYTES), "missing",
+                           json_missing(genesis), "receipts", publication_json(&margin)));
     print_genesis(cli, genesis);
+    publication_print(cli, &margin);
     if (policy != NULL)
         out_line(cli, "policy",
                  "%s; publish it with 'tally policy publish' once the ledger is running",

@@ -14,6 +14,7 @@
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
 #include "submit/genesis_build.h"
+#include "submit/publication.h"
 
 enum {
     ARENA_SIZE_MAX = 16 * 1024 * 1024,
@@ -38,6 +39,7 @@ struct setup {
     struct genesis genesis;
     struct bytes file;
     struct genesis_trust trust;
+    struct publication_margin margin;
 };
 
 static void forget_keys(const struct made *made)
@@ -225,11 +227,12 @@ static enum tally_err print_json(struct setup *setup, const char *urls)
         (void)json_array_append_new(members,
                                     json_string(setup->genesis.config.members[i].name));
     return out_json(setup->cli,
-                    json_pack("{s:s, s:o, s:s, s:s, s:o, s:o, s:s}", "name",
+                    json_pack("{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o}", "name",
                               setup->genesis.event.genesis.name, "ledger_id",
                               out_json_hex(setup->trust.ledger_id.bytes, TALLY_HASH_BYTES),
                               "genesis", genesis_path, "trust", trust_path, "members", members,
-                              "keys", keys, "cluster", urls));
+                              "keys", keys, "cluster", urls, "receipts",
+                              publication_json(&setup->margin)));
 }
 
 /* A node that was set up in this directory needs no copy of the genesis. */
@@ -260,6 +263,7 @@ static enum tally_err print(struct setup *setup)
 
     for (uint32_t i = 0; i < config->members_count; i++)
         text_put(&url, "%s%s", i == 0 ? "" : ",", config->members[i].client_url);
+    publication_margin(config, setup->genesis.event.genesis.stolen_keys, &setup->margin);
     if (cli_flag(cli, "json")) return print_json(setup, urls);
     for (size_t i = 1; i < setup->made.count; i++)
         text_put(&key, "%s%s", i == 1 ? "" : ", ", setup->made.names[i]);
@@ -269,6 +273,7 @@ static enum tally_err print(struct setup *setup)
     if (setup->made.count > 1)
         out_line(cli, "keys", "%s (give each person their own key)", keys);
     out_line(cli, "root key", "root (store it securely, not on a node)");
+    publication_print(cli, &setup->margin);
     print_starts(cli, config);
     (void)fputs("Then check the state of the cluster:\n", cli->out);
     out_line(cli, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/%s", urls, trust_path);
