@@ -81,12 +81,6 @@ static void print_error(const char *text)
     }
 }
 
-static void print_last(const char *text)
-{
-    print_error(text);
-    if (is_node) run_log_flush();
-}
-
 static int fail(enum tally_err err, const struct tally_diag *diag)
 {
     char line[sizeof diag->text + 256];
@@ -319,6 +313,7 @@ static int run_or_print(const struct options *options, bool print)
         node_config_print(&node, stdout);
         status = 0;
     } else {
+        run_memory_budget(node.memory_mib);
         err = setup_data(&node, (uint32_t)options->member, &diag);
         status = err == TALLY_OK ? run_node(&node) : fail(err, &diag);
     }
@@ -471,7 +466,7 @@ int main(int argc, char **argv)
 
     for (int i = 1; i < argc; i++) text_cut_end(argv[i]);
     restart_arguments = argv;
-    run_memory_guard(print_last);
+    run_memory_guard();
     poptContext context = poptGetContext(NULL, argc, (const char **)argv, table, 0);
     while ((got = poptGetNextOpt(context)) == 'h') {
         fputs(usage, stdout);

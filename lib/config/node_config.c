@@ -32,11 +32,12 @@ struct node_file {
     struct config_maps peers;
     struct tls_section tls;
     struct config_text profile, log, watch;
-    struct config_number future_ms;
+    struct config_number future_ms, memory_mib;
     struct node_config_rates rate_limits;
 };
 
 enum { FUTURE_MS_MIN = 500, FUTURE_MS_DEFAULT = 5000, FUTURE_MS_MAX = 600000 };
+enum { MEMORY_MIB_MAX = 1 << 20 };
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 #define URL(name, is_required, member)                                                         \
@@ -147,6 +148,10 @@ static const struct config_field node_fields[] = {
      .min = FUTURE_MS_MIN,
      .max = FUTURE_MS_MAX,
      .offset = offsetof(struct node_file, future_ms)},
+    {.key = "memory_mib",
+     .type = CONFIG_NUMBER,
+     .max = MEMORY_MIB_MAX,
+     .offset = offsetof(struct node_file, memory_mib)},
     {.key = "log",
      .type = CONFIG_CHOICE,
      .offset = offsetof(struct node_file, log),
@@ -212,6 +217,12 @@ static void check_file(struct config *config, const struct node_file *file)
                      "'%.80s' is not of the form address:port, such as 127.0.0.1:7600",
                      file->watch.text);
     node_config_rates_check(config, &file->rate_limits);
+    if (file->memory_mib.location.line != 0 && file->memory_mib.value < NODE_MEMORY_MIB_MIN)
+        config_fault(config, file->memory_mib.location,
+                     "a memory budget of %u MiB is too small for a node's caches and buffers; "
+                     "set 'memory_mib' to at least %d, or remove it to use %d",
+                     (unsigned)file->memory_mib.value, NODE_MEMORY_MIB_MIN,
+                     NODE_MEMORY_MIB_DEFAULT);
     check_url(config, &file->listen.peers);
     check_url(config, &file->listen.clients);
     check_url(config, &file->advertise);
@@ -288,6 +299,8 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
         .tls_clients = file.tls.clients,
         .profile = (enum node_profile)choice(file.profile.text, profiles, NODE_PROFILE_LAN),
         .future_ms = file.future_ms.value != 0 ? file.future_ms.value : FUTURE_MS_DEFAULT,
+        .memory_mib =
+            file.memory_mib.value != 0 ? file.memory_mib.value : NODE_MEMORY_MIB_DEFAULT,
         .log_level = (enum node_log_level)choice(file.log.text, log_levels, NODE_LOG_INFO),
         .watch = file.watch.text,
         .rate_limits = file.rate_limits,
@@ -372,6 +385,7 @@ void node_config_print(const struct node_config *config, FILE *out)
         (void)fputs("tls:\n", out);
     print_tls(out, "peers", &config->tls_peers);
     print_tls(out, "clients", &config->tls_clients);
+    (void)fprintf(out, "memory_mib: %u\n", (unsigned)config->memory_mib);
     (void)fprintf(out, "profile: %s\nfuture_ms: %u\nlog: %s\n", profiles[config->profile],
                   (unsigned)config->future_ms, log_levels[config->log_level]);
     if (config->watch != NULL) print_pair(out, "watch: ", config->watch, "\n");

@@ -14,6 +14,7 @@
  *     clients: {cert: n1.crt, key: n1.key}
  *   profile: lan                            or wan; selects the election timing
  *   future_ms: 5000                         how far a block's time may be ahead of the clock
+ *   memory_mib: 512                         the memory budget
  *   log: info                               or debug, warning, error
  *   watch: 127.0.0.1:7600                   the HTTP monitoring endpoint; default: none
  *   rate_limits: ...                        see node_config_rates.h; default: none
@@ -30,6 +31,8 @@
 
 #include "config/config.h"
 #include "config/node_config_rates.h"
+
+enum { NODE_MEMORY_MIB_MIN = 256, NODE_MEMORY_MIB_DEFAULT = 512 };
 
 enum node_profile { NODE_PROFILE_LAN, NODE_PROFILE_WAN };
 enum node_log_level { NODE_LOG_DEBUG, NODE_LOG_INFO, NODE_LOG_WARNING, NODE_LOG_ERROR };
@@ -63,7 +66,7 @@ struct node_config {
     const struct node_config_peer *peers;
     struct node_config_tls tls_peers, tls_clients;
     enum node_profile profile;
-    uint64_t future_ms;
+    uint64_t future_ms, memory_mib;
     enum node_log_level log_level;
     const char *watch; /* NULL: off */
     struct node_config_rates rate_limits;

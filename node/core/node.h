@@ -45,7 +45,7 @@ enum {
     NODE_WAITS_MAX = 4096,              /* pending requests other than appends */
     NODE_WAITS_LONG_MAX = 1024,         /* the lower limit for proof and record waits */
     NODE_FUTURE_MS = 5000,              /* how far a block may be ahead of our clock */
-    NODE_CACHE_SIZE = 16 * 1024 * 1024, /* bytes of recent blocks kept in memory */
+    NODE_CACHE_SIZE = 16 * 1024 * 1024, /* the usual node_setup.cache_size */
     NODE_PEERS_MAX = RAFT_PEERS_MAX,    /* members, plus recently removed ones */
     NODE_PROOF_EVENTS_MAX = 256,        /* events in one append that asks for proofs */
 };
@@ -55,7 +55,7 @@ struct node_setup {
     const struct publish_config *publish;
     uint32_t election_ms, heartbeat_ms;
     uint64_t future_ms;  /* NODE_FUTURE_MS unless a test says otherwise */
-    uint64_t cache_size; /* NODE_CACHE_SIZE unless a test says otherwise */
+    uint64_t cache_size; /* bytes of recent blocks kept in memory */
     /* The store cannot be written. The node serves reads from its current data, sends nothing
      * to other members and requests no jobs. */
     bool read_only;

@@ -20,7 +20,7 @@
 
 /* Sizes in bytes. Thresholds refer to the space available to unprivileged users, excluding the
  * reserve. */
-#define SPACE_BALLAST_SIZE (256 * SPACE_MIB) /* all write buffers: store_rocksdb_open.c */
+#define SPACE_BALLAST_SIZE (256 * SPACE_MIB) /* the largest write buffers: store/budget.c */
 #define SPACE_NONE_BELOW   (32 * SPACE_MIB)  /* without the reserve: stop writing */
 #define SPACE_FULL_BELOW   (128 * SPACE_MIB) /* release the reserve; accept no blocks */
 #define SPACE_LOW_BELOW    (256 * SPACE_MIB) /* must not lead */

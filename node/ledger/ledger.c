@@ -192,10 +192,15 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
 
 enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag)
 {
+    arena_reset(ledger->results, 0);
+    return ledger_write(ledger, diag);
+}
+
+enum tally_err ledger_write(struct ledger *ledger, struct tally_diag *diag)
+{
     uint8_t value[CODEC_APPLIED_SIZE];
     enum tally_err err;
 
-    arena_reset(ledger->results, 0);
     /* Compare blocks, not records: a block of retries or refused batches adds no record. */
     if (ledger->applied.block == ledger->flushed) return TALLY_OK;
     codec_applied_put(&ledger->applied, value);

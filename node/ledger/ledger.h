@@ -132,6 +132,8 @@ TALLY_NODISCARD enum tally_err ledger_apply(struct ledger *ledger, struct bytes 
 struct batch_cache *ledger_batch_cache(const struct ledger *ledger);
 /* Write all changes since the last flush in one store_put(). Errors: as store_put. */
 TALLY_NODISCARD enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag);
+/* The same, but the results of ledger_apply() stay valid. */
+TALLY_NODISCARD enum tally_err ledger_write(struct ledger *ledger, struct tally_diag *diag);
 
 uint64_t ledger_applied(const struct ledger *ledger); /* block index */
 uint64_t ledger_size(const struct ledger *ledger);    /* records */

@@ -12,6 +12,7 @@
 #include "base/os/clock.h"
 #include "crypto/secret.h"
 #include "run/run_internal.h"
+#include "store/budget.h"
 #include "wire/listener.h"
 
 enum { DESCRIPTORS_KEPT = 2048 }; /* not for connections; at most half the limit */
@@ -197,7 +198,7 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
         .election_ms = run->config->election_ms,
         .heartbeat_ms = run->config->heartbeat_ms,
         .future_ms = run->config->future_ms,
-        .cache_size = NODE_CACHE_SIZE,
+        .cache_size = budget_get().recent_blocks,
         .read_only = run->read_only,
     };
     struct store_value checkpoint = {0};

@@ -114,6 +114,9 @@ TALLY_NODISCARD enum tally_err store_rocksdb_open_torn(const char *path,
  * kept changing). */
 TALLY_NODISCARD enum tally_err store_rocksdb_opens_again(const char *path,
                                                          struct tally_diag *diag);
+/* Return the bytes in the block cache and in the write buffers of a RocksDB store.
+ * Thread-safe. */
+void store_rocksdb_memory(struct store *store, uint64_t *ret_cache, uint64_t *ret_buffers);
 /* An empty store in memory. Errors: TALLY_E_NO_MEMORY. See store_mem.h for its faults. */
 TALLY_NODISCARD enum tally_err store_mem_open(struct store **ret_store);
 /* Close; NULL is accepted. */

@@ -4,8 +4,9 @@
  * - WAL recovery mode 0 tolerates a torn tail and rejects other damage. The default mode
  *   silently truncates the log at one flipped bit. Even in mode 0 the database opens if the log
  *   is lost or cut between two records; the safety file detects that.
- * - Memory consists of 256 MiB of write buffers over all families, one block cache that also
- *   holds indexes and filters, and the top-level index of each open file. */
+ * - Memory consists of the write buffers over all families, one block cache that also
+ *   holds indexes and filters, and the top-level index of each open file. budget.h gives the
+ *   sizes. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -13,11 +14,11 @@
 
 #include "base/assert.h"
 #include "base/os/file.h"
+#include "store/budget.h"
 #include "store/index_buffer.h"
 #include "store/store_rocksdb_internal.h"
 
 enum {
-    CACHE_SIZE = 128 << 20,
     /* Startup after a crash reads the whole write-ahead log, so its size is limited. When it
      * is full, each family is flushed to a table. Compacting these rewrites the whole next
      * level, so MERGE_TABLES of them are compacted at once. */
@@ -85,6 +86,8 @@ static rocksdb_options_t *family_options(int family, rocksdb_cache_t *cache)
 {
     rocksdb_options_t *options = rocksdb_options_create();
     rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
+    const size_t buffers = budget_get().write_buffers;
+    const size_t log_size = buffers < WAL_SIZE_MAX ? buffers : WAL_SIZE_MAX;
 
     options = with_text(options, "allow_fallocate=false;avoid_flush_during_shutdown=true;"
                                  "max_bgerror_resume_count=0;strict_bytes_per_sync=true;"
@@ -94,11 +97,11 @@ static rocksdb_options_t *family_options(int family, rocksdb_cache_t *cache)
     rocksdb_options_set_wal_recovery_mode(options,
                                           rocksdb_tolerate_corrupted_tail_records_recovery);
     rocksdb_options_set_paranoid_checks(options, 1);
-    rocksdb_options_set_write_buffer_size(
-        options, (size_t)(family == STORE_BLOCKS_FAMILY ? 64 : 32) << 20);
+    rocksdb_options_set_write_buffer_size(options,
+                                          log_size / (family == STORE_BLOCKS_FAMILY ? 2 : 4));
     rocksdb_options_set_max_write_buffer_number(options, 4);
-    rocksdb_options_set_db_write_buffer_size(options, (size_t)256 << 20);
-    rocksdb_options_set_max_total_wal_size(options, WAL_SIZE_MAX);
+    rocksdb_options_set_db_write_buffer_size(options, buffers);
+    rocksdb_options_set_max_total_wal_size(options, log_size);
     rocksdb_options_set_bytes_per_sync(options, TABLE_PIECE_SIZE);
     rocksdb_options_set_target_file_size_base(options, (uint64_t)256 << 20);
     rocksdb_options_set_level0_file_num_compaction_trigger(options, MERGE_TABLES);
@@ -128,18 +131,35 @@ static rocksdb_options_t *family_options(int family, rocksdb_cache_t *cache)
     return options;
 }
 
+static uint64_t sum_of(struct store_rocksdb *self, const char *property)
+{
+    uint64_t sum = 0;
+
+    for (int i = 0; i < STORE_ROCKSDB_FAMILIES; i++) {
+        uint64_t size = 0;
+
+        (void)rocksdb_property_int_cf(self->db, self->families[i], property, &size);
+        sum += size;
+    }
+    return sum;
+}
+
+void store_rocksdb_memory(struct store *store, uint64_t *ret_cache, uint64_t *ret_buffers)
+{
+    struct store_rocksdb *self = (struct store_rocksdb *)store;
+
+    ASSERT(store->ops == &store_rocksdb_ops);
+    *ret_cache = rocksdb_cache_get_usage(self->cache);
+    *ret_buffers = sum_of(self, "rocksdb.size-all-mem-tables");
+}
+
 /* Flush large memtables, because replaying the write-ahead log at the next start takes
  * longer than flushing now. A failure loses nothing, because the log still exists. */
 static void flush_large(struct store_rocksdb *self)
 {
     rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
-    uint64_t size = 0, sum = 0;
+    const uint64_t sum = sum_of(self, "rocksdb.cur-size-all-mem-tables");
 
-    for (int i = 0; i < STORE_ROCKSDB_FAMILIES; i++) {
-        (void)rocksdb_property_int_cf(self->db, self->families[i],
-                                      "rocksdb.cur-size-all-mem-tables", &size);
-        sum += size;
-    }
     for (int i = 0; i < STORE_ROCKSDB_FAMILIES && sum >= FLUSH_SIZE_MIN; i++) {
         char *message = NULL;
 
@@ -178,7 +198,7 @@ static struct store_rocksdb *prepare(void)
     if (self == NULL) return NULL;
     store_begin(&self->store, &store_rocksdb_ops);
     self->store.index_buffer = index_buffer_open();
-    self->cache = rocksdb_cache_create_lru(CACHE_SIZE);
+    self->cache = rocksdb_cache_create_lru(budget_get().block_cache);
     for (int i = 0; i < STORE_ROCKSDB_FAMILIES; i++) {
         self->options[i] = family_options(i, self->cache);
     }

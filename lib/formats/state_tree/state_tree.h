@@ -8,7 +8,8 @@
  * still be proven. A node is freed when no retained version uses it.
  *
  * A tree can be saved to a file. A loaded tree reads nodes on demand and checks each against
- * its parent's hash. Without the file, the caller must insert all leaves again.
+ * its parent's hash. Without the file, the caller must insert all leaves again. To
+ * evict nodes from memory, load the saved tree and pass it to state_tree_replace().
  *
  * Each leaf in memory takes about 90 bytes. Running out of memory ends the process. One
  * thread may modify the tree while any number of threads call state_tree_prove(). */
@@ -21,7 +22,7 @@
 
 #include "formats/state_tree/state_tree_proof.h"
 
-enum { STATE_TREE_KEPT = 32 };
+enum { STATE_TREE_KEPT = 32, STATE_TREE_KEPT_MIN = 4 };
 
 struct state_tree;
 
@@ -36,6 +37,20 @@ TALLY_NODISCARD bool state_tree_put(struct state_tree *state_tree,
 void state_tree_root(const struct state_tree *state_tree, struct tally_hash *ret_root);
 /* Retain the current tree as version `number`. Numbers must increase. */
 void state_tree_keep(struct state_tree *state_tree, uint64_t number);
+
+/* Bytes of nodes in memory. */
+struct state_tree_memory {
+    size_t current;  /* of the current tree */
+    size_t retained; /* used only by retained versions */
+};
+struct state_tree_memory
+state_tree_memory(const struct state_tree *state_tree); /* thread-safe */
+/* Drop the oldest versions until `retained` is at most `retained_max`, but keep the newest
+ * STATE_TREE_KEPT_MIN. */
+void state_tree_trim(struct state_tree *state_tree, size_t retained_max);
+/* Continue with the nodes and the file of `other`, which must have the same root and no
+ * retained versions, and close `other`. Retained versions keep the previous nodes and file. */
+void state_tree_replace(struct state_tree *state_tree, struct state_tree *other);
 
 /* Write to `writer` a proof that version `number` contains `leaves`, which must be sorted and
  * distinct and have the expected values. Errors:

@@ -14,7 +14,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
@@ -50,8 +49,8 @@ static bool are_bucket(const struct state_tree_leaf *leaves, uint32_t count, uin
     return true;
 }
 
-static const struct node *read_node(const struct state_tree_file *file, const struct side *side,
-                                    uint32_t depth, struct state_tree_node_buffer *buffer)
+static const struct node *read_node(int fd, const struct side *side, uint32_t depth,
+                                    struct state_tree_node_buffer *buffer)
 {
     const uint32_t count = side->filed % 8;
     const size_t size = count == 0 ? 2 * SIDE : count * sizeof(struct state_tree_leaf);
@@ -61,7 +60,7 @@ static const struct node *read_node(const struct state_tree_file *file, const st
     struct bytes_reader reader = bytes_reader(bytes, size);
     struct tally_hash hash;
 
-    if (!file_read_at(file->fd, bytes, size, side->filed / 8)) return NULL;
+    if (!file_read_at(fd, bytes, size, side->filed / 8)) return NULL;
     if (count == 0) {
         fork->node.leaves_count = 0;
         fork->sides[0] = get_side(&reader);
@@ -76,13 +75,14 @@ static const struct node *read_node(const struct state_tree_file *file, const st
     return hash_equal(&hash, &side->hash) ? &bucket->node : NULL;
 }
 
-const struct node *state_tree_look(struct state_tree *state_tree, const struct side *side,
-                                   uint32_t depth, struct state_tree_node_buffer *buffer)
+const struct node *state_tree_look(struct state_tree *state_tree, int fd,
+                                   const struct side *side, uint32_t depth,
+                                   struct state_tree_node_buffer *buffer)
 {
     const struct node *node = side->node;
 
     if (node == NULL && !hash_is_zero(&side->hash)) {
-        node = read_node(&state_tree->file, side, depth, buffer);
+        node = read_node(fd, side, depth, buffer);
         if (node == NULL) state_tree->file.damaged = true;
     }
     return node;
@@ -97,16 +97,13 @@ static bool fetch(struct state_tree *state_tree, struct side *side,
     if (count == 0 || hash_is_zero(&side->hash)) return true;
     if (side->node == NULL) {
         struct state_tree_node_buffer buffer = {{0}};
-        const struct node *node = state_tree_look(state_tree, side, depth, &buffer);
-        const size_t size = node == NULL ? 0
-                            : node->leaves_count > 0
-                                ? sizeof(struct bucket) + node->leaves_count * sizeof *leaves
-                                : sizeof(struct fork);
+        const struct node *node =
+            state_tree_look(state_tree, state_tree->file.fd, side, depth, &buffer);
 
         if (node == NULL) return false;
-        side->node = malloc(size);
-        ALLOCATED(side->node != NULL);
-        memcpy(side->node, node, size);
+        side->node = state_tree_node_new(state_tree, node->leaves_count);
+        memcpy(side->node, node, state_tree_node_size(node->leaves_count));
+        side->node->fresh = false; /* a retained version may share its parent */
     }
     if (side->node->leaves_count > 0) return true;
     fork = (struct fork *)side->node;
@@ -146,7 +143,7 @@ bool state_tree_load(struct state_tree *state_tree, const char *path, uint64_t *
         goto other;
     side = get_side(&reader);
     file.whole = bytes_get_u64(&reader);
-    if (read_node(&file, &side, 0, &buffer) == NULL) goto other;
+    if (read_node(file.fd, &side, 0, &buffer) == NULL) goto other;
     state_tree->root = side;
     state_tree->file = file;
     return true;
@@ -209,7 +206,7 @@ static uint64_t save(struct saver *saver, const struct side *side, uint32_t dept
     if (side->filed != 0 && !saver->whole) return side->filed;
     if (saver->err != TALLY_OK || hash_is_zero(&side->hash)) return 0;
     (void)pthread_mutex_lock(&saver->state_tree->lock);
-    node = state_tree_look(saver->state_tree, side, depth, &buffer);
+    node = state_tree_look(saver->state_tree, saver->state_tree->file.fd, side, depth, &buffer);
     (void)pthread_mutex_unlock(&saver->state_tree->lock);
     if (node == NULL) {
         saver->err = TALLY_E_CORRUPT;

@@ -6,6 +6,7 @@
 #define STATE_TREE_STATE_TREE_INTERNAL_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "formats/state_tree/state_tree.h"
 
@@ -22,6 +23,7 @@ struct side {
 
 struct node {
     uint32_t leaves_count; /* 0 for a fork */
+    bool fresh;            /* made after the newest version was retained; writer only */
 };
 struct fork {
     struct node node;
@@ -47,14 +49,20 @@ struct nodes {
 struct version {
     uint64_t number;
     struct side root;
+    int fd;           /* the file that its positions refer to, or -1 */
     struct nodes old; /* nodes that the next version has replaced */
+    bool owns_rest;   /* it is the last version to use `rest` and `fd` */
+    struct side rest; /* the tree that state_tree_replace() replaced */
+    size_t size;      /* bytes in `old` and `rest` */
 };
 
 struct state_tree {
     struct side root;              /* the current root; writer only */
     struct state_tree_leaf *merge; /* scratch space for updating a bucket */
     size_t merge_capacity;
-    pthread_mutex_t lock; /* guards the rest, except the newest version's `old` */
+    bool shared; /* a retained version uses nodes or the file of the current tree */
+    atomic_size_t current_size, retained_size; /* see struct state_tree_memory */
+    pthread_mutex_t lock; /* guards the rest, except the newest version's `old` and `size` */
     struct version versions[STATE_TREE_KEPT];
     uint32_t versions_count;
     struct state_tree_file {
@@ -65,14 +73,20 @@ struct state_tree {
     } file;
 };
 
+/* Allocate a node of the current tree. Only its `leaves_count` and `fresh` are set. */
+struct node *state_tree_node_new(struct state_tree *state_tree, uint32_t leaves_count);
+/* Return the bytes of a node's struct. */
+size_t state_tree_node_size(uint32_t leaves_count);
+
 /* Hash the leaves of one bucket. */
 void state_tree_hash_leaves(const struct state_tree_leaf *leaves, size_t count, uint32_t depth,
                             struct tally_hash *ret_hash);
 
-/* Return the node of `side`, reading it from the file into `buffer` unless it is in memory.
- * Returns NULL if it does not match its hash. The caller holds the lock. */
-const struct node *state_tree_look(struct state_tree *state_tree, const struct side *side,
-                                   uint32_t depth, struct state_tree_node_buffer *buffer);
+/* Return the node of `side`, reading it from the file `fd` into `buffer` unless it is in
+ * memory. Returns NULL if it does not match its hash. The caller holds the lock. */
+const struct node *state_tree_look(struct state_tree *state_tree, int fd,
+                                   const struct side *side, uint32_t depth,
+                                   struct state_tree_node_buffer *buffer);
 /* Load all nodes on the paths to `leaves`, which must be sorted. Returns false if the file is
  * damaged. */
 bool state_tree_fetch(struct state_tree *state_tree, const struct state_tree_leaf *leaves,

@@ -5,6 +5,7 @@
 
 struct prover {
     struct state_tree *state_tree;
+    int fd; /* of the version */
     struct bytes_writer *writer;
     size_t run; /* offset of the last step if it is an extensible run, else SIZE_MAX */
 };
@@ -77,8 +78,9 @@ static bool prove(struct prover *prover, struct spot spot, const struct state_tr
 {
     struct state_tree_node_buffer buffer = {{0}};
     const struct node *node =
-        spot.side == NULL ? NULL
-                          : state_tree_look(prover->state_tree, spot.side, depth, &buffer);
+        spot.side == NULL
+            ? NULL
+            : state_tree_look(prover->state_tree, prover->fd, spot.side, depth, &buffer);
     const size_t left = state_tree_part(leaves, count, depth);
     struct spot sides[2] = {{.side = NULL}};
 
@@ -118,6 +120,7 @@ enum tally_err state_tree_prove(struct state_tree *state_tree, uint64_t number,
         if (state_tree->versions[i].number != number) continue;
         const struct spot root = {.side = &state_tree->versions[i].root};
 
+        prover.fd = state_tree->versions[i].fd;
         err = prove(&prover, root, leaves, count, 0) ? TALLY_OK : TALLY_E_MISMATCH;
     }
     if (state_tree->file.damaged) err = TALLY_E_NOT_FOUND;

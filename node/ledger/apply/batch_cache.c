@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "store/budget.h"
+
 /* The parts from one batch_cache_put(). */
 struct item {
     const struct body_part *parts;
@@ -53,7 +55,7 @@ void batch_cache_close(struct batch_cache *batch_cache)
 static bool evict_for(struct batch_cache *batch_cache, size_t size)
 {
     for (size_t slot = 0; batch_cache->count == BATCH_CACHE_SLOTS ||
-                          batch_cache->size + size > BATCH_CACHE_SIZE;) {
+                          batch_cache->size + size > budget_get().recent_blocks;) {
         if (slot == batch_cache->count) return false;
         if (batch_cache->items[slot].found > 0)
             slot++;

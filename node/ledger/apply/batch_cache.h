@@ -2,15 +2,16 @@
  * hash and decode them again.
  *
  * A lookup compares the whole encoded batch and a miss is simply decoded, so the cache never
- * changes a result. It holds at most BATCH_CACHE_SIZE bytes; batches that are never applied are
- * evicted by later ones. Any thread may insert, but only one may look up and sweep. */
+ * changes a result. It holds at most its share of the memory budget; batches that are never
+ * applied are evicted by later ones. Any thread may insert, but only one may look up and
+ * sweep. */
 #ifndef APPLY_BATCH_CACHE_H
 #define APPLY_BATCH_CACHE_H
 
 #include "base/buffer.h"
 #include "formats/record/body.h"
 
-enum { BATCH_CACHE_SLOTS = 128, BATCH_CACHE_SIZE = 16 << 20 };
+enum { BATCH_CACHE_SLOTS = 128 };
 
 struct batch_cache;
 

@@ -1,5 +1,6 @@
 #include "ledger/state_tree/keeper.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -11,10 +12,12 @@
 #include "base/assert.h"
 #include "base/os/disk.h"
 #include "crypto/hash.h"
+#include "store/budget.h"
 
 /* Each failed save doubles the wait for the next. Beyond this limit, the notes are too many to
  * keep and are discarded. */
 enum { DUE_MAX = 8 * KEEPER_DUE };
+enum { CHANGE_COST = 200 }; /* bytes that a save needs to read and sort one changed leaf */
 
 /* A snapshot in the file, and the first note that it lacks. */
 struct file_mark {
@@ -36,7 +39,12 @@ struct job {
 struct state_tree_keeper {
     struct store *store;
     char path[PATH_MAX]; /* "" disables the keeper */
-    bool filed;          /* `mark` is valid; otherwise no notes are logged */
+    char part[PATH_MAX]; /* the temporary file of keeper_park() */
+    bool parked;         /* the tree reads from that file */
+    bool cannot_park;
+    /* Bytes for each of the current tree, its retained versions and the job's copy. */
+    size_t limit;
+    bool filed; /* `mark` is valid; otherwise no notes are logged */
     struct file_mark mark, stored;
     uint64_t next;        /* number of the next note */
     uint64_t weight, due; /* changes since the last save began, and their threshold */
@@ -53,7 +61,9 @@ struct state_tree_keeper *keeper_open(struct store *store)
     if (keeper == NULL) return NULL;
     keeper->store = store;
     keeper->due = KEEPER_DUE;
-    if (path != NULL && snprintf(keeper->path, PATH_MAX, "%s.map", path) >= PATH_MAX)
+    keeper->limit = budget_get().state_tree / 3;
+    if (path != NULL && (snprintf(keeper->path, PATH_MAX, "%s.map", path) >= PATH_MAX ||
+                         snprintf(keeper->part, PATH_MAX, "%s.map.part", path) >= PATH_MAX))
         keeper->path[0] = '\0';
     return keeper;
 }
@@ -220,14 +230,76 @@ enum tally_err keeper_restore(struct state_tree_keeper *keeper, const struct tal
 
 /* ---- saving ---- */
 
-static bool may_save(void *context)
+bool keeper_may_write(const struct state_tree_keeper *keeper)
 {
-    const struct state_tree_keeper *keeper = context;
     uint64_t available = 0;
 
     return !atomic_load(&keeper->closing) &&
            (disk_available(store_path(keeper->store), &available, NULL) != TALLY_OK ||
             available >= KEEPER_SPACE_LEFT);
+}
+
+static bool may_save(void *context)
+{
+    return keeper_may_write(context);
+}
+
+/* Replace the nodes in memory with those of the snapshot in `path` and of the notes from
+ * mark.first on. Returns false, and changes nothing, if they do not give the same root. */
+static bool reload(struct state_tree_keeper *keeper, struct state_tree *state_tree,
+                   const char *path, struct file_mark mark)
+{
+    struct changes changes = {.next = mark.first};
+    struct state_tree *loaded = NULL;
+    struct tally_hash root;
+
+    state_tree_root(state_tree, &root);
+    if (read_changes(keeper->store, keeper->next, &changes, NULL) == TALLY_OK)
+        loaded = bring_forward(path, &mark.size, &changes, &root);
+    free(changes.items);
+    if (loaded == NULL) return false;
+    state_tree_replace(state_tree, loaded);
+    return true;
+}
+
+static bool is_large(const struct state_tree_keeper *keeper,
+                     const struct state_tree *state_tree)
+{
+    return state_tree_memory(state_tree).current > keeper->limit / 2;
+}
+
+/* Call this after a successful save, when all notes are in the store. */
+static void evict(struct state_tree_keeper *keeper, struct state_tree *state_tree)
+{
+    if (keeper->filed && (keeper->parked || is_large(keeper, state_tree)) &&
+        reload(keeper, state_tree, keeper->path, keeper->mark))
+        keeper->parked = false;
+}
+
+void keeper_park(struct state_tree_keeper *keeper, struct state_tree *state_tree)
+{
+    struct file_mark mark = {.first = keeper->next};
+
+    if (keeper->path[0] == '\0' || keeper->cannot_park || !is_large(keeper, state_tree)) return;
+    keeper->cannot_park = state_tree_save(state_tree, keeper->part, may_save, keeper,
+                                          &mark.size, NULL) != TALLY_OK ||
+                          !reload(keeper, state_tree, keeper->part, mark);
+    if (!keeper->cannot_park) keeper->parked = true;
+}
+
+void keeper_end_parking(struct state_tree_keeper *keeper)
+{
+    if (keeper->path[0] != '\0') (void)unlink(keeper->part);
+    keeper->cannot_park = false;
+}
+
+int keeper_scratch_file(const struct state_tree_keeper *keeper)
+{
+    if (keeper->path[0] == '\0') return -1;
+    const int fd = open(keeper->part, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+    (void)unlink(keeper->part);
+    return fd;
 }
 
 void keeper_renew(struct state_tree_keeper *keeper, struct state_tree *state_tree)
@@ -240,6 +312,7 @@ void keeper_renew(struct state_tree_keeper *keeper, struct state_tree *state_tre
                                     &keeper->mark.size, &keeper->failure) == TALLY_OK;
     keeper->weight = 0;
     keeper->due = keeper->filed ? KEEPER_DUE : 2 * keeper->due; /* each attempt can be slow */
+    evict(keeper, state_tree);
 }
 
 void keeper_outdate(struct state_tree_keeper *keeper)
@@ -279,7 +352,7 @@ static void job_begin(struct state_tree_keeper *keeper, const struct state_tree 
     keeper->weight = 0;
 }
 
-static void job_end(struct state_tree_keeper *keeper)
+static void job_end(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
     struct job *job = &keeper->job;
 
@@ -288,6 +361,7 @@ static void job_end(struct state_tree_keeper *keeper)
     if (job->err == TALLY_OK) {
         keeper->mark = job->to;
         keeper->due = KEEPER_DUE;
+        evict(keeper, state_tree);
     } else if (job->err != TALLY_E_CORRUPT && keeper->due < DUE_MAX) {
         keeper->failure = job->diag;
         keeper->due *= 2;
@@ -337,12 +411,19 @@ enum tally_err keeper_flush(struct state_tree_keeper *keeper, struct ledger_stat
 
 void keeper_flushed(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
+    const bool full = state_tree_memory(state_tree).current > keeper->limit ||
+                      keeper->weight * CHANGE_COST > keeper->limit;
+    /* Save early to free memory, except while waiting after a failure. */
+    const bool early =
+        keeper->weight > 0 && keeper->due == KEEPER_DUE && is_large(keeper, state_tree);
+
+    state_tree_trim(state_tree, keeper->limit);
     if (keeper->path[0] == '\0') return;
     if (keeper->job.begun) {
-        if (atomic_load(&keeper->job.done)) job_end(keeper);
+        if (full || atomic_load(&keeper->job.done)) job_end(keeper, state_tree);
         return; /* its mark is stored before the file changes again */
     }
-    if (keeper->weight < keeper->due || !may_save(keeper)) return;
+    if ((keeper->weight < keeper->due && !early) || !may_save(keeper)) return;
     if (keeper->filed)
         job_begin(keeper, state_tree);
     else

@@ -9,6 +9,10 @@
  * snapshot that is not older than the first note. The file is not trusted: a restored tree is
  * used only if it has the expected root. Losing the file only makes the next startup slower.
  *
+ * The keeper also holds the tree within its share of the memory budget (store/budget.h). After
+ * a save, a tree that has grown large is replaced with the snapshot and the newer notes. If the
+ * tree grows faster than it is saved, keeper_flushed() waits for the save.
+ *
  * Only one thread at a time may use a keeper. */
 #ifndef STATE_TREE_KEEPER_H
 #define STATE_TREE_KEEPER_H
@@ -53,6 +57,15 @@ TALLY_NODISCARD enum tally_err keeper_note(struct state_tree_keeper *keeper,
 TALLY_NODISCARD enum tally_err keeper_flush(struct state_tree_keeper *keeper,
                                             struct ledger_state *state);
 void keeper_flushed(struct state_tree_keeper *keeper, struct state_tree *state_tree);
+
+/* For inserting more leaves than fit in memory, without notes: if the tree is large, move it to
+ * a temporary file. A failure leaves it in memory. Call keeper_end_parking() afterwards. */
+void keeper_park(struct state_tree_keeper *keeper, struct state_tree *state_tree);
+void keeper_end_parking(struct state_tree_keeper *keeper);
+/* Return the descriptor of a new file without a name, which the caller closes, or -1. */
+int keeper_scratch_file(const struct state_tree_keeper *keeper);
+/* Return false if disk space is low or the keeper was stopped. Thread-safe. */
+bool keeper_may_write(const struct state_tree_keeper *keeper);
 
 /* Return true once after each failure to write the file. */
 bool keeper_failed(struct state_tree_keeper *keeper, struct tally_diag *ret_why);

@@ -3,43 +3,16 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/alloc.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/state/governance.h"
-#include "governance/state/shown.h"
 #include "ledger/ledger_internal.h"
+#include "ledger/state_tree/fill.h"
 #include "ledger/state_tree/update.h"
 
-struct leaves {
-    struct state_tree_leaf *items;
-    size_t count, capacity;
-    uint32_t above, up_to; /* collect entries introduced at levels in (above, up_to] */
-};
-
-static void add(void *context, struct bytes key, struct bytes value)
-{
-    struct leaves *leaves = context;
-    const uint32_t since = shown_since(key);
-    struct bytes part;
-
-    if (since <= leaves->above || since > leaves->up_to) return;
-    part = shown_part(key, value);
-    if (part.data == NULL) return;
-    if (leaves->count == leaves->capacity) {
-        leaves->capacity = leaves->capacity == 0 ? 256 : 2 * leaves->capacity;
-        leaves->items = realloc(leaves->items, leaves->capacity * sizeof *leaves->items);
-        ALLOCATED(leaves->items != NULL);
-    }
-    shown_leaf(key, part, &leaves->items[leaves->count++]);
-}
-
-/* A large ledger is read by one thread per key prefix. These run under a background thread,
- * which is not waited for until the next block is applied. */
-enum { TAGS = sizeof shown_tags - 1, LARGE = 4096 };
-
+/* A large tree is rebuilt by a background thread, which is not waited for until the next block
+ * is applied. */
 struct ledger_mapping {
     pthread_t thread;
     atomic_bool stop;
@@ -47,72 +20,6 @@ struct ledger_mapping {
     enum tally_err err;
     struct tally_diag diag;
 };
-
-struct reader {
-    pthread_t thread;
-    bool beside;
-    const atomic_bool *stop; /* NULL if it cannot be cancelled */
-    struct store *store;
-    char tag;
-    struct leaves leaves;
-    enum tally_err err;
-    struct tally_diag diag;
-};
-
-static bool add_stored(void *context, struct bytes key, struct bytes value)
-{
-    struct reader *reader = context;
-
-    add(&reader->leaves, key, value);
-    return reader->stop == NULL || !atomic_load(reader->stop);
-}
-
-static void *read_tag(void *context)
-{
-    struct reader *reader = context;
-
-    reader->err = store_scan_back(reader->store, STORE_STATE, bytes_of(&reader->tag, 1),
-                                  add_stored, reader, &reader->diag);
-    return NULL;
-}
-
-static enum tally_err read_stored(const struct ledger *ledger, const atomic_bool *stop,
-                                  struct leaves *ret_leaves, struct tally_diag *diag)
-{
-    struct reader readers[TAGS] = {0};
-    enum tally_err err = TALLY_OK;
-    size_t count = 0;
-
-    for (size_t i = 0; i < TAGS; i++) {
-        readers[i].store = ledger->store;
-        readers[i].tag = shown_tags[i];
-        readers[i].stop = stop;
-        readers[i].leaves = *ret_leaves;
-        readers[i].beside =
-            ledger->applied.size > LARGE &&
-            pthread_create(&readers[i].thread, NULL, read_tag, &readers[i]) == 0;
-        if (!readers[i].beside) (void)read_tag(&readers[i]);
-    }
-    for (size_t i = 0; i < TAGS; i++) {
-        if (readers[i].beside) (void)pthread_join(readers[i].thread, NULL);
-        if (err == TALLY_OK && readers[i].err != TALLY_OK && diag != NULL)
-            *diag = readers[i].diag;
-        if (err == TALLY_OK) err = readers[i].err;
-        count += readers[i].leaves.count;
-    }
-    ret_leaves->items = malloc((count + 1) * sizeof *ret_leaves->items);
-    ALLOCATED(ret_leaves->items != NULL);
-    for (size_t i = 0; i < TAGS; i++) {
-        const struct leaves *read = &readers[i].leaves;
-
-        if (read->count > 0)
-            memcpy(ret_leaves->items + ret_leaves->count, read->items,
-                   read->count * sizeof *read->items);
-        ret_leaves->count += read->count;
-        free(read->items);
-    }
-    return err;
-}
 
 /* Get the feature level of the state if that level has a state tree, and otherwise a lower
  * level. */
@@ -133,13 +40,13 @@ static enum tally_err find_level(struct ledger *ledger, uint32_t *ret_level,
 static enum tally_err read_state_tree(struct ledger *ledger, const atomic_bool *stop,
                                       struct tally_diag *diag)
 {
-    struct leaves stored = {.up_to = ledger->state_tree_level};
-    const enum tally_err err = read_stored(ledger, stop, &stored, diag);
+    bool any = false;
+    const enum tally_err err =
+        fill_from_store(ledger, 0, ledger->state_tree_level, stop, &any, diag);
 
-    ledger->mapped =
-        state_tree_put(ledger->state_tree, stored.items, stored.count) && err == TALLY_OK;
-    free(stored.items);
-    if (ledger->mapped && stored.count > 0 && (stop == NULL || !atomic_load(stop)))
+    if (err == TALLY_E_BUSY) keeper_give_up(ledger->keeper, diag);
+    ledger->mapped = err == TALLY_OK;
+    if (ledger->mapped && any && (stop == NULL || !atomic_load(stop)))
         keeper_renew(ledger->keeper, ledger->state_tree);
     return err;
 }
@@ -220,7 +127,7 @@ enum tally_err ledger_state_tree_restore(struct ledger *ledger, struct tally_dia
 
     if (err == TALLY_OK && has) err = load_state_tree(ledger, diag);
     if (err != TALLY_OK || !has || ledger->mapped) return err;
-    if (ledger->applied.size > LARGE) {
+    if (ledger->applied.size > FILL_LARGE) {
         ledger->mapping = calloc(1, sizeof *ledger->mapping);
         if (ledger->mapping == NULL) return TALLY_E_NO_MEMORY;
         ledger->mapping->ledger = ledger;
@@ -272,19 +179,15 @@ void ledger_state_tree_stop(struct ledger *ledger)
 static enum tally_err raise_state_tree(struct ledger *ledger, uint32_t level,
                                        struct tally_diag *diag)
 {
-    struct leaves stored = {.above = ledger->state_tree_level, .up_to = level},
-                  pending = stored;
-    enum tally_err err = read_stored(ledger, NULL, &stored, diag);
+    struct fill_leaves pending = {.above = ledger->state_tree_level, .up_to = level};
+    bool any = false;
+    enum tally_err err = fill_from_store(ledger, pending.above, level, NULL, &any, diag);
 
-    state_pending(ledger->state, add, &pending);
-    if (err == TALLY_OK &&
-        !(state_tree_put(ledger->state_tree, stored.items, stored.count) &&
-          state_tree_put(ledger->state_tree, pending.items, pending.count))) {
-        keeper_give_up(ledger->keeper, diag);
+    state_pending(ledger->state, fill_add, &pending);
+    if (err == TALLY_OK && !state_tree_put(ledger->state_tree, pending.items, pending.count))
         err = TALLY_E_BUSY;
-    }
+    if (err == TALLY_E_BUSY) keeper_give_up(ledger->keeper, diag);
     keeper_outdate(ledger->keeper);
-    free(stored.items);
     free(pending.items);
     return err;
 }
@@ -304,14 +207,14 @@ static enum tally_err follow_level(struct ledger *ledger, struct tally_diag *dia
 
 enum tally_err ledger_state_tree_follow(struct ledger *ledger, struct tally_diag *diag)
 {
-    struct leaves written = {.count = 0};
+    struct fill_leaves written = {.count = 0};
     enum tally_err err = ledger_wait(ledger, diag);
 
     if (err == TALLY_OK && (!ledger->mapped || ledger->level > ledger->state_tree_level))
         err = follow_level(ledger, diag);
     if (err != TALLY_OK || !ledger->mapped) return err;
     written.up_to = ledger->state_tree_level;
-    state_written(ledger->state, add, &written);
+    state_written(ledger->state, fill_add, &written);
     err = keeper_note(ledger->keeper, ledger->state, written.items, written.count);
     if (err == TALLY_OK && !state_tree_put(ledger->state_tree, written.items, written.count)) {
         keeper_give_up(ledger->keeper, diag);

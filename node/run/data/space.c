@@ -12,6 +12,7 @@
 #include "base/os/disk.h"
 #include "crypto/secret.h"
 #include "ledger/state_tree/keeper.h"
+#include "run/memory.h"
 #include "run/run_internal.h"
 
 enum {
@@ -186,7 +187,8 @@ enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
     err = disk_available(data, &available, diag);
     if (err != TALLY_OK) return err;
     /* Delete the state tree files first, because they only speed up startup. */
-    if (available < SPACE_GOOD_FROM && (removed(data, "db.map.new") || removed(data, "db.map")))
+    if (available < SPACE_GOOD_FROM && (removed(data, "db.map.part") ||
+                                        removed(data, "db.map.new") || removed(data, "db.map")))
         return run_space_begin(run, diag);
     run->read_only = !space_begin(space, available, &act);
     if (run->read_only) {
@@ -326,6 +328,7 @@ void *run_space_main(void *context)
         pthread_mutex_unlock(&run->space.lock);
     }
     do {
+        run_memory_trim();
         if (run->read_only) {
             look_read_only(run);
             continue;

@@ -138,6 +138,7 @@ static enum tally_err apply_range(struct store *store, struct ledger *ledger, ui
                                   struct tally_diag *diag)
 {
     enum tally_err err = TALLY_OK;
+    size_t unwritten = 0; /* bytes of blocks; their changes take several times as much memory */
 
     for (uint64_t index = from; index <= to && err == TALLY_OK; index++) {
         struct buffer *block = NULL;
@@ -147,7 +148,11 @@ static enum tally_err apply_range(struct store *store, struct ledger *ledger, ui
         err = ledger_apply(ledger, buffer_bytes(block), verified,
                            &applied->results[applied->count], diag);
         if (err == TALLY_OK) applied->count++;
+        unwritten += block->size;
         buffer_release(block);
+        if (err != TALLY_OK || unwritten < LIMIT_BLOCK_SIZE) continue;
+        err = ledger_write(ledger, diag);
+        unwritten = 0;
     }
     return err;
 }

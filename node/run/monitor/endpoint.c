@@ -8,8 +8,11 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "formats/state_tree/state_tree.h"
 #include "net/page_net.h"
+#include "run/memory.h"
 #include "run/run_internal.h"
+#include "store/budget.h"
 
 enum { LOOK_MS = 100, STATUS_GOOD = 200, STATUS_NO_PAGE = 404, STATUS_NOT_NOW = 503 };
 
@@ -39,19 +42,6 @@ void run_count_events(struct run *run, const struct ledger_block_result *result)
     }
 }
 
-/* Return the resident memory in bytes, or 0 if it is unavailable. */
-static uint64_t memory_size(void)
-{
-    FILE *file = fopen("/proc/self/statm", "re");
-    char line[128] = "";
-    char *rest = line;
-
-    if (file == NULL) return 0;
-    if (fgets(line, sizeof line, file) != NULL) (void)strtoull(line, &rest, 10);
-    fclose(file);
-    return strtoull(rest, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE);
-}
-
 static uint64_t age_s(uint64_t since_ms, uint64_t now_ms)
 {
     return since_ms < now_ms ? (now_ms - since_ms) / 1000 : 0;
@@ -65,13 +55,16 @@ static void gather(struct run *run, const struct watch *watch, struct monitor_va
         [MONITOR_ASKS] = run->asks,       [MONITOR_READS] = run->reads};
     const uint64_t now_ms = clock_wall_ms(), scrubbed_ms = atomic_load(&run->scrubbed.ended_ms);
     const uint64_t started_ms = run->watch->started_ms;
+    const struct state_tree_memory tree = state_tree_memory(ledger_state_tree(run->ledger));
 
     *metrics = (struct monitor_values){
         .syncs_us = atomic_load(&run->counted.syncs_us),
         .requests = client_net_held(run->clients),
         .checkpoint_age_s = age_s(watch->published_wall_ms, now_ms),
         .scrub_age_s = age_s(scrubbed_ms > 0 ? scrubbed_ms : started_ms, now_ms),
-        .memory_size = memory_size(),
+        .memory_size = run_memory_resident(),
+        .budget_size = budget_get().total,
+        .state_tree_size = tree.current + tree.retained,
         .certificate_end_s = run_certificates_end(run),
         .started_s = started_ms / 1000,
     };
@@ -82,6 +75,7 @@ static void gather(struct run *run, const struct watch *watch, struct monitor_va
     for (size_t i = 0; i < MONITOR_VERDICTS; i++)
         metrics->verdicts[i] = atomic_load(&run->counted.verdicts[i]);
     for (size_t i = 0; i < MONITOR_QUEUES; i++) metrics->queues[i] = queue_count(queues[i]);
+    store_rocksdb_memory(run->store, &metrics->block_cache_size, &metrics->write_buffers_size);
     if (disk_available(run->config->data, &metrics->free_size, NULL) != TALLY_OK)
         metrics->free_size = 0;
 }

@@ -192,6 +192,18 @@ static void put_refusals(struct text *to, const struct node_status *status)
     put_labelled(to, name, "limit", "rate", status->refused[ADMISSION_RATE]);
 }
 
+static void put_memory(struct text *to, const struct monitor_values *metrics)
+{
+    static const char used[] = "tally_memory_used_bytes";
+
+    put_one(to, "tally_memory_budget_bytes", "gauge", metrics->budget_size,
+            "The memory budget from the configuration file, in bytes.");
+    put_head(to, used, "gauge", "Memory in use by each large part of the node, in bytes.");
+    put_labelled(to, used, "part", "block_cache", metrics->block_cache_size);
+    put_labelled(to, used, "part", "write_buffers", metrics->write_buffers_size);
+    put_labelled(to, used, "part", "state_tree", metrics->state_tree_size);
+}
+
 void monitor_metrics(const struct watch *watch, const struct monitor_values *metrics,
                      struct text *to)
 {
@@ -199,4 +211,5 @@ void monitor_metrics(const struct watch *watch, const struct monitor_values *met
     put_refusals(to, &watch->status);
     put_syncs(to, metrics);
     put_machine(to, watch, metrics);
+    put_memory(to, metrics);
 }

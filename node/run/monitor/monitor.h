@@ -55,8 +55,9 @@ struct monitor_values {
     uint64_t verdicts[MONITOR_VERDICTS];
     uint64_t requests, queues[MONITOR_QUEUES];
     uint64_t checkpoint_age_s, scrub_age_s;
-    uint64_t free_size, memory_size; /* bytes */
-    uint64_t certificate_end_s;      /* since 1970; 0: no certificate ends */
+    uint64_t free_size, memory_size;                                             /* bytes */
+    uint64_t budget_size, block_cache_size, write_buffers_size, state_tree_size; /* bytes */
+    uint64_t certificate_end_s; /* since 1970; 0: no certificate ends */
     uint64_t started_s;
 };
 /* Return the histogram bucket in `syncs` for a duration in microseconds. */

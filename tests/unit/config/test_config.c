@@ -139,7 +139,8 @@ START_TEST(node_printed)
     char *again = print_node();
     config_close(config);
     ck_assert_str_eq(text, again);
-    ck_assert_ptr_nonnull(strstr(text, "profile: lan\nfuture_ms: 5000\nlog: info\n"
+    ck_assert_ptr_nonnull(strstr(text, "memory_mib: 512\n"
+                                       "profile: lan\nfuture_ms: 5000\nlog: info\n"
                                        "watch: \"[::1]:7600\"\n"));
     ck_assert_ptr_nonnull(strstr(text,
                                  "  default: {events_per_second: 5, burst: 5}\n  principals:\n"
@@ -168,7 +169,7 @@ static const struct row node_rows[] = {
      "etc/n1.yaml:1:7: YAML tags (!...) are not supported\n"},
     {PLAIN "lok: info\n", "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, listen, "
                           "advertise, peers, tls, "
-                          "profile, future_ms, log, watch, rate_limits\n"},
+                          "profile, future_ms, memory_mib, log, watch, rate_limits\n"},
     {PLAIN "rate_limits: {default: {burst: 1}}\n",
      "etc/n1.yaml:4:24: key 'events_per_second' is missing\n"},
     {PLAIN
@@ -177,6 +178,9 @@ static const struct row node_rows[] = {
      "etc/n1.yaml:7:11: 'principal/a' appears twice\n"
      "etc/n1.yaml:8:11: 'model/a' is not the name of a principal, such as ci or "
      "principal/ci\n"},
+    {PLAIN "memory_mib: 255\n",
+     "etc/n1.yaml:4:13: a memory budget of 255 MiB is too small for a node's caches and "
+     "buffers; set 'memory_mib' to at least 256, or remove it to use 512\n"},
     {PLAIN "data: e\n", "etc/n1.yaml:4:1: key 'data' appears twice\n"},
     {PLAIN "log: loud\n",
      "etc/n1.yaml:4:6: 'log' must be one of debug, info, warning, error, not 'loud'\n"},
@@ -208,7 +212,7 @@ static const struct row node_rows[] = {
     {"lok: 1\npeers: 3\ndata: ''\n",
      "etc/n1.yaml:1:1: unknown key 'lok'; valid keys: data, init, listen, advertise, peers, "
      "tls, "
-     "profile, future_ms, log, watch, rate_limits\n"
+     "profile, future_ms, memory_mib, log, watch, rate_limits\n"
      "etc/n1.yaml:1:1: key 'listen' is missing\n"
      "etc/n1.yaml:2:8: 'peers' must be a list of mappings\n"
      "etc/n1.yaml:3:7: 'data' must have 1 to 1024 characters, not 0\n"},

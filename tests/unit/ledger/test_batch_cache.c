@@ -1,6 +1,7 @@
 /* Goal: apply gets from the shelf what it would have decoded, and nothing else; what nobody
  * applies does not pile up. */
 #include "ledger/apply/batch_cache.h"
+#include "store/budget.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"
 
@@ -94,10 +95,10 @@ START_TEST(the_oldest_go_but_for_one_in_use)
     put(old, 0);
     const struct body_part *part = batch_cache_find(batch_cache, used);
     for (int i = 0; i < (_i == 0 ? BATCH_CACHE_SLOTS : 4); i++)
-        put(later, _i * BATCH_CACHE_SIZE / 4);
+        put(later, _i * budget_get().recent_blocks / 4);
     ck_assert_ptr_null(batch_cache_find(batch_cache, old));
     ck_assert_ptr_nonnull(batch_cache_find(batch_cache, later));
-    put(old, BATCH_CACHE_SIZE);
+    put(old, budget_get().recent_blocks);
     ck_assert_ptr_null(batch_cache_find(batch_cache, old));
     ck_assert(bytes_equal(part->batch.bytes, used));
 }

@@ -1,0 +1,43 @@
+#include "store/budget.h"
+
+#include "base/assert.h"
+
+enum {
+    FIXED = 96 << 20, /* code, stacks and the caches of a constant size */
+    RECENT_BLOCKS_MAX = 16 << 20,
+    WRITE_BUFFERS_MAX = 256 << 20, /* the reserved disk space must hold them (core/space.h) */
+};
+
+static struct budget chosen;
+
+static size_t least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The write buffers count twice, because a scrub replays the write-ahead log into a second
+ * set. About an eighth is left for requests and for the allocator's unused memory. */
+struct budget budget_divide(size_t mib)
+{
+    ASSERT(mib >= BUDGET_MIB_MIN);
+    const size_t total = mib << 20, recent = least(total / 32, RECENT_BLOCKS_MAX);
+    const size_t rest = total - FIXED - 2 * recent;
+    const size_t write_buffers = least(rest / 4, WRITE_BUFFERS_MAX);
+    const size_t caches = rest - rest / 8 - 2 * write_buffers;
+
+    return (struct budget){.total = total,
+                           .block_cache = caches / 3,
+                           .write_buffers = write_buffers,
+                           .state_tree = caches - caches / 3,
+                           .recent_blocks = recent};
+}
+
+void budget_set(struct budget budget)
+{
+    chosen = budget;
+}
+
+struct budget budget_get(void)
+{
+    return chosen.total > 0 ? chosen : budget_divide(BUDGET_MIB_DEFAULT);
+}
