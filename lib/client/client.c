@@ -20,7 +20,8 @@
  * answered. After an unknown attempt, a call ends either with a node's final response or with
  * TALLY_E_TIMEOUT, because it cannot rule out that the request took effect.
  *
- * reach.h selects the node. This file follows a node's redirect to the leader. */
+ * reach.h selects the node. This file follows a node's redirect to the leader, and moves
+ * to the leader after a follower has forwarded an append. */
 
 enum {
     TIMEOUT_MS_DEFAULT = 30 * 1000,
@@ -39,6 +40,7 @@ struct tally_client {
     uint32_t timeout_ms;
     uint32_t answer_ms; /* a decaying maximum of the response times */
     bool fresh;
+    char leader_url[LIMIT_URL_SIZE + 1]; /* from the last response, if it was forwarded */
 };
 
 /* The state of a call in progress. */
@@ -301,6 +303,8 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
             reach_next(reach);
             return false;
         }
+        (void)snprintf(call->client->leader_url, sizeof call->client->leader_url, "%s",
+                       response->leader_url);
         *ret_err = TALLY_OK;
         return true;
     case TALLY_E_NOT_LEADER:
@@ -419,7 +423,7 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
     return call->busy && !call->unknown ? TALLY_E_BUSY : TALLY_E_TIMEOUT;
 }
 
-/* Returns true if the leader must serve the request, because other nodes may lag. */
+/* Returns true if the request must be a linearizable read, because nodes may lag. */
 static bool is_fresh(const struct tally_client *client, const struct rpc_request *request)
 {
     switch (request->kind) {
@@ -451,6 +455,8 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
     if (err == TALLY_OK) err = rpc_request_encode(&asked, &call.bytes, diag);
 
     if (err != TALLY_OK) return err;
+    if (client->leader_url[0] != '\0') reach_prefer(client->reach, client->leader_url);
+    client->leader_url[0] = '\0';
     while (!attempt(&call, ret_result, &err, diag)) {
         if (pause_between(&call)) continue;
         err = give_up(&call, diag);

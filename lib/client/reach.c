@@ -270,6 +270,18 @@ static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag
     return dialer_open(&config, &node->dialer, diag);
 }
 
+void reach_prefer(struct reach *reach, const char *url)
+{
+    size_t at = 0;
+
+    while (at < reach->count && strcmp(reach->nodes[at].url, url) != 0) at++;
+    if (at == reach->count && add_url(reach, url, strlen(url), NULL) != TALLY_OK) return;
+    if (dial(&reach->nodes[at], clock_monotonic_ms(), NULL) != TALLY_OK) return;
+    pthread_mutex_lock(&reach->lock);
+    if (reach->nodes[at].connected) reach->wanted = at;
+    pthread_mutex_unlock(&reach->lock);
+}
+
 /* Selects the first connected node among the `count` nodes that start at the selected one.
  * Returns false if none is connected. The caller holds the lock. */
 static bool turn_to_connected(struct reach *reach, size_t count)

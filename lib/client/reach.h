@@ -44,6 +44,10 @@ void reach_next(struct reach *reach); /* selects the next node */
  * redirect therefore cannot downgrade tls+tcp to tcp. */
 bool reach_want(struct reach *reach, const char *url);
 
+/* Like reach_want(), but selects the node only if it is connected already. Otherwise it dials
+ * the node in the background, so an unreachable URL delays nothing. */
+void reach_prefer(struct reach *reach, const char *url);
+
 /* Waits until the selected node connects, or another node does and becomes the selected one.
  * The wait ends at `until_ms` (monotonic); *ret_connected is false if no node connected. The
  * errors are those of reach_open(), for a node that is dialled for the first time. */

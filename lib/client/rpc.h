@@ -93,7 +93,7 @@ struct rpc_configs {
 struct rpc_response {
     enum tally_err code;
     const char *message;    /* human-readable; NULL means ""; never NULL after decoding */
-    const char *leader_url; /* with TALLY_E_NOT_LEADER, if known; NULL as for `message` */
+    const char *leader_url; /* as in proto/rpc.proto; NULL as for `message` */
     enum rpc_kind kind;     /* RPC_NONE unless code is TALLY_OK */
     union {
         struct tally_append_result append;

@@ -29,6 +29,10 @@ void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64
 
 void node_message_release(struct node_message *message)
 {
+    if (message->kind == NODE_MESSAGE_FORWARD) {
+        buffer_release(message->payload);
+        message->payload = NULL;
+    }
     if (message->kind != NODE_MESSAGE_RAFT || message->raft.type != RAFT_APPEND) return;
     for (size_t i = 0; i < RAFT_BATCH_MAX; i++) {
         buffer_release(message->blocks[i]);
@@ -55,6 +59,7 @@ void node_action_release(struct node_action *action)
     case NODE_ANSWER_APPEND:
         free(action->answer_append.events);
         buffer_release(action->answer_append.checkpoint);
+        buffer_release(action->answer_append.response);
         break;
     case NODE_ANSWER_WAIT:
         buffer_release(action->answer_wait.checkpoint);

@@ -139,6 +139,7 @@ static void on_raft_message(struct node *node, uint32_t from,
     node->incoming = message;
     node_feed(node, &event);
     node->incoming = NULL;
+    node_forward_commit(node);
 }
 
 static void on_message(struct node *node, const struct node_event *event)
@@ -151,6 +152,9 @@ static void on_message(struct node *node, const struct node_event *event)
         return;
     case NODE_MESSAGE_MEMORY:
         node_on_memory(node, event->message.from, &message->memory);
+        return;
+    case NODE_MESSAGE_FORWARD:
+        node_on_forward(node, event->message.from, message);
         return;
     case NODE_MESSAGE_COSIGNATURE:
         if (message->cosignature.member != event->message.from) return;
@@ -204,6 +208,24 @@ static void on_read_done(struct node *node, const struct node_event *event)
     node_feed(node, &done);
 }
 
+static void on_session(struct node *node, uint32_t member)
+{
+    struct raft_event reset = {.type = RAFT_EVENT_PEER_RESET};
+
+    reset.peer = member;
+    node_feed(node, &reset);
+    node_forward_abandon(node, member);
+}
+
+static void on_transfer(struct node *node, const struct node_event *event)
+{
+    struct raft_event transfer = {.type = RAFT_EVENT_TRANSFER};
+
+    transfer.transfer_to = event->transfer.to;
+    node_feed(node, &transfer);
+    node_forward_transfer(node, event->transfer.request);
+}
+
 static void on_tick(struct node *node, const struct node_event *event)
 {
     struct raft_event tick = {.type = RAFT_EVENT_TICK};
@@ -214,6 +236,8 @@ static void on_tick(struct node *node, const struct node_event *event)
     node_members_tick(node);
     node_memory_tick(node);
     node_client_expire(node);
+    node_read_tick(node);
+    node_forward_settle(node);
     node_sign_begin(node); /* the newest boundary may predate a restart */
     node_repeat_cosignature(node);
 }
@@ -257,13 +281,9 @@ void node_step(struct node *node, const struct node_event *event, struct node_ac
     case NODE_MESSAGE:
         on_message(node, event);
         break;
-    case NODE_SESSION: {
-        struct raft_event reset = {.type = RAFT_EVENT_PEER_RESET};
-
-        reset.peer = event->session_from;
-        node_feed(node, &reset);
+    case NODE_SESSION:
+        on_session(node, event->session_from);
         break;
-    }
     case NODE_APPEND:
         node_client_append(node, event);
         break;
@@ -285,13 +305,12 @@ void node_step(struct node *node, const struct node_event *event, struct node_ac
     case NODE_READ_DONE:
         on_read_done(node, event);
         break;
-    case NODE_TRANSFER: {
-        struct raft_event transfer = {.type = RAFT_EVENT_TRANSFER};
-
-        transfer.transfer_to = event->transfer_to;
-        node_feed(node, &transfer);
+    case NODE_TRANSFER:
+        on_transfer(node, event);
         break;
-    }
+    case NODE_RELAY:
+        node_forward_relay(node, event);
+        break;
     case NODE_SPACE:
         node_fit_space(node, event->space);
         break;

@@ -87,9 +87,17 @@ struct node_start {
     struct raft_lost lost;  /* promised block that the log lacks; index 0: none */
 };
 
-/* A message between members: a Raft message with its blocks, a cosignature, or a rollback check
- * (struct peer_memory). */
-enum node_message_kind { NODE_MESSAGE_RAFT, NODE_MESSAGE_COSIGNATURE, NODE_MESSAGE_MEMORY };
+/* A message between members: a Raft message with its blocks, a cosignature, a rollback check
+ * (struct peer_memory), or a message with which a follower serves a client.
+ *
+ * The caller does not pass a PEER_FORWARD_REQUEST to node_step(). It serves the payload like a
+ * client's request, and reports the response with NODE_RELAY. */
+enum node_message_kind {
+    NODE_MESSAGE_RAFT,
+    NODE_MESSAGE_COSIGNATURE,
+    NODE_MESSAGE_MEMORY,
+    NODE_MESSAGE_FORWARD,
+};
 
 struct node_message {
     enum node_message_kind kind;
@@ -97,6 +105,8 @@ struct node_message {
     struct buffer *blocks[RAFT_BATCH_MAX];  /* RAFT_APPEND: raft.entries_count of them */
     struct publish_cosignature cosignature; /* kind COSIGNATURE */
     struct peer_memory memory;              /* kind MEMORY */
+    struct peer_forward forward;            /* kind FORWARD */
+    struct buffer *payload;                 /* kind FORWARD; NULL: none */
 };
 
 enum node_event_type {
@@ -113,12 +123,13 @@ enum node_event_type {
     NODE_TRANSFER,  /* an operator requests a leadership transfer */
     NODE_SPACE,     /* the disk space state changed */
     NODE_LOG_KEY,   /* this node holds the ledger's log key, or a proposed one */
+    NODE_RELAY,     /* the response to a request that a member forwarded is ready */
 };
 
 enum node_wait_kind {
     NODE_WAIT_PROOF,
     NODE_WAIT_RECORDS,
-    NODE_WAIT_READ, /* until all acknowledged writes are applied here; leader only */
+    NODE_WAIT_READ, /* until all acknowledged writes are applied here */
 };
 
 struct node_event {
@@ -140,6 +151,7 @@ struct node_event {
             bool proof;             /* answer with proof files */
             enum tally_err refused; /* the ingress error against applied state, or OK */
             struct admission admission;
+            struct bytes request; /* the payload for a follower to forward; empty: none */
             uint64_t deadline_ms;
         } append;
         struct {
@@ -150,6 +162,9 @@ struct node_event {
             /* If the leader's newest checkpoint is older than this, it starts another even
              * without new records, and PROOF waits for that one. */
             uint64_t since_ms;
+            /* PROOF: a follower has its leader start that checkpoint, or fails with
+             * E_NOT_LEADER if it cannot. */
+            bool needs_leader;
             uint64_t deadline_ms;
         } wait;
         struct {
@@ -167,7 +182,15 @@ struct node_event {
             uint64_t first, last; /* what was sent; last < first: failed */
             uint64_t size;        /* bytes */
         } read_done;
-        uint32_t transfer_to; /* member id; 0: the most up-to-date voter */
+        struct {
+            uint32_t to;          /* member id; 0: the most up-to-date voter */
+            struct bytes request; /* as in `append` */
+        } transfer;
+        struct {
+            uint32_t to;
+            uint64_t id; /* of the PEER_FORWARD_REQUEST */
+            struct buffer *response;
+        } relay;
         enum space_state space;
         struct {
             const struct sign_key *key;
@@ -253,18 +276,21 @@ struct node_action {
             uint64_t handle;
             enum tally_err code;
             uint32_t leader;   /* with E_NOT_LEADER */
-            const char *why;   /* with E_BUSY; static */
+            const char *why;   /* with E_BUSY and E_NOT_LEADER; static */
             bool rate_limited; /* with E_BUSY: the message from ingress is more precise */
             struct node_answer_event *events; /* owned; NULL unless code is OK */
             uint32_t events_count;
             struct buffer *checkpoint; /* set when proofs are to be made from it */
+            /* The leader's response to a forwarded append, or NULL. If it is set, `code` is OK,
+             * there are no `events`, and this node has applied whatever was recorded. */
+            struct buffer *response;
         } answer_append;
         struct {
             uint64_t handle;
             enum tally_err code;
             uint64_t index;
             uint32_t leader;           /* with E_NOT_LEADER */
-            const char *why;           /* with E_BUSY; static */
+            const char *why;           /* with E_BUSY and E_NOT_LEADER; static */
             struct buffer *checkpoint; /* PROOF */
         } answer_wait;
         struct {
@@ -313,7 +339,7 @@ void node_step(struct node *node, const struct node_event *event, struct node_ac
 void node_action_release(struct node_action *action);
 void node_actions_clear(struct node_actions *actions); /* keeps the memory for the next step */
 void node_actions_free(struct node_actions *actions);
-void node_message_release(struct node_message *message); /* its blocks; not the struct */
+void node_message_release(struct node_message *message); /* its buffers; not the struct */
 
 /* A snapshot for status requests and invariant checkers. */
 struct node_status {
@@ -327,6 +353,7 @@ struct node_status {
     int64_t clock_off_ms;               /* a leader's clock against the median of the voters' */
     uint32_t successor;                 /* target of a leadership transfer, or 0 */
     uint64_t refused[ADMISSION_LIMITS]; /* appends since the start */
+    uint64_t forwarded_appends, follower_reads; /* since the start */
     uint32_t members_count;
     struct {
         uint32_t id;

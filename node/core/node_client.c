@@ -1,7 +1,7 @@
-/* Appends and other pending client requests. An append moves through queue -> proposed ->
+/* Pending appends. An append moves through queue -> proposed ->
  * (proving) -> response. E_NOT_LEADER and E_BUSY mean that it was not proposed. Once it is
  * proposed, the only possible responses are its result and E_TIMEOUT (outcome unknown). Event
- * ids make retries idempotent in either case. */
+ * ids make retries idempotent in either case. A follower passes appends to node_forward.c. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,7 +14,7 @@
 enum { ANSWERED = 0 };
 
 /* Other threads set deadlines with a clock that includes pauses. */
-static bool late(const struct node *node, uint64_t deadline_ms)
+bool node_client_late(const struct node *node, uint64_t deadline_ms)
 {
     return deadline_ms <= node->now_ms + node->paused_ms;
 }
@@ -37,7 +37,7 @@ static void list_remove(struct pending_list *list, size_t at)
 
 /* Return the error for a request to a non-leader. It is E_BUSY if there is no leader and
  * this node is out of disk space, which may be the cause. */
-static enum tally_err not_leading(const struct node *node)
+enum tally_err node_client_not_leading(const struct node *node)
 {
     return raft_leader(node->raft) == RAFT_NOBODY && node_no_space(node) ? TALLY_E_BUSY
                                                                          : TALLY_E_NOT_LEADER;
@@ -49,6 +49,14 @@ static const char *busy_why(const struct node *node)
                ? "the node is out of disk space, so nothing was recorded; free space on the "
                  "nodes and the ledger resumes automatically (see 'tally cluster status')"
                : "the node has too many requests in progress; try again";
+}
+
+const char *node_client_why(const struct node *node, enum tally_err code)
+{
+    if (code != TALLY_E_NOT_LEADER) return code == TALLY_E_BUSY ? busy_why(node) : NULL;
+    const char *obstacle = node_forward_obstacle(node);
+
+    return obstacle != NULL ? obstacle : "this node is not the leader";
 }
 
 /* Answer with an error code, or with the results if `code` is OK. Takes over the resources
@@ -69,7 +77,7 @@ static void answer(struct node *node, struct pending *pending, enum tally_err co
     action->answer_append.handle = pending->handle;
     action->answer_append.code = code;
     action->answer_append.leader = raft_leader(node->raft);
-    if (code == TALLY_E_BUSY) action->answer_append.why = busy_why(node);
+    action->answer_append.why = node_client_why(node, code);
     action->answer_append.rate_limited = pending->rate_limited;
     pending->handle = ANSWERED;
     if (code == TALLY_OK) {
@@ -125,7 +133,12 @@ void node_client_append(struct node *node, const struct node_event *event)
 
     ASSERT(event->append.events_count > 0);
     if (raft_role(node->raft) != RAFT_LEADER) {
-        answer(node, &pending, not_leading(node), NULL);
+        if (event->append.request.size == 0 || node_forward_obstacle(node) != NULL)
+            answer(node, &pending, node_client_not_leading(node), NULL);
+        else if (node_forward_append(node, event))
+            buffer_release(pending.batch);
+        else
+            answer(node, &pending, TALLY_E_BUSY, NULL);
     } else if (node_no_space(node)) {
         answer(node, &pending, TALLY_E_BUSY, NULL);
     } else if (event->append.refused != TALLY_OK) {
@@ -245,99 +258,6 @@ void node_client_applied(struct node *node, const struct ledger_block_result *re
     }
 }
 
-/* Return true if the condition that this request waits for is met. */
-static bool waiting_done(const struct node *node, const struct waiting *waiting,
-                         const struct buffer **ret_checkpoint)
-{
-    *ret_checkpoint = NULL;
-    switch (waiting->kind) {
-    case NODE_WAIT_PROOF:
-        *ret_checkpoint =
-            publish_find(node->publish, waiting->index, waiting->cosignatures_min);
-        return *ret_checkpoint != NULL;
-    case NODE_WAIT_RECORDS:
-        return node->size > waiting->index;
-    case NODE_WAIT_READ:
-        return waiting->released && node->applied >= waiting->index;
-    }
-    UNREACHABLE("wait kind");
-}
-
-static void answer_wait(struct node *node, const struct waiting *waiting, enum tally_err code,
-                        const struct buffer *checkpoint)
-{
-    struct node_action *action = node_action_add(node->out, NODE_ANSWER_WAIT);
-
-    action->answer_wait.handle = waiting->handle;
-    action->answer_wait.code = code;
-    action->answer_wait.index = waiting->index;
-    action->answer_wait.leader = raft_leader(node->raft);
-    if (code == TALLY_E_BUSY) action->answer_wait.why = busy_why(node);
-    if (checkpoint != NULL) {
-        action->answer_wait.checkpoint = buffer_hold((struct buffer *)checkpoint);
-    }
-}
-
-/* Ask Raft for a new read round. Returns false if this node is not the leader. */
-static bool read_begin(struct node *node, struct waiting *waiting)
-{
-    struct raft_event event = {.type = RAFT_EVENT_READ};
-    uint64_t round;
-
-    node_feed(node, &event);
-    round = node->effects->read_round;
-    if (round == 0) return false;
-    waiting->released = node->effects->rounds_released >= round;
-    waiting->index = waiting->released ? raft_commit(node->raft) : round;
-    return true;
-}
-
-void node_client_released(struct node *node, uint64_t round)
-{
-    for (size_t i = 0; i < node->waits_count; i++) {
-        struct waiting *waiting = &node->waits[i];
-
-        if (waiting->kind != NODE_WAIT_READ || waiting->released || waiting->index > round) {
-            continue;
-        }
-        waiting->released = true;
-        waiting->index = raft_commit(node->raft);
-    }
-    node_client_published(node);
-}
-
-void node_client_wait(struct node *node, const struct node_event *event)
-{
-    struct waiting waiting = {
-        .handle = event->wait.handle,
-        .kind = event->wait.kind,
-        .index = event->wait.index,
-        .cosignatures_min = event->wait.cosignatures_min,
-        .deadline_ms = event->wait.deadline_ms,
-    };
-    /* Any client can start a proof or record wait, which can last a minute. Their lower
-     * limit keeps capacity free for reads. */
-    const size_t waits_max =
-        waiting.kind == NODE_WAIT_READ ? NODE_WAITS_MAX : NODE_WAITS_LONG_MAX;
-    const struct buffer *checkpoint;
-
-    if (node->boundary.time_ms < event->wait.since_ms && raft_role(node->raft) == RAFT_LEADER) {
-        node->boundary_wanted = true;
-        if (waiting.index < node->size) waiting.index = node->size; /* in the new checkpoint */
-    }
-    if (waiting.kind == NODE_WAIT_READ && !read_begin(node, &waiting)) {
-        answer_wait(node, &waiting, not_leading(node), NULL);
-    } else if (waiting_done(node, &waiting, &checkpoint)) {
-        answer_wait(node, &waiting, TALLY_OK, checkpoint);
-    } else if (late(node, waiting.deadline_ms)) {
-        answer_wait(node, &waiting, TALLY_E_TIMEOUT, NULL);
-    } else if (node->waits_count >= waits_max) {
-        answer_wait(node, &waiting, TALLY_E_BUSY, NULL);
-    } else {
-        node->waits[node->waits_count++] = waiting;
-    }
-}
-
 bool node_client_wants_proof(const struct node *node)
 {
     for (size_t i = 0; i < node->queue.count; i++)
@@ -364,16 +284,7 @@ void node_client_published(struct node *node)
         list_remove(&node->proving, i);
         answer(node, &pending, TALLY_OK, checkpoint);
     }
-    for (size_t i = 0; i < node->waits_count;) {
-        const struct waiting waiting = node->waits[i];
-
-        if (!waiting_done(node, &waiting, &checkpoint)) {
-            i++;
-            continue;
-        }
-        node->waits[i] = node->waits[--node->waits_count];
-        answer_wait(node, &waiting, TALLY_OK, checkpoint);
-    }
+    node_wait_settle(node);
 }
 
 static void expire_list(struct node *node, struct pending_list *list)
@@ -381,7 +292,7 @@ static void expire_list(struct node *node, struct pending_list *list)
     for (size_t i = 0; i < list->count;) {
         struct pending pending = list->items[i];
 
-        if (!late(node, pending.deadline_ms)) {
+        if (!node_client_late(node, pending.deadline_ms)) {
             i++;
             continue;
         }
@@ -398,19 +309,11 @@ void node_client_expire(struct node *node)
     for (size_t i = 0; i < node->proposed.count; i++) {
         struct pending *pending = &node->proposed.items[i];
 
-        if (late(node, pending->deadline_ms)) answer(node, pending, TALLY_E_TIMEOUT, NULL);
+        if (node_client_late(node, pending->deadline_ms))
+            answer(node, pending, TALLY_E_TIMEOUT, NULL);
     }
     expire_list(node, &node->proving);
-    for (size_t i = 0; i < node->waits_count;) {
-        const struct waiting waiting = node->waits[i];
-
-        if (!late(node, waiting.deadline_ms)) {
-            i++;
-            continue;
-        }
-        node->waits[i] = node->waits[--node->waits_count];
-        answer_wait(node, &waiting, TALLY_E_TIMEOUT, NULL);
-    }
+    node_wait_expire(node);
 }
 
 void node_client_lost(struct node *node, uint64_t truncated_from)
@@ -431,16 +334,7 @@ void node_client_no_space(struct node *node)
 void node_client_stepped_down(struct node *node)
 {
     answer_all(node, &node->queue, TALLY_E_NOT_LEADER);
-    for (size_t i = 0; i < node->waits_count;) {
-        const struct waiting waiting = node->waits[i];
-
-        if (waiting.kind != NODE_WAIT_READ || waiting.released) {
-            i++;
-            continue;
-        }
-        node->waits[i] = node->waits[--node->waits_count];
-        answer_wait(node, &waiting, TALLY_E_NOT_LEADER, NULL);
-    }
+    node_wait_stepped_down(node);
 }
 
 void node_abandon(struct node *node, struct node_actions *actions)
@@ -449,10 +343,8 @@ void node_abandon(struct node *node, struct node_actions *actions)
     answer_all(node, &node->queue, TALLY_E_TIMEOUT);
     answer_all(node, &node->proposed, TALLY_E_TIMEOUT);
     answer_all(node, &node->proving, TALLY_E_TIMEOUT);
-    for (size_t i = 0; i < node->waits_count; i++) {
-        answer_wait(node, &node->waits[i], TALLY_E_TIMEOUT, NULL);
-    }
-    node->waits_count = 0;
+    node_wait_abandon(node);
+    node_forward_abandon(node, 0);
     node->out = NULL;
 }
 
@@ -466,4 +358,6 @@ void node_client_close(struct node *node)
             free(lists[i]->items[k].events);
         }
     }
+    for (size_t i = 0; i < node->forward.count; i++)
+        buffer_release(node->forward.items[i].response);
 }

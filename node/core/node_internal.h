@@ -5,7 +5,10 @@
  *   node_lead.c     proposing blocks
  *   node_publish.c  boundaries, cosignatures and checkpoints
  *   node_log.c      the block cache, writes, verification and apply
- *   node_client.c   appends and other pending requests
+ *   node_client.c   pending appends
+ *   node_wait.c     requests that wait for a read round, a checkpoint or records
+ *   node_forward.c  forwarding a follower's appends to the leader
+ *   node_read.c     linearizable reads and status proofs on a follower
  *   node_members.c  membership and its changes
  *   node_log_key.c  the ledger's log key
  *   node_memory.c   the rollback check with peers at startup
@@ -64,6 +67,24 @@ struct waiting {
     bool released;  /* READ */
     uint32_t cosignatures_min;
     uint64_t deadline_ms;
+    /* READ on a leader: the follower that asked, whose request id is `handle`; 0: a client. */
+    uint32_t member;
+    /* On a follower, when it stops waiting for its leader; 0: the wait does not involve the
+     * leader. Such a READ has a request id in place of the round. */
+    uint64_t give_up_ms;
+};
+
+enum { FORWARDS_MAX = 256 };
+
+/* An append that this node has forwarded to the leader. */
+struct forwarded {
+    uint64_t handle, id, deadline_ms;
+    uint32_t leader;
+    uint64_t term;
+    size_t cost;             /* its share of the limit, in bytes */
+    struct buffer *response; /* NULL until it arrives, and then: ... */
+    uint64_t index;          /* ... the block that must be applied first, ... */
+    uint64_t give_up_ms;     /* ... and until when to wait for that */
 };
 
 /* A member that this node exchanges messages with. */
@@ -171,6 +192,22 @@ struct node {
     struct pending_list proving;  /* applied, waiting for a checkpoint */
     struct waiting waits[NODE_WAITS_MAX];
     size_t waits_count;
+
+    /* Serving clients as a follower. Both kinds of ids count up from a random number, so that a
+     * reply to a request from before a restart matches nothing. */
+    struct {
+        struct forwarded items[FORWARDS_MAX];
+        size_t count;
+        uint64_t id;          /* of the newest forwarded append */
+        uint64_t index, term; /* from the leader's latest reply */
+        uint64_t total;
+    } forward;
+    struct {
+        uint64_t sent, answered; /* ids of the newest request and the newest answered one */
+        uint64_t sent_term, again_ms;
+        uint64_t boundary_after, boundary_again_ms; /* the latest request for a boundary */
+        uint64_t total;
+    } read;
 };
 
 /* actions.c */
@@ -260,16 +297,59 @@ void node_hold(struct node *node, uint64_t write, uint32_t to, struct node_messa
 void node_held_release(struct node *node); /* send messages whose write is durable */
 void node_apply_begin(struct node *node);
 
-/* node_client.c */
-void node_client_append(struct node *node, const struct node_event *event);
+/* node_forward.c */
+/* Return why this node cannot have a leader act on its behalf, or NULL if it can. Static. */
+const char *node_forward_obstacle(const struct node *node);
+uint64_t node_forward_give_up_ms(const struct node *node); /* for a wait that begins now */
+/* Adds a reference to `payload`, which may be NULL. */
+void node_forward_send(struct node *node, uint32_t to, struct peer_forward forward,
+                       struct buffer *payload);
+/* Take the commit index from a leader's reply, and apply up to it without delay. */
+void node_forward_learn(struct node *node, uint32_t from, const struct peer_forward *reply);
+void node_forward_commit(struct node *node); /* call when blocks have arrived */
+/* Returns false if there is no capacity for the append. There must be no obstacle. */
+bool node_forward_append(struct node *node, const struct node_event *event);
+void node_forward_transfer(struct node *node, struct bytes request);
+void node_forward_relay(struct node *node, const struct node_event *event);
+void node_on_forward(struct node *node, uint32_t from, const struct node_message *message);
+/* Answer the forwarded appends that are complete, or whose response will not come. */
+void node_forward_settle(struct node *node);
+/* Answer E_TIMEOUT for those that await a response from `member`, or for all if it is 0. */
+void node_forward_abandon(struct node *node, uint32_t member);
+
+/* node_read.c */
+/* Make a new wait of a follower depend on the leader. Call node_read_ask() once it is
+ * stored. */
+void node_read_follow(const struct node *node, struct waiting *waiting);
+void node_read_ask(struct node *node);
+void node_read_on_reply(struct node *node, uint32_t from, const struct peer_forward *reply);
+void node_read_reply(struct node *node, const struct waiting *waiting); /* to its `member` */
+void node_read_tick(struct node *node);
+
+/* node_wait.c */
 void node_client_wait(struct node *node, const struct node_event *event);
+/* Allow reads of this and earlier rounds to be served once the commit index is applied. */
+void node_client_released(struct node *node, uint64_t round);
+void node_wait_settle(struct node *node); /* answer the waits whose condition is met */
+void node_wait_expire(struct node *node);
+void node_wait_stepped_down(struct node *node);
+void node_wait_abandon(struct node *node);
+/* On a leader, start a read for a follower's request. */
+void node_wait_read_for(struct node *node, uint32_t member, uint64_t id);
+/* Remove waits[at], whose position the last wait takes, and answer it with E_NOT_LEADER. */
+void node_wait_redirect(struct node *node, size_t at, const char *why);
+
+/* node_client.c */
+enum tally_err node_client_not_leading(const struct node *node);
+/* Return the cause of an E_BUSY or E_NOT_LEADER, or NULL for other codes. Static. */
+const char *node_client_why(const struct node *node, enum tally_err code);
+bool node_client_late(const struct node *node, uint64_t deadline_ms);
+void node_client_append(struct node *node, const struct node_event *event);
 /* Answer the requests that wait for these results. */
 void node_client_applied(struct node *node, const struct ledger_block_result *result);
 void node_client_published(struct node *node);
 /* Return true if a request is waiting for a checkpoint. */
 bool node_client_wants_proof(const struct node *node);
-/* Allow reads of this and earlier rounds to be served once the commit index is applied. */
-void node_client_released(struct node *node, uint64_t round);
 void node_client_expire(struct node *node);
 void node_client_lost(struct node *node, uint64_t truncated_from); /* blocks >= it are gone */
 void node_client_stepped_down(struct node *node);

@@ -202,6 +202,7 @@ void node_held_release(struct node *node)
 static bool gather_to_apply(struct node *node, uint64_t to)
 {
     if (node->apply_since_ms == 0) node->apply_since_ms = node->now_ms;
+    if (node->applied < node->forward.index) return false; /* a client is waiting */
     if (raft_role(node->raft) == RAFT_LEADER || to >= node->applied + APPLY_GATHER ||
         node->now_ms >= node->apply_since_ms + APPLY_GATHER_MS)
         return false;

@@ -120,5 +120,6 @@ void node_applied(struct node *node, const struct node_event *event)
     node->level = event->applied.level;
     node_published(node, publish_retry(node->publish));
     node_client_published(node); /* waits for proofs or records may be done */
+    node_forward_settle(node);
     node_sign_begin(node);
 }

@@ -99,6 +99,7 @@ enum tally_err node_open(const struct node_setup *setup, const struct node_start
     node->now_ms = now_ms;
     node->random = random;
     node->write.next = 1;
+    node->read.sent = node->read.answered = node->forward.id = random / 2;
     node->applied = node->apply_to = start->applied;
     node->size = start->size;
     node->boundary = start->boundary;
@@ -164,6 +165,8 @@ void node_status(const struct node *node, uint64_t now_ms, struct node_status *r
         .leader_size = publish_signed_by(node->publish, raft_leader(node->raft)),
         .clock_off_ms = node->clock_off_ms,
         .successor = raft_successor(node->raft),
+        .forwarded_appends = node->forward.total,
+        .follower_reads = node->read.total,
         .members_count = members->count,
     };
     memcpy(ret_status->refused, node->refused, sizeof node->refused);

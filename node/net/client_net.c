@@ -9,17 +9,22 @@
 #include "net/connections.h"
 #include "wire/listener.h"
 
+enum { INJECTED_MAX = 4096 };
+
 struct client_request {
     struct client_net *net;
-    struct link *link; /* the link on which it arrived */
+    struct link *link; /* the link on which it arrived; NULL if it was injected */
     uint32_t number;
     struct buffer *bytes;
+    void (*on_reply)(void *context, struct bytes response); /* if it was injected */
+    void *context;
 };
 
 struct client_net {
     struct listener *listener;
     struct connections *connections;
     atomic_size_t held, held_size; /* requests, and their bytes */
+    atomic_size_t injected;        /* those of them without a link */
     void (*on_request)(void *context, struct client_request *request);
     void *context;
 };
@@ -62,7 +67,8 @@ static void on_message(void *context, struct link *link, uint32_t number,
         link_end(link, "the client sent too many concurrent requests");
         return;
     }
-    *request = (struct client_request){net, link_hold(link), number, message};
+    *request = (struct client_request){
+        .net = net, .link = link_hold(link), .number = number, .bytes = message};
     atomic_fetch_add(&net->held, 1);
     atomic_fetch_add(&net->held_size, message->size);
     net->on_request(net->context, request);
@@ -131,6 +137,33 @@ void client_net_close(struct client_net *net)
 
 /* ---- requests --------------------------------------------------------------------------- */
 
+bool client_net_inject(struct client_net *net, struct bytes request,
+                       void (*on_reply)(void *context, struct bytes response), void *context)
+{
+    if (request.size > LIMIT_REQUEST_SIZE || atomic_load(&net->injected) >= INJECTED_MAX)
+        return false;
+    struct client_request *injected = malloc(sizeof *injected);
+    struct buffer *bytes = buffer_copy(request);
+
+    if (injected == NULL || bytes == NULL) {
+        free(injected);
+        buffer_release(bytes);
+        return false;
+    }
+    *injected = (struct client_request){
+        .net = net, .bytes = bytes, .on_reply = on_reply, .context = context};
+    atomic_fetch_add(&net->injected, 1);
+    atomic_fetch_add(&net->held, 1);
+    atomic_fetch_add(&net->held_size, bytes->size);
+    net->on_request(net->context, injected);
+    return true;
+}
+
+bool client_request_injected(const struct client_request *request)
+{
+    return request->link == NULL;
+}
+
 struct bytes client_request_bytes(const struct client_request *request)
 {
     return buffer_bytes(request->bytes);
@@ -144,6 +177,13 @@ void client_net_reply(struct client_request *request, struct bytes response)
     ASSERT(response.size <= LIMIT_RESPONSE_SIZE);
     atomic_fetch_sub(&net->held_size, request->bytes->size);
     atomic_fetch_sub(&net->held, 1);
+    if (link == NULL) {
+        atomic_fetch_sub(&net->injected, 1);
+        request->on_reply(request->context, response);
+        buffer_release(request->bytes);
+        free(request);
+        return;
+    }
     connections_answer(net->connections, link, response.size);
     (void)link_send(link, request->number, response); /* or the client has gone away */
     if (link_waiting(link) == 0) connections_sent(net->connections, link);

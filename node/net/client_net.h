@@ -11,6 +11,7 @@
 #ifndef NET_CLIENT_NET_H
 #define NET_CLIENT_NET_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/err.h>
@@ -39,6 +40,13 @@ TALLY_NODISCARD enum tally_err client_net_open(const struct client_net_config *c
 void client_net_stop(struct client_net *net);
 /* Stop and free. Every request must have been answered. NULL is accepted. */
 void client_net_close(struct client_net *net);
+
+/* Pass a request that another member forwarded to `on_request`, as if a client had sent it. The
+ * request is copied. client_net_reply() calls `on_reply` once, which must not block. Returns
+ * false, and never calls it, if too many such requests are unanswered or memory runs out. */
+bool client_net_inject(struct client_net *net, struct bytes request,
+                       void (*on_reply)(void *context, struct bytes response), void *context);
+bool client_request_injected(const struct client_request *request);
 
 /* The bytes of a request; the pointer is valid until client_net_reply. */
 struct bytes client_request_bytes(const struct client_request *request);

@@ -26,6 +26,7 @@ struct wire {
     Tally__Introduction introduction;
     Tally__Block block;
     Tally__LogKey log_key;
+    Tally__Forward forward;
     ProtobufCBinaryData blocks[RAFT_BATCH_MAX];
 };
 
@@ -39,6 +40,8 @@ enum peer_channel peer_message_channel(const struct peer_message *message)
     const bool blocks = message->kind == PEER_MESSAGE_RAFT &&
                         message->raft.type == RAFT_APPEND && message->raft.entries_count > 0;
 
+    if (message->kind == PEER_MESSAGE_FORWARD)
+        return message->payload.size > PEER_FORWARD_CONTROL_SIZE ? PEER_BULK : PEER_CONTROL;
     return blocks || (message->kind == PEER_MESSAGE_BLOCK && message->block.block.size > 0)
                ? PEER_BULK
                : PEER_CONTROL;
@@ -124,6 +127,21 @@ static void fill_log_key(const struct peer_log_key *from, struct wire *wire)
     wire->message.log_key = to;
 }
 
+static void fill_forward(const struct peer_message *from, struct wire *wire)
+{
+    Tally__Forward *to = &wire->forward;
+
+    tally__forward__init(to);
+    to->kind = (Tally__ForwardKind)from->forward.kind;
+    to->id = from->forward.id;
+    to->term = from->forward.term;
+    to->index = from->forward.index;
+    to->wall_ms = from->forward.wall_ms;
+    to->payload = data_of(from->payload.data, from->payload.size);
+    wire->message.body_case = TALLY__PEER_MESSAGE__BODY_FORWARD;
+    wire->message.forward = to;
+}
+
 static void fill(const struct peer_message *from, struct wire *wire)
 {
     tally__peer_message__init(&wire->message);
@@ -176,6 +194,9 @@ static void fill(const struct peer_message *from, struct wire *wire)
         return;
     case PEER_MESSAGE_LOG_KEY:
         fill_log_key(&from->log_key, wire);
+        return;
+    case PEER_MESSAGE_FORWARD:
+        fill_forward(from, wire);
         return;
     }
     UNREACHABLE("kind of a peer message");
@@ -317,6 +338,27 @@ static enum tally_err take_log_key(const Tally__LogKey *from, struct peer_log_ke
     return TALLY_OK;
 }
 
+static enum tally_err take_forward(const Tally__Forward *from, struct peer_message *to,
+                                   struct tally_diag *diag)
+{
+    const bool carries = from->kind == TALLY__FORWARD_KIND__FORWARD_KIND_REQUEST ||
+                         from->kind == TALLY__FORWARD_KIND__FORWARD_KIND_RESPONSE;
+
+    if (from->kind < TALLY__FORWARD_KIND__FORWARD_KIND_READ ||
+        from->kind > TALLY__FORWARD_KIND__FORWARD_KIND_RESPONSE)
+        return refuse(diag, "unknown kind of forwarding message");
+    if (carries != (from->payload.len > 0))
+        return refuse(diag, "the payload does not match the kind of forwarding message");
+    to->kind = PEER_MESSAGE_FORWARD;
+    to->forward = (struct peer_forward){.kind = (enum peer_forward_kind)from->kind,
+                                        .id = from->id,
+                                        .term = from->term,
+                                        .index = from->index,
+                                        .wall_ms = from->wall_ms};
+    to->payload = bytes_of(from->payload.data, from->payload.len);
+    return TALLY_OK;
+}
+
 static enum tally_err take(const Tally__PeerMessage *from, struct peer_message *to,
                            struct tally_diag *diag)
 {
@@ -343,6 +385,8 @@ static enum tally_err take(const Tally__PeerMessage *from, struct peer_message *
         to->block = (struct peer_block){
             from->block->index, bytes_of(from->block->block.data, from->block->block.len)};
         return TALLY_OK;
+    case TALLY__PEER_MESSAGE__BODY_FORWARD:
+        return take_forward(from->forward, to, diag);
     case TALLY__PEER_MESSAGE__BODY__NOT_SET:
     default:
         return refuse(diag, "the message has no body");

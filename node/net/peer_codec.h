@@ -55,6 +55,20 @@ struct peer_log_key {
     uint8_t sealed[80];                   /* GIVE */
 };
 
+/* Messages with which a follower serves requests that need the leader; see proto/peer.proto. */
+enum peer_forward_kind {
+    PEER_FORWARD_READ = 1,
+    PEER_FORWARD_READ_REPLY = 2,
+    PEER_FORWARD_BOUNDARY = 3,
+    PEER_FORWARD_REQUEST = 4,
+    PEER_FORWARD_RESPONSE = 5,
+};
+struct peer_forward {
+    enum peer_forward_kind kind;
+    uint64_t id, term, index, wall_ms;
+};
+enum { PEER_FORWARD_CONTROL_SIZE = 4096 }; /* a larger payload uses the bulk channel */
+
 enum peer_message_kind {
     PEER_MESSAGE_RAFT = 1,
     PEER_MESSAGE_COSIGNATURE = 2,
@@ -62,6 +76,7 @@ enum peer_message_kind {
     PEER_MESSAGE_INTRODUCTION = 4,
     PEER_MESSAGE_BLOCK = 5,
     PEER_MESSAGE_LOG_KEY = 6,
+    PEER_MESSAGE_FORWARD = 7,
 };
 
 enum { PEER_COSIGNATURE_BYTES = 72 }; /* u64 time || Ed25519 signature */
@@ -82,9 +97,11 @@ struct peer_message {
     struct peer_introduction introduction; /* INTRODUCTION */
     struct peer_block block;               /* BLOCK */
     struct peer_log_key log_key;           /* LOG_KEY */
+    struct peer_forward forward;           /* FORWARD */
+    struct bytes payload; /* FORWARD: borrowed; empty except in a REQUEST or RESPONSE */
 };
 
-/* The channel a message travels on: blocks are bulk, all else is control. */
+/* The channel a message travels on: blocks and large payloads are bulk, all else is control. */
 enum peer_channel peer_message_channel(const struct peer_message *message);
 
 /* Encode a message. `raft.from`, `to` and `after_persist` are not sent, nor are fields that

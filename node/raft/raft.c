@@ -341,19 +341,6 @@ static void check_lost(struct raft *raft)
     raft_acknowledge_more(raft);
 }
 
-/* Handle a rollback check result. A peer has recorded more if our disk was rolled back. */
-static void on_remembered(struct raft *raft, const struct raft_lost *lost)
-{
-    if (lost->index == 0) raft->mute = false;
-    if (lost->index <= raft->lost.index && lost->term <= raft->lost.term) return;
-    if (raft->role != RAFT_FOLLOWER) raft_step_down(raft, 5);
-    raft->lost = (struct raft_lost){
-        .index = lost->index > raft->lost.index ? lost->index : raft->lost.index,
-        .term = lost->term > raft->lost.term ? lost->term : raft->lost.term,
-    };
-    raft_note(raft, RAFT_NOTE_LOST, raft->lost.index, raft->lost.term);
-}
-
 static void effects_clear(struct raft_effects *fx)
 {
     fx->persist = fx->persist_hard_state = false;
@@ -401,8 +388,11 @@ static void dispatch(struct raft *raft, const struct raft_event *event)
     case RAFT_EVENT_TELL:
         if (raft->role == RAFT_LEADER) raft_tell(raft, event->tell_index);
         return;
+    case RAFT_EVENT_COMMITTED:
+        raft_on_committed(raft, event->committed.term, event->committed.index);
+        return;
     case RAFT_EVENT_REMEMBERED:
-        on_remembered(raft, &event->lost);
+        raft_on_remembered(raft, &event->lost);
         return;
     }
 }

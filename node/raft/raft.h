@@ -150,6 +150,7 @@ enum raft_event_type {
     RAFT_EVENT_READ,       /* start a linearizable read (ReadIndex) */
     RAFT_EVENT_TELL,       /* announce a block's commit to the peers that have it */
     RAFT_EVENT_REMEMBERED, /* a result of the rollback check at startup */
+    RAFT_EVENT_COMMITTED,  /* a leader reported its commit index outside Raft's messages */
 };
 
 /* The last block that this node acknowledged before its log was rolled back. */
@@ -192,6 +193,9 @@ struct raft_event {
             uint64_t first, last; /* last < first: failed */
             uint64_t size;
         } range_sent;
+        struct {
+            uint64_t index, term; /* the leader of `term` has committed `index` */
+        } committed;
         uint64_t tell_index;
         uint32_t peer;
         uint32_t transfer_to; /* a voter; RAFT_NOBODY: the most up-to-date one */

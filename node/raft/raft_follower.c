@@ -81,6 +81,14 @@ static void commit_to(struct raft *raft, uint64_t leader_commit)
     if (to > raft->commit) raft->commit = to;
 }
 
+/* `matched` refers to one leader's log, so only that leader's commit index may be used. */
+void raft_on_committed(struct raft *raft, uint64_t term, uint64_t index)
+{
+    if (raft->leader != RAFT_NOBODY && raft->role == RAFT_FOLLOWER && term == raft->term &&
+        term == raft->matched_term)
+        commit_to(raft, index);
+}
+
 void raft_on_heartbeat(struct raft *raft, const struct raft_message *m)
 {
     if (!follow(raft, m)) return;
@@ -90,6 +98,19 @@ void raft_on_heartbeat(struct raft *raft, const struct raft_message *m)
     if (m->round == RAFT_ROUND_NONE) return;
     struct raft_message *reply = raft_acknowledge(raft);
     if (reply != NULL) reply->round = m->round;
+}
+
+/* Handle a rollback check result. A peer has recorded more if our disk was rolled back. */
+void raft_on_remembered(struct raft *raft, const struct raft_lost *lost)
+{
+    if (lost->index == 0) raft->mute = false;
+    if (lost->index <= raft->lost.index && lost->term <= raft->lost.term) return;
+    if (raft->role != RAFT_FOLLOWER) raft_step_down(raft, 5);
+    raft->lost = (struct raft_lost){
+        .index = lost->index > raft->lost.index ? lost->index : raft->lost.index,
+        .term = lost->term > raft->lost.term ? lost->term : raft->lost.term,
+    };
+    raft_note(raft, RAFT_NOTE_LOST, raft->lost.index, raft->lost.term);
 }
 
 /* The leader's block at `index` contradicts ours: see `halt` in raft.h. */

@@ -172,6 +172,8 @@ void raft_commit_advance(struct raft *raft); /* leader: count what is acknowledg
 void raft_on_append(struct raft *raft, const struct raft_message *m,
                     const struct raft_entry *entries,
                     const struct raft_members *const *members);
+void raft_on_remembered(struct raft *raft, const struct raft_lost *lost);
+void raft_on_committed(struct raft *raft, uint64_t term, uint64_t index);
 void raft_on_heartbeat(struct raft *raft, const struct raft_message *m);
 /* Send our match index to the leader. Returns the message, or NULL if there is no leader. */
 struct raft_message *raft_acknowledge(struct raft *raft);

@@ -19,6 +19,10 @@ void run_send(struct run *run, uint32_t to, const struct node_message *from)
     if (from->kind == NODE_MESSAGE_MEMORY) {
         message.kind = PEER_MESSAGE_MEMORY;
         message.memory = from->memory;
+    } else if (from->kind == NODE_MESSAGE_FORWARD) {
+        message.kind = PEER_MESSAGE_FORWARD;
+        message.forward = from->forward;
+        if (from->payload != NULL) message.payload = buffer_bytes(from->payload);
     } else if (from->kind == NODE_MESSAGE_RAFT) {
         message.kind = PEER_MESSAGE_RAFT;
         message.raft = from->raft;
@@ -199,6 +203,15 @@ void run_peer_message(struct run *run, uint32_t from, struct bytes bytes)
     case PEER_MESSAGE_MEMORY:
         message->kind = NODE_MESSAGE_MEMORY;
         message->memory = decoded.memory;
+        break;
+    case PEER_MESSAGE_FORWARD:
+        if (decoded.forward.kind == PEER_FORWARD_REQUEST) {
+            serve_forwarded(run, from, decoded.forward.id, decoded.payload);
+            goto out;
+        }
+        message->kind = NODE_MESSAGE_FORWARD;
+        message->forward = decoded.forward;
+        if (decoded.payload.size > 0) message->payload = buffer_copy(decoded.payload);
         break;
     case PEER_MESSAGE_INTRODUCTION:
         run_introduced(run, from, &decoded.introduction);

@@ -22,6 +22,7 @@
  *   serve/serve.c         client requests, on the workers
  *   serve/ask.c           dry runs of events
  *   serve/eligibility.c   eligibility, serving and approval queries
+ *   serve/forward.c       requests that a follower forwards to the leader
  *   serve/prove.c         receipts and status proofs
  *   serve/status.c        node status and leadership transfer
  *
@@ -64,9 +65,11 @@ struct served_request {
     struct rpc_request rpc; /* decoded; borrows from the client's bytes and the arena */
     uint64_t arrived_ms;
     bool reading;                    /* waiting until all acknowledged writes are applied */
+    bool needs_leader;               /* status proof: as in struct node_event */
     uint32_t events_count;           /* append */
     struct tally_diag refused;       /* append: why ingress would refuse it */
     struct node_answer_event *known; /* append that was recorded before; in the arena */
+    uint32_t leader;                 /* append: the member that it was forwarded to; 0: none */
     struct node_status status;       /* status */
 };
 
@@ -88,7 +91,7 @@ struct inbox {
     struct node_event event;
     bool status;                    /* no event: fill in the request's status */
     struct served_request *request; /* status, append, wait */
-    struct buffer *batch;           /* append */
+    struct buffer *batch;           /* append; transfer: the request; relay: the response */
     struct job_applied applied;     /* applied */
 };
 
@@ -407,6 +410,15 @@ void serve_configs(struct run *run, struct served_request *request);
 void serve_ask(struct run *run, struct served_request *request);
 /* serve/eligibility.c */
 void serve_eligibility(struct run *run, struct served_request *request);
+/* serve/forward.c: on the event loop, serve a request that member `from` forwarded. */
+void serve_forwarded(struct run *run, uint32_t from, uint64_t id, struct bytes request);
+/* Return the bytes to forward for a request. They are empty if it was forwarded already. */
+struct bytes serve_forward_payload(const struct served_request *request);
+/* Answer a forwarded append from the leader's response. */
+void serve_forward_answer(struct run *run, struct served_request *request, uint32_t leader,
+                          struct bytes bytes);
+/* Return the leader's client URL, which may be stored in `buffer`, or NULL if it is unknown. */
+const char *serve_leader_url(struct run *run, uint32_t leader, char buffer[LIMIT_URL_SIZE + 1]);
 /* serve/status.c */
 void serve_transfer(struct run *run, struct served_request *request);
 /* Return a description of `trouble`, or "" if there is none. Thread-safe. */
@@ -422,7 +434,7 @@ struct tally_bytes serve_lend(struct bytes bytes);
 void serve_wait(struct run *run, struct served_request *request, enum node_wait_kind kind,
                 uint64_t index, uint32_t cosignatures_min, uint32_t wait_ms);
 /* Like serve_wait(), but a leader waits for a checkpoint whose newest record is not older than
- * `since_ms`. */
+ * `since_ms`. So does a follower if `request->needs_leader` is set. */
 void serve_wait_young(struct run *run, struct served_request *request, enum node_wait_kind kind,
                       uint64_t index, uint32_t cosignatures_min, uint64_t since_ms,
                       uint32_t wait_ms);
@@ -439,6 +451,8 @@ TALLY_NODISCARD enum tally_err serve_find_subject(struct run *run,
 void serve_prove_status_proof(struct run *run, struct served_request *request);
 void serve_prove_status_proof_answer(struct run *run, struct served_request *request,
                                      struct bytes checkpoint);
+/* Answer an append from `request->known`, whose highest record is `index_max`. */
+void serve_append_known(struct run *run, struct served_request *request, uint64_t index_max);
 void serve_append_answer(struct run *run, const struct node_action *action);
 void serve_wait_answer(struct run *run, const struct node_action *action);
 /* Answer E_BUSY without looking into the request. */

@@ -157,7 +157,7 @@ static void turn_nodes(struct world *world)
         struct node_event event = {.type = NODE_TRANSFER};
 
         world->totals->faults[FAULT_TRANSFER]++;
-        event.transfer_to = (uint32_t)world_draw(world, world->nodes_count + 1);
+        event.transfer.to = (uint32_t)world_draw(world, world->nodes_count + 1);
         machine_step(machine, &event);
     }
     if (world_draw(world, 1000) < world->faults.power_permille) {

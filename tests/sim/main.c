@@ -114,6 +114,9 @@ static void print_totals(const struct sim_totals *totals, double seconds)
            totals->checkpoints, totals->receipts, totals->reads, totals->backfills,
            totals->rebuilt, totals->repaired, totals->restored, totals->proofs,
            totals->retries);
+    printf("followers: %" PRIu64 " reads, %" PRIu64 " with a checkpoint, %" PRIu64
+           " forwarded appends\n",
+           totals->follower_reads, totals->follower_proofs, totals->forwarded);
     for (uint32_t i = 0; i < SIM_FAULTS; i++) {
         printf("fault: %" PRIu64 " %s\n", totals->faults[i], sim_fault_name(i));
     }

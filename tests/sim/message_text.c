@@ -70,12 +70,25 @@ static void raft_text(const struct raft_message *raft, char *text, size_t size)
 
 void message_text(const struct node_message *message, char *text, size_t size)
 {
+    static const char *const forwards[] = {
+        [PEER_FORWARD_READ] = "read index request",
+        [PEER_FORWARD_READ_REPLY] = "read index reply",
+        [PEER_FORWARD_BOUNDARY] = "boundary request",
+        [PEER_FORWARD_REQUEST] = "forwarded append",
+        [PEER_FORWARD_RESPONSE] = "response to forwarded append",
+    };
+
     switch (message->kind) {
     case NODE_MESSAGE_RAFT:
         raft_text(&message->raft, text, size);
         return;
     case NODE_MESSAGE_COSIGNATURE:
         (void)snprintf(text, size, "cosignature of size %" PRIu64, message->cosignature.size);
+        return;
+    case NODE_MESSAGE_FORWARD:
+        (void)snprintf(text, size, "%s %" PRIu64 ", block %" PRIu64,
+                       forwards[message->forward.kind], message->forward.id,
+                       message->forward.index);
         return;
     case NODE_MESSAGE_MEMORY:
         if (message->memory.answer)

@@ -11,6 +11,7 @@ static struct node_message *message_copy(const struct node_message *from)
 
     ASSERT(copy != NULL);
     *copy = *from;
+    if (from->kind == NODE_MESSAGE_FORWARD && from->payload != NULL) buffer_hold(copy->payload);
     if (from->kind == NODE_MESSAGE_RAFT && from->raft.type == RAFT_APPEND) {
         for (uint32_t i = 0; i < RAFT_BATCH_MAX; i++) {
             if (copy->blocks[i] != NULL) buffer_hold(copy->blocks[i]);
@@ -147,6 +148,11 @@ void network_deliver(struct machine *machine, struct happening *happening)
     if (happening->message->kind == NODE_MESSAGE_RAFT) {
         happening->message->raft.from = happening->from;
         happening->message->raft.to = machine->index + 1;
+    }
+    if (happening->message->kind == NODE_MESSAGE_FORWARD &&
+        happening->message->forward.kind == PEER_FORWARD_REQUEST) {
+        machine_forwarded(machine, happening->from, happening->message);
+        return;
     }
     event.message.from = happening->from;
     event.message.message = happening->message;

@@ -95,6 +95,7 @@ enum sim_crash_point {
 struct sim_totals {
     uint64_t seeds, virtual_ms;
     uint64_t acknowledged, denied, receipts, records, blocks, checkpoints, elections, retries;
+    uint64_t follower_reads, follower_proofs, forwarded;
     uint64_t reads, proofs, backfills, rebuilt, repaired, restored;
     uint64_t faults[SIM_FAULTS], crashes[SIM_CRASH_POINTS];
 };

@@ -216,6 +216,10 @@ static void world_close(struct world *world)
     free(world);
 }
 
+/* By seed. Followers serve appends and reads only at the newest level. */
+static const uint32_t levels[] = {LEVEL_NEWEST, LEVEL_ROOT_KEYS, LEVEL_NEWEST,
+                                  LEVEL_STATUS_PROOFS};
+
 uint64_t sim_run(uint64_t seed, const struct sim_options *options, struct sim_totals *totals)
 {
     struct world *world = calloc(1, sizeof *world);
@@ -228,9 +232,8 @@ uint64_t sim_run(uint64_t seed, const struct sim_options *options, struct sim_to
     world->totals = totals;
     world->now_ms = 1;
     faults_draw(world);
-    world->legacy_result = seed % 4 == 3;
-    fixture_open_level(&world->fixture, world->nodes_count,
-                       world->legacy_result ? LEVEL_STATUS_PROOFS : LEVEL_ROOT_KEYS);
+    world->level = levels[seed % 4];
+    fixture_open_level(&world->fixture, world->nodes_count, world->level);
     for (uint32_t i = 0; i < world->nodes_count; i++) machine_open(world, i, 0);
     members_open(world);
     for (uint32_t i = 0; i < CLIENTS; i++) client_open(world, i);

@@ -19,6 +19,7 @@
 #include "base/buffer.h"
 #include "core/node.h"
 #include "formats/event/ledger_config.h"
+#include "formats/event/level.h"
 #include "run/jobs/jobs.h"
 #include "sim/sim.h"
 #include "store/safety_file.h"
@@ -37,8 +38,9 @@ enum {
     ELECTION_MS = 150,
     BLOCKS_MAX = 16384,
     TERMS_MAX = 4096,
-    READS_MAX = 1024, /* reads on their way */
-    OLD_MAX = 64,     /* messages kept to come again */
+    READS_MAX = 1024,  /* reads on their way */
+    RELAYS_MAX = 1024, /* forwarded appends that leaders are serving */
+    OLD_MAX = 64,      /* messages kept to come again */
     RECEIPTS_MAX = 2048,
     CONFIGS_MAX = 256,
 };
@@ -168,11 +170,16 @@ struct world {
     struct tally_hash policy_digest; /* that client 0 publishes first */
     uint64_t read_floor[READS_MAX];  /* records that were acknowledged when it was sent */
     uint64_t acknowledged_floor;
+    struct {
+        uint32_t member;
+        uint64_t id;
+    } relays[RELAYS_MAX]; /* where each forwarded append came from, by its number */
+    uint64_t relays_count;
     struct members *members[CONFIGS_MAX]; /* by version of the Config, from 1 */
     uint64_t versions;                    /* that are or were in force */
     struct member_change change;          /* that the admin asks for */
     uint64_t changes;                     /* that were allowed so far */
-    bool legacy_result;                   /* feature level 3: members share a log key */
+    uint32_t level;                       /* the feature level */
 
     struct happening **heap;
     size_t heap_count, heap_capacity;
@@ -259,6 +266,8 @@ void disk_spoil_everywhere(struct world *world);
 
 /* request.c */
 void machine_answer(struct machine *machine, const struct node_action *action);
+void machine_forwarded(struct machine *machine, uint32_t from,
+                       const struct node_message *message);
 void machine_request(struct machine *machine, struct happening *happening);
 
 /* client.c */

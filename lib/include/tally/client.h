@@ -52,9 +52,8 @@ struct tally_client_options {
     const char *ca_file;
     /* The time limit of each call, from 1 to 3600000 ms. 0 selects the default, 30000. */
     uint32_t timeout_ms;
-    /* If true, only the leader serves reads, and a read sees every event that was acknowledged
-     * to any client before the call. If false, any node responds from its own state, which may
-     * lag. */
+    /* If true, reads are linearizable: a read sees every event that was acknowledged to any
+     * client before the call. If false, a node responds from its own state, which may lag. */
     bool fresh;
 };
 

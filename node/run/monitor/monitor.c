@@ -142,6 +142,11 @@ static void put_ledger(struct text *to, const struct watch *watch,
              "Number of events that this node has applied since it started, by verdict.");
     for (size_t i = 0; i < MONITOR_VERDICTS; i++)
         put_labelled(to, events, "verdict", verdicts[i], metrics->verdicts[i]);
+    put_one(to, "tally_server_appends_forwarded_total", "counter", status->forwarded_appends,
+            "Number of appends that this node has forwarded to a leader since it started.");
+    put_one(to, "tally_server_follower_reads_total", "counter", status->follower_reads,
+            "Number of linearizable reads that this node has served with a leader's read index "
+            "since it started.");
     put_one(to, "tally_server_checkpoint_age_seconds", "gauge", metrics->checkpoint_age_s,
             "Seconds since the newest checkpoint was published. It grows while the ledger is "
             "idle.");

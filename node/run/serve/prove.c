@@ -92,6 +92,9 @@ static void wait_for_newer(struct run *run, struct served_request *request, uint
 {
     const uint64_t now_ms = clock_wall_ms();
 
+    /* Without a leader, a follower may return an older checkpoint only if the client accepts
+     * stale data and the answer has not changed since. */
+    request->needs_leader = request->rpc.fresh || age_ms == 0;
     serve_wait_young(run, request, NODE_WAIT_PROOF, index, 0,
                      now_ms > age_ms ? now_ms - age_ms : 0, PROVE_STATUS_PROOF_MS);
 }

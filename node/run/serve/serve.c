@@ -13,7 +13,7 @@
 enum { LOG_SIZE_MAX = 1024 * 1024 };
 
 enum {
-    READ_MS = 5000, /* time for a leader to confirm its leadership */
+    READ_MS = 5000, /* time to obtain a read index and to apply it */
 };
 
 static void dispatch(struct run *run, struct served_request *request);
@@ -56,13 +56,6 @@ void serve_busy(struct client_request *client)
     buffer_release(bytes);
 }
 
-/* Return the leader's client URL, which may be stored in `buffer`, or NULL if it is unknown. */
-static const char *leader_url(struct run *run, uint32_t leader, char buffer[LIMIT_URL_SIZE + 1])
-{
-    if (leader == run->publish.self) return run->config->advertise;
-    return run_client_url(run, leader, buffer) ? buffer : NULL;
-}
-
 void serve_wait(struct run *run, struct served_request *request, enum node_wait_kind kind,
                 uint64_t index, uint32_t cosignatures_min, uint32_t wait_ms)
 {
@@ -81,6 +74,7 @@ void serve_wait_young(struct run *run, struct served_request *request, enum node
     inbox->event.wait.index = index;
     inbox->event.wait.cosignatures_min = cosignatures_min;
     inbox->event.wait.since_ms = since_ms;
+    inbox->event.wait.needs_leader = request->needs_leader;
     inbox->event.wait.deadline_ms = request->arrived_ms + wait_ms;
     run_post(run, inbox);
 }
@@ -97,7 +91,11 @@ static void answer_append(struct run *run, struct served_request *request,
     struct ledger_leaf leaf = {.block = 0};
     struct tally_diag diag = {{0}};
     enum tally_err err = outcomes == NULL || proofs == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    char url[LIMIT_URL_SIZE + 1] = "";
 
+    /* The member that forwarded the request makes the receipts itself. */
+    if (client_request_injected(request->client)) checkpoint = (struct bytes){0};
+    if (request->leader != 0) response.leader_url = serve_leader_url(run, request->leader, url);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         outcomes[i] = (struct tally_outcome){
             .index = events[i].index,
@@ -127,6 +125,14 @@ static void answer_append(struct run *run, struct served_request *request,
     serve_answer(request, &response);
 }
 
+void serve_append_known(struct run *run, struct served_request *request, uint64_t index_max)
+{
+    if (request->rpc.append.ack == TALLY_ACK_COMMITTED)
+        answer_append(run, request, request->known, request->events_count, (struct bytes){0});
+    else
+        serve_wait(run, request, NODE_WAIT_PROOF, index_max, 0, request->rpc.append.timeout_ms);
+}
+
 static void serve_batch(struct run *run, struct served_request *request, struct buffer *batch)
 {
     const struct rpc_append *append = &request->rpc.append;
@@ -149,13 +155,9 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
         return;
     }
     request->events_count = ingress.events_count;
-    if (ingress.known && append->ack == TALLY_ACK_COMMITTED) {
-        answer_append(run, request, ingress.events, ingress.events_count, (struct bytes){0});
-        return;
-    }
     if (ingress.known) {
         request->known = ingress.events;
-        serve_wait(run, request, NODE_WAIT_PROOF, ingress.index_max, 0, append->timeout_ms);
+        serve_append_known(run, request, ingress.index_max);
         return;
     }
     inbox = run_inbox_new(NODE_APPEND);
@@ -167,6 +169,7 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
     inbox->event.append.proof = append->ack == TALLY_ACK_PROOF;
     inbox->event.append.refused = ingress.refused;
     inbox->event.append.admission = ingress.admission;
+    inbox->event.append.request = serve_forward_payload(request);
     request->refused = diag;
     inbox->event.append.deadline_ms = request->arrived_ms + append->timeout_ms;
     run_post(run, inbox);
@@ -189,6 +192,11 @@ void serve_append_answer(struct run *run, const struct node_action *action)
     struct rpc_response response = {.code = action->answer_append.code};
     char url[LIMIT_URL_SIZE + 1] = "";
 
+    if (action->answer_append.response != NULL) {
+        serve_forward_answer(run, request, action->answer_append.leader,
+                             buffer_bytes(action->answer_append.response));
+        return;
+    }
     switch (action->answer_append.code) {
     case TALLY_OK:
         answer_append(run, request, action->answer_append.events,
@@ -196,8 +204,8 @@ void serve_append_answer(struct run *run, const struct node_action *action)
                       checkpoint == NULL ? (struct bytes){0} : buffer_bytes(checkpoint));
         return;
     case TALLY_E_NOT_LEADER:
-        response.message = "this node is not the leader";
-        response.leader_url = leader_url(run, action->answer_append.leader, url);
+        response.message = action->answer_append.why;
+        response.leader_url = serve_leader_url(run, action->answer_append.leader, url);
         break;
     case TALLY_E_TIMEOUT:
         response.message = "it is unknown whether the events were recorded; send the identical "
@@ -305,15 +313,12 @@ static void answer_not_now(struct run *run, struct served_request *request,
     struct rpc_response response = {.code = action->answer_wait.code};
     char url[LIMIT_URL_SIZE + 1] = "";
 
-    if (response.code == TALLY_E_NOT_LEADER) {
-        response.message = "this node is not the leader";
-        response.leader_url = leader_url(run, action->answer_wait.leader, url);
-    } else if (response.code == TALLY_E_BUSY) {
-        response.message = action->answer_wait.why;
-    } else {
-        response.message =
-            "this node could not confirm with a quorum that it is still the leader";
-    }
+    response.message =
+        action->answer_wait.why != NULL
+            ? action->answer_wait.why
+            : "this node could not confirm with a quorum that its state is current";
+    if (response.code == TALLY_E_NOT_LEADER)
+        response.leader_url = serve_leader_url(run, action->answer_wait.leader, url);
     serve_answer(request, &response);
 }
 
@@ -333,6 +338,8 @@ void serve_wait_answer(struct run *run, const struct node_action *action)
         }
     } else if (request->rpc.kind == RPC_LOG) {
         serve_log(run, request, true);
+    } else if (action->answer_wait.code == TALLY_E_NOT_LEADER) {
+        answer_not_now(run, request, action);
     } else if (action->answer_wait.code != TALLY_OK) {
         enum tally_err err = action->answer_wait.code;
 

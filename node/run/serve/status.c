@@ -187,9 +187,11 @@ void serve_transfer(struct run *run, struct served_request *request)
         serve_error(run, request, err, &diag);
         return;
     }
-    /* A node that is not the leader ignores the transfer. */
+    /* A follower forwards the signed request, so the leader checks it too. */
     inbox = run_inbox_new(NODE_TRANSFER);
-    inbox->event.transfer_to = transfer->member;
+    inbox->event.transfer.to = transfer->member;
+    inbox->batch = buffer_copy(serve_forward_payload(request));
+    if (inbox->batch != NULL) inbox->event.transfer.request = buffer_bytes(inbox->batch);
     run_post(run, inbox);
     serve_answer(request, &response);
 }

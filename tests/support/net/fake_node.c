@@ -29,7 +29,7 @@ static const struct tally_live_endpoint endpoint = {.endpoint = "endpoint/b",
                                                     .warning = "w",
                                                     .deployment = "d"};
 
-static void answer(struct client_request *request)
+static void answer(struct client_request *request, const char *leader_url)
 {
     static const uint8_t bytes[] = "payload";
     static const struct tally_bytes payload = {bytes, sizeof bytes};
@@ -98,6 +98,7 @@ static void answer(struct client_request *request)
         response.answer.check.index = strlen(asked.question.check.environment);
         break;
     }
+    response.leader_url = leader_url;
     reply(request, &response);
     arena_close(arena);
 }
@@ -133,7 +134,10 @@ static void on_request(void *context, struct client_request *request)
     remember(node, client_request_bytes(request));
     switch (node->script[at]) {
     case FAKE_ANSWER:
-        answer(request);
+        answer(request, NULL);
+        break;
+    case FAKE_FORWARDED:
+        answer(request, node->leader);
         break;
     case FAKE_BUSY:
         reply_error(request, TALLY_E_BUSY, NULL);
@@ -208,5 +212,5 @@ void fake_node_release(struct fake_node *node)
     memcpy(held, node->held, sizeof held);
     node->held_count = 0;
     pthread_mutex_unlock(&node->lock);
-    for (size_t i = count; i > 0; i--) answer(held[i - 1]); /* the last one first */
+    for (size_t i = count; i > 0; i--) answer(held[i - 1], NULL); /* the last one first */
 }

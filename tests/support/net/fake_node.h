@@ -16,6 +16,7 @@ enum { FAKE_HELD_MAX = 64, FAKE_SCRIPT_MAX = 8 };
 /* What a node does with one request. */
 enum fake_act {
     FAKE_ANSWER,      /* as asked */
+    FAKE_FORWARDED,   /* as asked, and with the URL in `leader` */
     FAKE_BUSY,        /* TALLY_E_BUSY */
     FAKE_TIMEOUT,     /* TALLY_E_TIMEOUT */
     FAKE_NOT_LEADER,  /* with the URL in `leader` */

@@ -5,12 +5,13 @@
 
 #include "base/assert.h"
 #include "base/buffer.h"
+#include "formats/event/level.h"
 #include "store/store.h"
 
 enum { ELECTION_MS = 100, HEARTBEAT_MS = 20 };
 
 static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64_t signed_size,
-                      uint64_t lost, bool read_only)
+                      uint64_t lost, bool read_only, bool newest)
 {
     struct lone_node *lone = ret_lone;
     const struct safety_file_data safety_file = {.signed_size = signed_size};
@@ -21,7 +22,10 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
     enum tally_err err;
 
     *lone = (struct lone_node){.now_ms = 1000, .wall_ms = FIXTURE_TIME_MS + 60000};
-    fixture_open(&lone->fixture, members_count);
+    if (newest)
+        fixture_open_level(&lone->fixture, members_count, LEVEL_NEWEST);
+    else
+        fixture_open(&lone->fixture, members_count);
     fixture_chain_begin(&lone->fixture, &lone->chain);
     lone->chain.leader = 2;
     lone->chain.time_ms = lone->wall_ms;
@@ -55,22 +59,27 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
 
 void lone_node_open(struct lone_node *ret_lone, uint64_t signed_size)
 {
-    lone_open(ret_lone, 3, signed_size, 0, false);
+    lone_open(ret_lone, 3, signed_size, 0, false, false);
 }
 
 void lone_node_open_of(struct lone_node *ret_lone, uint32_t members_count)
 {
-    lone_open(ret_lone, members_count, 0, 0, false);
+    lone_open(ret_lone, members_count, 0, 0, false, false);
 }
 
 void lone_node_open_read_only(struct lone_node *ret_lone)
 {
-    lone_open(ret_lone, 3, 0, 0, true);
+    lone_open(ret_lone, 3, 0, 0, true, false);
 }
 
 void lone_node_open_lost(struct lone_node *ret_lone, uint64_t last)
 {
-    lone_open(ret_lone, 3, 0, last, false);
+    lone_open(ret_lone, 3, 0, last, false, false);
+}
+
+void lone_node_open_newest(struct lone_node *ret_lone, uint64_t lost)
+{
+    lone_open(ret_lone, 3, 0, lost, false, true);
 }
 
 void lone_node_close(struct lone_node *lone)

@@ -38,6 +38,8 @@ void lone_node_open_of(struct lone_node *ret_lone, uint32_t members_count);
 void lone_node_open_read_only(struct lone_node *ret_lone);
 /* The same, whose log is gone; the witness says that block `last`, of term 3, was in it. */
 void lone_node_open_lost(struct lone_node *ret_lone, uint64_t last);
+/* The same at the newest feature level; `lost` may be 0. */
+void lone_node_open_newest(struct lone_node *ret_lone, uint64_t lost);
 void lone_node_close(struct lone_node *lone);
 
 /* One event; what it leads to is kept. */

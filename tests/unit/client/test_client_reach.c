@@ -111,6 +111,25 @@ START_TEST(told_addresses_lead_nowhere)
 }
 END_TEST
 
+/* Goal: after a forwarded append, a client moves to the leader if it can connect to it, and
+ * otherwise stays with the follower. */
+START_TEST(the_leader_is_preferred)
+{
+    struct fake_node follower = {.script = {FAKE_FORWARDED}, .script_count = 1};
+    struct fake_node leader = {.script = {FAKE_ANSWER}, .script_count = 1};
+
+    endpoints_url("tcp://", 2, 7375, follower.leader, sizeof follower.leader);
+    fake_node_open(&follower, 1, 7375, NULL);
+    struct tally_client *client = client_open(follower.url, 0);
+    for (int i = 0; i < 3; i++) ck_assert_int_eq(append(client), TALLY_OK);
+    fake_node_open(&leader, 2, 7375, NULL);
+    while (atomic_load(&leader.requests) < 3) ck_assert_int_eq(append(client), TALLY_OK);
+    tally_client_close(client);
+    fake_node_close(&leader);
+    fake_node_close(&follower);
+}
+END_TEST
+
 /* Goal: what is proven of the present is what the leader knows, also to handles that ask
  * anybody. Method: the request as a node gets it, without a proof and with one. */
 START_TEST(proofs_of_the_present)
@@ -179,6 +198,7 @@ int main(void)
     tcase_add_test(tc, a_dead_leader_is_not_waited_for);
     tcase_add_test(tc, the_next_leader_is_found);
     tcase_add_test(tc, told_addresses_lead_nowhere);
+    tcase_add_test(tc, the_leader_is_preferred);
     tcase_add_test(tc, a_fault_of_ours_says_nothing_about_an_append);
     tcase_add_loop_test(tc, proofs_of_the_present, 0, 2);
     suite_add_tcase(suite, tc);

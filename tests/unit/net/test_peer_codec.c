@@ -159,6 +159,25 @@ START_TEST(log_key_round_trip)
 }
 END_TEST
 
+START_TEST(forward_round_trip)
+{
+    static const uint8_t bytes[PEER_FORWARD_CONTROL_SIZE + 1] = {1, 2, 3};
+    struct peer_message message = {.kind = PEER_MESSAGE_FORWARD,
+                                   .forward = {PEER_FORWARD_READ_REPLY, UINT64_MAX, 2, 3, 4}};
+
+    round_trip(&message);
+    ck_assert_int_eq(again.forward.kind, PEER_FORWARD_READ_REPLY);
+    ck_assert(again.forward.id == UINT64_MAX && again.forward.term == 2);
+    ck_assert(again.forward.index == 3 && again.forward.wall_ms == 4);
+    ck_assert_int_eq(peer_message_channel(&message), PEER_CONTROL);
+    message.forward.kind = PEER_FORWARD_REQUEST;
+    message.payload = bytes_of(bytes, sizeof bytes);
+    round_trip(&message);
+    ck_assert(bytes_equal(again.payload, message.payload));
+    ck_assert_int_eq(peer_message_channel(&message), PEER_BULK);
+}
+END_TEST
+
 START_TEST(block_round_trip)
 {
     static const uint8_t bytes[3] = {1, 2, 3};
@@ -308,6 +327,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, introduction_round_trip);
     tcase_add_test(tc, log_key_round_trip);
     tcase_add_test(tc, block_round_trip);
+    tcase_add_test(tc, forward_round_trip);
     tcase_add_test(tc, what_is_not_of_its_type_is_not_sent);
     tcase_add_test(tc, other_messages);
     tcase_add_test(tc, sizes);

@@ -132,7 +132,7 @@ void cli_note(struct cli *cli, const char *format, ...) __attribute__((format(pr
 #define CLI_FRESH                                                                              \
     {                                                                                          \
         .name = "fresh", .type = CLI_FLAG,                                                     \
-        .text = "read from the leader, so that the result includes every event that was "      \
+        .text = "make the read linearizable, so that it includes every event that was "        \
                 "acknowledged before the request"                                              \
     }
 #define CLI_TIMEOUT                                                                            \

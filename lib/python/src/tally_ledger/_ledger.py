@@ -148,7 +148,7 @@ class Ledger:
     ) -> Folder:
         """Return the folder if its artifact may run in the environment now, or raise an error.
 
-        The method hashes the folder and asks the leader. Give exactly one of `environment` and
+        The method hashes the folder and asks the ledger. Give exactly one of `environment` and
         `endpoint`. If `copy` is given, the method returns `copy` instead of `folder`. If no node
         answers in time, it raises `DeadlineError`, which is not a `RefusedError`.
 

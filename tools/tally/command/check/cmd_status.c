@@ -304,7 +304,7 @@ const struct cli_command command_status = {
         "Lists every live version, rollout, observed artifact and alias of an environment, "
         "each with its warnings. Entries that may not run come first. The exit status is the "
         "one that 'tally check' gives for the first entry, so 0 means that every entry may "
-        "run. The output is an unverified response from the leader; 'tally report live' proves "
+        "run. The output is an unverified response from one node; 'tally report live' proves "
         "the same facts for any point in time.\n\n"
         "The command also reports the number of open approval requests, the emergencies that "
         "must be reviewed and the erasures that are due. If a newer edition of the policy in "

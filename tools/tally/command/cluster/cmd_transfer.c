@@ -26,7 +26,7 @@ static bool give_order(void *context, struct tally_client *client)
     if (err != TALLY_OK && order->err != TALLY_E_TIMEOUT) return true;
     order->err = err;
     order->diag = diag;
-    return true; /* send it to every node; only the leader acts on it */
+    return true; /* send it to every node, because followers forward it only from level 4 on */
 }
 
 static enum tally_err leads_now(struct cli *cli, const struct ledger_member *member)

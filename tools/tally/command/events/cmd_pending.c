@@ -356,7 +356,7 @@ const struct cli_command command_pending = {
         "due.\n\n"
         "Your own requests that can no longer be completed are listed separately. This happens "
         "when the policy was replaced, the request expired, or the weights were revoked.\n\n"
-        "The output is an unverified response from the leader. 'tally report bundle' proves "
+        "The output is an unverified response from one node. 'tally report bundle' proves "
         "the same facts from the whole log.",
     .examples = "tally pending --key=alice",
     .exits = exits,
