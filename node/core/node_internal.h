@@ -142,6 +142,7 @@ struct node {
     /* members */
     struct publish_member *known; /* every member that any Config of the log named */
     uint32_t known_count, known_capacity;
+    bool moved; /* a known member has URLs that the network has not been given yet */
     struct node_peer peers[NODE_PEERS_MAX];
     uint32_t peers_count;
     struct buffer *pending; /* encoded Config that an event authorised; NULL: none */

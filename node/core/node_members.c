@@ -21,11 +21,14 @@ static const struct publish_member *known_find(const struct node *node, uint32_t
 
 /* Remember a member permanently, because its blocks are verified long after it has left. Ids
  * are never reused, so a different key for the same id can only come from a Config that was
- * truncated. */
+ * truncated. Different URLs come from a move. */
 static void know(struct node *node, const struct publish_member *member)
 {
     for (uint32_t i = 0; i < node->known_count; i++) {
         if (node->known[i].id != member->id) continue;
+        if (strcmp(node->known[i].peer_url, member->peer_url) != 0 ||
+            strcmp(node->known[i].client_url, member->client_url) != 0)
+            node->moved = true;
         node->known[i] = *member;
         return;
     }
@@ -143,7 +146,8 @@ static bool peers_follow(struct node *node)
 
 void node_members_follow(struct node *node)
 {
-    if (peers_follow(node)) connect(node);
+    if (peers_follow(node) || node->moved) connect(node);
+    node->moved = false;
 }
 
 void node_members_tick(struct node *node)

@@ -93,9 +93,10 @@ TALLY_NODISCARD enum tally_err peer_net_open(const struct peer_net_config *confi
  * callback runs afterwards. No other thread may be using `net`. */
 void peer_net_close(struct peer_net *net);
 
-/* Add a peer. Adding an identical one again has no effect. Event loop only. Errors:
- * TALLY_E_INVALID (a bad URL, or a scheme that differs from ours), TALLY_E_BUSY
- * (PEER_NET_PEERS_MAX peers were added since startup), TALLY_E_IO, TALLY_E_NO_MEMORY. */
+/* Add a peer, which replaces any other with its id. Adding an identical one again has no
+ * effect. Event loop only. Errors: TALLY_E_INVALID (a bad URL, or a scheme that differs from
+ * ours), TALLY_E_BUSY (PEER_NET_PEERS_MAX peers were added since startup), TALLY_E_IO,
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err peer_net_add(struct peer_net *net,
                                             const struct peer_net_peer *peer,
                                             struct tally_diag *diag);

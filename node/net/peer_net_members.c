@@ -117,24 +117,29 @@ void peer_net_free_peers(struct peer_net *net)
 enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *config,
                             struct tally_diag *diag)
 {
-    struct peer *peer;
+    struct peer *peer = NULL;
     enum tally_err err;
 
     for (size_t i = 0; i < net->peers_count; i++) {
-        peer = net->peers[i];
-        if (peer->id != config->id) continue;
-        if (memcmp(peer->public_key, config->public_key, sizeof peer->public_key) == 0 &&
+        struct peer *known = net->peers[i];
+
+        if (known->id != config->id) continue;
+        if (memcmp(known->public_key, config->public_key, sizeof known->public_key) == 0 &&
             (!peer_net_by_keys(net) ||
-             memcmp(peer->tls_key, config->tls_key, sizeof peer->tls_key) == 0) &&
-            peer->incarnation == config->incarnation && strcmp(peer->url, config->url) == 0) {
-            if (atomic_exchange(&peer->removed, false)) trust_peer(net);
-            return TALLY_OK;
-        }
-        atomic_store(&peer->removed, true); /* it came from a Config that was truncated */
+             memcmp(known->tls_key, config->tls_key, sizeof known->tls_key) == 0) &&
+            known->incarnation == config->incarnation && strcmp(known->url, config->url) == 0)
+            peer = known;
+        else /* the member has moved, or this entry came from a Config that was truncated */
+            atomic_store(&known->removed, true);
+    }
+    if (peer != NULL) {
+        if (atomic_exchange(&peer->removed, false)) trust_peer(net);
+        return TALLY_OK;
     }
     if (net->peers_count == PEER_NET_PEERS_MAX) {
         tally_diag_set(
-            diag, "too many members have joined and left since this node started; restart it");
+            diag,
+            "too many members have joined, left or moved since this node started; restart it");
         return TALLY_E_BUSY;
     }
     peer = calloc(1, sizeof *peer);

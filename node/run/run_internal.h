@@ -99,7 +99,23 @@ struct inbox {
 struct run_peer_slot {
     uint32_t id;
     char client_url[LIMIT_URL_SIZE + 1];
-    struct peer_introduction introduction; /* the loop's */
+    /* The rest is the loop's; see peers/members.c. */
+    struct peer_introduction
+        introduction;                  /* its URL is the last one that worked, or peer_url */
+    char peer_url[LIMIT_URL_SIZE + 1]; /* from the configuration file or the Config */
+    bool configured;                   /* by the configuration file */
+    const char *hint;                  /* another URL to try, in run->hints; or NULL */
+    const char *tried;                 /* the hint that was dialled last, or NULL */
+    bool on_hint;                      /* `tried` is being dialled instead of peer_url */
+    uint64_t hint_until_ms;
+    uint64_t switch_at_ms; /* when to try the other URL, unless the member is heard */
+};
+
+/* A URL that another member uses for a member that this node cannot reach. */
+enum { RUN_HINTS_MAX = 16 }; /* since startup; each can use a peer slot */
+struct run_hint {
+    uint32_t member;
+    char url[LIMIT_URL_SIZE + 1];
 };
 
 enum { RUN_LOG_KEYS_MAX = 8 }; /* generated keys not yet in a Config */
@@ -144,6 +160,8 @@ struct run {
     } log_key;                               /* peers/log_key.c; the loop's */
     struct run_guest guests[RUN_GUESTS_MAX]; /* the loop's */
     uint32_t guests_count;
+    struct run_hint hints[RUN_HINTS_MAX]; /* the loop's */
+    uint32_t hints_count;
     uint64_t introduce_at_ms;
     struct node_keys keys;
     struct certificate certificate; /* made from keys.tls, if a port uses it */
@@ -336,6 +354,10 @@ void run_give_block(struct run *run, uint32_t to, uint64_t index);
 
 /* peers/members.c: connect to exactly these members. Event loop only. */
 void run_members(struct run *run, const struct node_action *action);
+/* peers/members.c, on the event loop: note the URL in an introduction of a known member, which
+ * stays valid until `until_ms`, and periodically redial silent members at such URLs. */
+void run_hint(struct run *run, const struct peer_introduction *who, uint64_t until_ms);
+void run_try_hints(struct run *run, uint64_t now_ms);
 /* peers/introduce.c: before the loop starts, add the peers that the configuration file
  * introduces, up to LIMIT_MEMBERS in total. Errors: as keyfile_node_public_load. */
 TALLY_NODISCARD enum tally_err run_guests_configured(struct run *run,

@@ -254,6 +254,18 @@ static bool same_member(const struct ledger_member *a, const struct ledger_membe
            strcmp(a->client_url, b->client_url) == 0;
 }
 
+/* Only the URLs may differ between `member` and `moved`, and at least one must. */
+static enum tally_err move_member(struct ledger_member *member,
+                                  const struct ledger_member *moved, struct tally_diag *diag)
+{
+    if (same_member(member, moved)) return invalid(diag, "the member already has these URLs");
+    memcpy(member->peer_url, moved->peer_url, sizeof member->peer_url);
+    memcpy(member->client_url, moved->client_url, sizeof member->client_url);
+    if (!same_member(member, moved) || member->voter != moved->voter)
+        return invalid(diag, "a move may change only the member's URLs");
+    return TALLY_OK;
+}
+
 static enum tally_err change_members(const struct member_change *change, uint32_t next_id,
                                      struct ledger_config *config, struct tally_diag *diag)
 {
@@ -269,6 +281,8 @@ static enum tally_err change_members(const struct member_change *change, uint32_
         config->members[config->members_count++] = change->member; /* ids ascend */
         return TALLY_OK;
     }
+    if (at < config->members_count && change->action == MEMBER_MOVE)
+        return move_member(&config->members[at], &change->member, diag);
     if (at == config->members_count || !same_member(&config->members[at], &change->member)) {
         return invalid(diag, "the change does not match any current member");
     }

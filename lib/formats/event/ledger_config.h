@@ -39,7 +39,7 @@ struct ledger_config {
     uint8_t log_key[SIGN_PUBLIC_BYTES]; /* of the ledger; zeros: none. LEVEL_STATUS_PROOFS */
 };
 
-enum member_action { MEMBER_ADD = 1, MEMBER_PROMOTE = 2, MEMBER_REMOVE = 3 };
+enum member_action { MEMBER_ADD = 1, MEMBER_PROMOTE = 2, MEMBER_REMOVE = 3, MEMBER_MOVE = 4 };
 
 /* One membership change, as described by a ledger.member_changed event. */
 struct member_change {

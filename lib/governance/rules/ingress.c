@@ -64,6 +64,9 @@ static uint32_t event_begins(const struct event *event)
     const struct event_type_info *info = event_type_info(event->type);
 
     if (event->type == EVENT_LEDGER_MEMBER_CHANGED &&
+        event->member_changed->action == MEMBER_MOVE)
+        return LEVEL_ELIGIBILITY;
+    if (event->type == EVENT_LEDGER_MEMBER_CHANGED &&
         (event->member_changed->new_log_key ||
          sign_key_given(event->member_changed->member.tls_key)))
         return LEVEL_STATUS_PROOFS;

@@ -151,7 +151,11 @@ static void welcome(struct run *run, uint32_t from, const struct peer_introducti
 
 void run_introduced(struct run *run, uint32_t from, const struct peer_introduction *who)
 {
-    if (is_trusted(run, from)) welcome(run, from, who, clock_monotonic_ms() + TRUSTED_MS);
+    const uint64_t until_ms = clock_monotonic_ms() + TRUSTED_MS;
+
+    if (!is_trusted(run, from)) return;
+    welcome(run, from, who, until_ms);
+    run_hint(run, who, until_ms);
 }
 
 /* Accept the members that follow.c found. */
@@ -180,6 +184,7 @@ void run_introduce(struct run *run, uint64_t now_ms)
     run->introduce_at_ms = now_ms + INTRODUCE_MS;
     forget_guests(run, now_ms);
     meet(run);
+    run_try_hints(run, now_ms);
     for (uint32_t i = 0; i < run->directory.count; i++)
         tell(run, &run->directory.slots[i].introduction);
 }

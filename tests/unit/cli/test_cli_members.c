@@ -95,6 +95,86 @@ START_TEST(a_custom_policy_is_not_dropped)
 }
 END_TEST
 
+START_TEST(a_member_moves)
+{
+    const struct ledger_member before = member_run_newcomer(2);
+
+    ledger_cluster.after_status = name_log_key;
+    add(2);
+    change("move new-2 --address=oslo.example --client-url=tcp://[::1]:9");
+    const struct ledger_config config = member_run_decoded(member_run_config_in_force());
+    ck_assert_str_eq(config.members[1].peer_url, "tcp://oslo.example:1");
+    ck_assert_str_eq(config.members[1].client_url, "tcp://[::1]:9");
+    ck_assert_mem_eq(config.members[1].peer_key, before.peer_key, SIGN_PUBLIC_BYTES);
+    ck_assert_mem_eq(config.members[1].tls_key, fixture_hash(802).bytes, SIGN_PUBLIC_BYTES);
+    cli_as("admin", 0, "cluster move new-2 --peer-url=tcp://oslo.example:1 --json");
+    cli_must_print("\"already\":");
+    ck_assert_uint_eq(ledger_cluster.appends, 2);
+}
+END_TEST
+
+START_TEST(a_move_to_an_unusable_address_is_refused)
+{
+    static const char *const refused[][2] = {
+        {"cluster move new-2 --address=0.0.0.0", "wildcard"},
+        {"cluster move new-2 --address=10.0.0.9:7400", "without a port"},
+        {"cluster move new-2 --peer-url=tcp://10.0.0.9:74000", "invalid host or port"},
+        {"cluster move new-2 --address=10.0.0.3", "belongs to new-3"},
+        {"cluster move new-2 --peer-url=tls+tcp://10.0.0.9:1", "same scheme"},
+        {"cluster move new-2 --client-url=10.0.0.9", "tcp://"},
+        {"cluster move node-1 --address=10.0.0.9", "--peer-url"},
+    };
+
+    ledger_cluster.after_status = name_log_key;
+    add(2);
+    add(3);
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+        cli_as("admin", TALLY_E_INVALID, refused[i][0]);
+        cli_must_say(refused[i][1]);
+    }
+    ck_assert_uint_eq(ledger_cluster.appends, 2);
+}
+END_TEST
+
+/* The rules, as opposed to the command. */
+START_TEST(a_move_changes_only_urls)
+{
+    struct member_change move = member_run_change_of(
+        MEMBER_MOVE, &run->fixture.config.members[0], run->fixture.config.publication, 2);
+
+    member_run_expect_denied(&move, RULE_MEMBER_INVALID);
+    (void)snprintf(move.member.peer_url, sizeof move.member.peer_url, "tcp://10.0.0.9:1");
+    move.member.cosign_key[0] ^= 1;
+    member_run_expect_denied(&move, RULE_MEMBER_INVALID);
+    move.member.cosign_key[0] ^= 1;
+    move.member.voter = false;
+    member_run_expect_denied(&move, RULE_MEMBER_INVALID);
+    move.member.voter = true;
+    member_run_expect_in_force(member_run_authorise(&move));
+}
+END_TEST
+
+START_TEST(a_move_needs_level_4)
+{
+    struct member_change move = {.action = MEMBER_MOVE, .config_version = 2};
+    const struct fixture_spec spec = {
+        .type = EVENT_LEDGER_MEMBER_CHANGED, .who = FIXTURE_ADMIN, .change = &move};
+
+    cli_people_close();
+    cli_people_open_level(LEVEL_STATUS_PROOFS);
+    member_run_use(run);
+    ledger_cluster.after_status = name_log_key;
+    cli_as("admin", TALLY_E_LEVEL, "cluster move node-1 --peer-url=tcp://10.0.0.9:1");
+    cli_must_say("tally cluster upgrade");
+    move.member = run->fixture.config.members[0];
+    move.publication = run->fixture.config.publication;
+    const struct bytes event = fixture_event(&run->fixture, &spec);
+    const struct bytes batch = fixture_batch(&run->fixture, FIXTURE_ADMIN, &event, 1);
+    ledger_run_batches(run, &batch, 1, false);
+    ck_assert_uint_eq(run->result.voids_count, 1);
+}
+END_TEST
+
 static const struct {
     uint32_t voters, stolen_keys;
     const char *custom;
@@ -148,6 +228,10 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(all, setup, cli_people_close);
     tcase_add_test(all, a_log_key_named_meanwhile_does_not_fail_a_change);
     tcase_add_test(all, a_custom_policy_is_not_dropped);
+    tcase_add_test(all, a_member_moves);
+    tcase_add_test(all, a_move_to_an_unusable_address_is_refused);
+    tcase_add_test(all, a_move_changes_only_urls);
+    tcase_add_test(all, a_move_needs_level_4);
     suite_add_tcase(suite, all);
     tcase_add_loop_test(policies, the_default_policy_and_its_margin, 0,
                         sizeof margins / sizeof margins[0]);

@@ -53,6 +53,7 @@ static const struct cli_command *const rest[] = {
     &command_cluster_add,
     &command_cluster_promote,
     &command_cluster_remove,
+    &command_cluster_move,
     &command_cluster_status,
     &command_cluster_transfer,
     &command_cluster_upgrade,

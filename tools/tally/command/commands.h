@@ -27,7 +27,7 @@ extern const struct cli_command command_status;
 extern const struct cli_command command_console, command_console_link;
 extern const struct cli_command command_verify;
 extern const struct cli_command command_cluster_add, command_cluster_promote,
-    command_cluster_remove, command_cluster_transfer;
+    command_cluster_remove, command_cluster_move, command_cluster_transfer;
 extern const struct cli_command command_cluster_upgrade;
 extern const struct cli_command command_cluster_status, command_cluster_watch;
 extern const struct cli_command command_export, command_audit;

@@ -1,115 +1,14 @@
 /* `tally cluster add`, `promote` and `remove`: change the membership of the cluster. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/os/disk.h"
 #include "cli/out.h"
+#include "command/cluster/change.h"
 #include "command/commands.h"
 #include "crypto/keyfile.h"
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
-#include "log/cluster.h"
-#include "submit/members.h"
 #include "submit/publication.h"
-#include "submit/signers.h"
-
-/* One run of a membership command. */
-struct change {
-    struct submit submit;
-    struct members now;
-    struct ledger_config next; /* the voters and publication policy after the command */
-    uint32_t stolen_keys;      /* from the genesis */
-};
-
-/* ---- the event ---- */
-
-/* Sets the publication policy of `next`: the one in --policy, else a custom policy in force,
- * else the default for the new voters. */
-static enum tally_err choose_policy(struct change *change, const struct ledger_member *member)
-{
-    struct cli *cli = change->submit.cli;
-    const char *path = cli_text(cli, "policy");
-    struct ledger_config *next = &change->next;
-    struct tally_diag diag = {""};
-    struct bytes file;
-
-    if (path != NULL) {
-        const enum tally_err err = disk_read_trust(path, LEDGER_PUBLICATION_SIZE - 1,
-                                                   change->submit.arena, &file, &diag);
-
-        if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-        memset(next->publication, 0, sizeof next->publication);
-        if (file.size > 0) memcpy(next->publication, file.data, file.size);
-    } else if (!publication_is_custom(&change->now.config, change->stolen_keys)) {
-        publication_default(next, change->stolen_keys, next->publication);
-    } else if (!publication_is_valid(next)) {
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "the custom publication policy names %s; pass --policy=FILE with a "
-                         "policy for the remaining voters; the policy in force is:\n%s",
-                         member->name, next->publication);
-    } else if (ledger_config_voters(next) > ledger_config_voters(&change->now.config)) {
-        cli_note(cli,
-                 "the custom publication policy stays in force, so the cosignatures of %s do "
-                 "not count towards it",
-                 member->name);
-    }
-    return TALLY_OK;
-}
-
-static json_t *member_json(const struct ledger_member *member)
-{
-    json_t *json = json_pack("{s:i, s:s, s:s, s:o, s:o, s:o, s:o, s:s}", "id", (int)member->id,
-                             "name", member->name, "site", member->site, "log_key",
-                             out_json_hex(member->log_key, SIGN_PUBLIC_BYTES), "cosign_key",
-                             out_json_hex(member->cosign_key, SIGN_PUBLIC_BYTES), "peer_key",
-                             out_json_hex(member->peer_key, SIGN_PUBLIC_BYTES), "incarnation",
-                             out_json_number(member->incarnation), "role",
-                             member->voter ? "MEMBER_ROLE_VOTER" : "MEMBER_ROLE_LEARNER");
-
-    if (sign_key_given(member->tls_key))
-        (void)json_object_set_new(json, "tls_key",
-                                  out_json_hex(member->tls_key, SIGN_PUBLIC_BYTES));
-    if (member->peer_url[0] != '\0')
-        (void)json_object_set_new(json, "peer_url", json_string(member->peer_url));
-    if (member->client_url[0] != '\0')
-        (void)json_object_set_new(json, "client_url", json_string(member->client_url));
-    return json;
-}
-
-/* Signs and appends the change that leads to `change->next`, and waits for its effect. */
-static enum tally_err carry_out(struct change *change, const char *action,
-                                const struct ledger_member *member)
-{
-    struct submit *submit = &change->submit;
-    const struct members *now = &change->now;
-    char subject[LIMIT_SUBJECT_SIZE + 1];
-    const bool new_log_key =
-        cli_has(submit->cli, "new-log-key") && cli_flag(submit->cli, "new-log-key");
-    json_t *draft;
-    enum tally_err err = choose_policy(change, member);
-
-    if (err != TALLY_OK) return err;
-    if (new_log_key && now->status->feature_level < LEVEL_STATUS_PROOFS)
-        return cli_failf(
-            submit->cli, TALLY_E_INVALID,
-            "--new-log-key requires feature level 3; at lower levels each member has its own "
-            "log key, which is retired with the member, so omit the option");
-    (void)snprintf(subject, sizeof subject, "ledger/%s", now->status->ledger);
-    draft = json_pack("{s:s, s:{s:s, s:o, s:s, s:o}}", "subject", subject,
-                      "ledger_member_changed", "action", action, "member", member_json(member),
-                      "publication_policy", change->next.publication, "config_version",
-                      out_json_number(now->config.version + 1));
-    if (draft == NULL) return cli_fail(submit->cli, TALLY_E_NO_MEMORY, NULL);
-    if (new_log_key)
-        (void)json_object_set_new(json_object_get(draft, "ledger_member_changed"),
-                                  "new_log_key", json_true());
-    err = signers_append(submit, EVENT_LEDGER_MEMBER_CHANGED, draft);
-    json_decref(draft);
-    return err == TALLY_OK ? members_wait_config(submit, now->config.version + 1) : err;
-}
-
-/* ---- add, promote, remove ---- */
 
 /* Prints the member's state. `what` is the value of "is" in JSON output. `record` is the index
  * of the record that made the change, or 0 if no change was needed. */
@@ -192,16 +91,6 @@ static enum tally_err take_node(struct cli *cli, struct ledger_member *member)
     return TALLY_OK;
 }
 
-/* Fetches the membership again. `next` starts as a copy of it. */
-static enum tally_err refresh(struct change *change)
-{
-    members_free(&change->now);
-    const enum tally_err err = members_ask_stable(&change->submit, &change->now);
-
-    change->next = change->now.config;
-    return err;
-}
-
 /* Returns the entry of `next` for a member of the current Config. */
 static struct ledger_member *in_next(struct change *change, const struct ledger_member *member)
 {
@@ -223,7 +112,7 @@ static enum tally_err add(struct change *change)
     }
     if (now->status->feature_level < LEVEL_STATUS_PROOFS)
         memset(member.tls_key, 0, sizeof member.tls_key);
-    err = carry_out(change, "MEMBER_ACTION_ADD", &member);
+    err = change_carry_out(change, "MEMBER_ACTION_ADD", &member);
     return err == TALLY_OK ? say(change, "a learner", &member, change->submit.index) : err;
 }
 
@@ -237,12 +126,12 @@ static enum tally_err promote(struct change *change)
     if (member->voter) return say(change, "a voter", member, 0);
     err = members_wait_learner(submit, member);
     /* The membership may have changed during the wait. */
-    if (err == TALLY_OK) err = refresh(change);
+    if (err == TALLY_OK) err = change_refresh(change);
     if (err == TALLY_OK) err = members_find(submit, &change->now, &member);
     if (err != TALLY_OK) return err;
     member = in_next(change, member);
     member->voter = true;
-    err = carry_out(change, "MEMBER_ACTION_PROMOTE", member);
+    err = change_carry_out(change, "MEMBER_ACTION_PROMOTE", member);
     return err == TALLY_OK ? say(change, "a voter", member, submit->index) : err;
 }
 
@@ -261,85 +150,27 @@ static enum tally_err remove_member(struct change *change)
     struct ledger_member *gap = in_next(change, member);
     next->members_count--;
     memmove(gap, gap + 1, (next->members_count - (size_t)(gap - next->members)) * sizeof *gap);
-    const enum tally_err err = carry_out(change, "MEMBER_ACTION_REMOVE", member);
+    const enum tally_err err = change_carry_out(change, "MEMBER_ACTION_REMOVE", member);
     return err == TALLY_OK ? say(change, "no member", member, change->submit.index) : err;
-}
-
-/* Names the receipt after the member, unless --out is given. */
-static enum tally_err name_receipt(struct cli *cli, char receipt[DISK_PATH_MAX])
-{
-    char subject[LIMIT_SUBJECT_SIZE + 1];
-    struct ledger_member member = {0};
-    const char *name = member.name;
-    enum tally_err err = TALLY_OK;
-
-    if (cli_has(cli, "node"))
-        err = take_node(cli, &member);
-    else
-        name = cli->arguments[0];
-    if (err != TALLY_OK) return err;
-    (void)snprintf(subject, sizeof subject, "member/%s", name);
-    submit_name_receipt(cli, subject, EVENT_LEDGER_MEMBER_CHANGED, receipt);
-    return TALLY_OK;
-}
-
-static enum tally_err run(struct cli *cli, enum tally_err (*command)(struct change *change))
-{
-    char receipt[DISK_PATH_MAX];
-    struct tally_diag diag = {""};
-    struct change change = {.stolen_keys = 0};
-    enum tally_err err = name_receipt(cli, receipt);
-
-    if (err != TALLY_OK) return err;
-    err = submit_open(cli, &change.submit);
-    change.submit.quiet = true;
-    if (err == TALLY_OK) err = submit_ledger(&change.submit);
-    if (err == TALLY_OK) {
-        err = publication_stolen_keys(change.submit.client, &change.stolen_keys, &diag);
-        if (err != TALLY_OK) (void)cluster_fail(cli, err, &diag);
-    }
-    if (err == TALLY_OK) err = refresh(&change);
-    if (err == TALLY_OK) err = command(&change);
-    members_free(&change.now);
-    submit_close(&change.submit);
-    return err;
 }
 
 static enum tally_err run_add(struct cli *cli)
 {
-    return run(cli, add);
+    struct ledger_member member = {0};
+    const enum tally_err err = take_node(cli, &member);
+
+    return err == TALLY_OK ? change_run(cli, member.name, add) : err;
 }
 
 static enum tally_err run_promote(struct cli *cli)
 {
-    return run(cli, promote);
+    return change_run(cli, cli->arguments[0], promote);
 }
 
 static enum tally_err run_remove(struct cli *cli)
 {
-    return run(cli, remove_member);
+    return change_run(cli, cli->arguments[0], remove_member);
 }
-
-#define CHANGE_OPTIONS                                                                         \
-    CLI_CLUSTER, CLI_KEY("secret key of a principal with the admin role"), SIGNERS_WITH,       \
-        SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK, SUBMIT_TRUST, SUBMIT_DENIAL,              \
-        {.name = "policy",                                                                     \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "FILE",                                                                   \
-         .text = "file with the 'group' and 'quorum' lines of the publication policy to "      \
-                 "apply after the change (default: a custom policy in force, or else the "     \
-                 "quorum of the trust file)"},                                                 \
-        {.name = "no-wait",                                                                    \
-         .type = CLI_FLAG,                                                                     \
-         .text = "do not wait for the change to take effect"},                                 \
-        CLI_CA,                                                                                \
-        {.name = "timeout",                                                                    \
-         .type = CLI_NUMBER,                                                                   \
-         .min = 1,                                                                             \
-         .max = 3600,                                                                          \
-         .argument = "SECONDS",                                                                \
-         .text = "time limit (default 30 for a response, 600 for the change to take effect)"}, \
-        CLI_JSON
 
 static const struct cli_option change_options[] = {CHANGE_OPTIONS};
 static const struct cli_option remove_options[] = {

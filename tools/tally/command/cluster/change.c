@@ -1,0 +1,126 @@
+#include "command/cluster/change.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/os/disk.h"
+#include "cli/out.h"
+#include "formats/event/level.h"
+#include "log/cluster.h"
+#include "submit/publication.h"
+
+/* Sets the publication policy of `next`: the one in --policy, else a custom policy in force,
+ * else the default for the new voters. */
+static enum tally_err choose_policy(struct change *change, const struct ledger_member *member)
+{
+    struct cli *cli = change->submit.cli;
+    const char *path = cli_text(cli, "policy");
+    struct ledger_config *next = &change->next;
+    struct tally_diag diag = {""};
+    struct bytes file;
+
+    if (path != NULL) {
+        const enum tally_err err = disk_read_trust(path, LEDGER_PUBLICATION_SIZE - 1,
+                                                   change->submit.arena, &file, &diag);
+
+        if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+        memset(next->publication, 0, sizeof next->publication);
+        if (file.size > 0) memcpy(next->publication, file.data, file.size);
+    } else if (!publication_is_custom(&change->now.config, change->stolen_keys)) {
+        publication_default(next, change->stolen_keys, next->publication);
+    } else if (!publication_is_valid(next)) {
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "the custom publication policy names %s; pass --policy=FILE with a "
+                         "policy for the remaining voters; the policy in force is:\n%s",
+                         member->name, next->publication);
+    } else if (ledger_config_voters(next) > ledger_config_voters(&change->now.config)) {
+        cli_note(cli,
+                 "the custom publication policy stays in force, so the cosignatures of %s do "
+                 "not count towards it",
+                 member->name);
+    }
+    return TALLY_OK;
+}
+
+static json_t *member_json(const struct ledger_member *member)
+{
+    json_t *json = json_pack("{s:i, s:s, s:s, s:o, s:o, s:o, s:o, s:s}", "id", (int)member->id,
+                             "name", member->name, "site", member->site, "log_key",
+                             out_json_hex(member->log_key, SIGN_PUBLIC_BYTES), "cosign_key",
+                             out_json_hex(member->cosign_key, SIGN_PUBLIC_BYTES), "peer_key",
+                             out_json_hex(member->peer_key, SIGN_PUBLIC_BYTES), "incarnation",
+                             out_json_number(member->incarnation), "role",
+                             member->voter ? "MEMBER_ROLE_VOTER" : "MEMBER_ROLE_LEARNER");
+
+    if (sign_key_given(member->tls_key))
+        (void)json_object_set_new(json, "tls_key",
+                                  out_json_hex(member->tls_key, SIGN_PUBLIC_BYTES));
+    if (member->peer_url[0] != '\0')
+        (void)json_object_set_new(json, "peer_url", json_string(member->peer_url));
+    if (member->client_url[0] != '\0')
+        (void)json_object_set_new(json, "client_url", json_string(member->client_url));
+    return json;
+}
+
+enum tally_err change_carry_out(struct change *change, const char *action,
+                                const struct ledger_member *member)
+{
+    struct submit *submit = &change->submit;
+    const struct members *now = &change->now;
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    const bool new_log_key =
+        cli_has(submit->cli, "new-log-key") && cli_flag(submit->cli, "new-log-key");
+    json_t *draft;
+    enum tally_err err = choose_policy(change, member);
+
+    if (err != TALLY_OK) return err;
+    if (new_log_key && now->status->feature_level < LEVEL_STATUS_PROOFS)
+        return cli_failf(
+            submit->cli, TALLY_E_INVALID,
+            "--new-log-key requires feature level 3; at lower levels each member has its own "
+            "log key, which is retired with the member, so omit the option");
+    (void)snprintf(subject, sizeof subject, "ledger/%s", now->status->ledger);
+    draft = json_pack("{s:s, s:{s:s, s:o, s:s, s:o}}", "subject", subject,
+                      "ledger_member_changed", "action", action, "member", member_json(member),
+                      "publication_policy", change->next.publication, "config_version",
+                      out_json_number(now->config.version + 1));
+    if (draft == NULL) return cli_fail(submit->cli, TALLY_E_NO_MEMORY, NULL);
+    if (new_log_key)
+        (void)json_object_set_new(json_object_get(draft, "ledger_member_changed"),
+                                  "new_log_key", json_true());
+    err = signers_append(submit, EVENT_LEDGER_MEMBER_CHANGED, draft);
+    json_decref(draft);
+    return err == TALLY_OK ? members_wait_config(submit, now->config.version + 1) : err;
+}
+
+enum tally_err change_refresh(struct change *change)
+{
+    members_free(&change->now);
+    const enum tally_err err = members_ask_stable(&change->submit, &change->now);
+
+    change->next = change->now.config;
+    return err;
+}
+
+enum tally_err change_run(struct cli *cli, const char *member,
+                          enum tally_err (*command)(struct change *change))
+{
+    char receipt[DISK_PATH_MAX], subject[LIMIT_SUBJECT_SIZE + 1];
+    struct tally_diag diag = {""};
+    struct change change = {.stolen_keys = 0};
+
+    (void)snprintf(subject, sizeof subject, "member/%s", member);
+    submit_name_receipt(cli, subject, EVENT_LEDGER_MEMBER_CHANGED, receipt);
+    enum tally_err err = submit_open(cli, &change.submit);
+    change.submit.quiet = true;
+    if (err == TALLY_OK) err = submit_ledger(&change.submit);
+    if (err == TALLY_OK) {
+        err = publication_stolen_keys(change.submit.client, &change.stolen_keys, &diag);
+        if (err != TALLY_OK) (void)cluster_fail(cli, err, &diag);
+    }
+    if (err == TALLY_OK) err = change_refresh(&change);
+    if (err == TALLY_OK) err = command(&change);
+    members_free(&change.now);
+    submit_close(&change.submit);
+    return err;
+}

@@ -1,0 +1,50 @@
+/* change - The steps that all commands for a ledger.member_changed event share.
+ *
+ * Errors are reported through cli_fail. It is not thread-safe. */
+#ifndef CLUSTER_CHANGE_H
+#define CLUSTER_CHANGE_H
+
+#include "submit/members.h"
+#include "submit/signers.h"
+
+/* One run of a membership command. */
+struct change {
+    struct submit submit;
+    struct members now;
+    struct ledger_config next; /* the voters and publication policy after the command */
+    uint32_t stolen_keys;      /* from the genesis */
+};
+
+#define CHANGE_OPTIONS                                                                         \
+    CLI_CLUSTER, CLI_KEY("secret key of a principal with the admin role"), SIGNERS_WITH,       \
+        SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK, SUBMIT_TRUST, SUBMIT_DENIAL,              \
+        {.name = "policy",                                                                     \
+         .type = CLI_TEXT,                                                                     \
+         .argument = "FILE",                                                                   \
+         .text = "file with the 'group' and 'quorum' lines of the publication policy to "      \
+                 "apply after the change (default: a custom policy in force, or else the "     \
+                 "quorum of the trust file)"},                                                 \
+        {.name = "no-wait",                                                                    \
+         .type = CLI_FLAG,                                                                     \
+         .text = "do not wait for the change to take effect"},                                 \
+        CLI_CA,                                                                                \
+        {.name = "timeout",                                                                    \
+         .type = CLI_NUMBER,                                                                   \
+         .min = 1,                                                                             \
+         .max = 3600,                                                                          \
+         .argument = "SECONDS",                                                                \
+         .text = "time limit (default 30 for a response, 600 for the change to take effect)"}, \
+        CLI_JSON
+
+/* Connects, fetches the membership and calls `command`. The receipt is named after `member`,
+ * unless --out is given. */
+TALLY_NODISCARD enum tally_err change_run(struct cli *cli, const char *member,
+                                          enum tally_err (*command)(struct change *change));
+/* Fetches the membership again. `next` starts as a copy of it. */
+TALLY_NODISCARD enum tally_err change_refresh(struct change *change);
+/* Signs and appends the change that leads to the voters in `change->next`, and waits for its
+ * effect. `action` is the name of a MemberAction. */
+TALLY_NODISCARD enum tally_err change_carry_out(struct change *change, const char *action,
+                                                const struct ledger_member *member);
+
+#endif

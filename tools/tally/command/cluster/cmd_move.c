@@ -1,0 +1,189 @@
+/* `tally cluster move`: changes the URLs that the ledger records for a member. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/out.h"
+#include "command/cluster/change.h"
+#include "command/commands.h"
+#include "formats/event/level.h"
+#include "wire/wire.h"
+
+/* A node cannot start if it cannot parse a member's URL, so the host and port are checked
+ * too. */
+static enum tally_err check_url(struct cli *cli, const char *url)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+    struct tally_diag diag = {""};
+    char *end = NULL;
+
+    if (wire_url_check(url, &diag) != TALLY_OK) return cli_fail(cli, TALLY_E_INVALID, &diag);
+    const char *host = wire_url_address(url), *colon = strrchr(url, ':');
+    const size_t size = (size_t)(colon - host);
+    const unsigned long port = strtoul(colon + 1, &end, 10);
+    const bool six = host[0] == '[' && colon[-1] == ']' &&
+                     strspn(host + 1, "0123456789abcdefABCDEF:.") + 2 == size;
+
+    if ((!six && strspn(host, letters) != size) || *end != '\0' || port == 0 ||
+        port > UINT16_MAX)
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "the URL '%s' has an invalid host or port; a host is a name or an address "
+            "without a port, such as 10.0.0.1 or [2001:db8::1]",
+            url);
+    if (strspn(host, "[]0.:") > size)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "the URL '%s' has a wildcard address; give the address at which other "
+                         "nodes and clients reach the member",
+                         url);
+    return TALLY_OK;
+}
+
+/* Replaces `url` with the value of `option`, or else its host with --address. */
+static enum tally_err take_url(struct cli *cli, const char *option,
+                               char url[LIMIT_URL_SIZE + 1])
+{
+    const char *given = cli_text(cli, option), *address = cli_text(cli, "address");
+    char built[2 * LIMIT_URL_SIZE];
+
+    if (given == NULL && address == NULL) return TALLY_OK;
+    if (given == NULL) {
+        if (wire_url_check(url, NULL) != TALLY_OK)
+            return cli_failf(cli, TALLY_E_INVALID,
+                             "the ledger records no URL of %s whose host --address could "
+                             "replace; pass --peer-url and --client-url",
+                             cli->arguments[0]);
+        (void)snprintf(built, sizeof built, "%s://%.*s%.8s",
+                       wire_url_tls(url) ? "tls+tcp" : "tcp", LIMIT_URL_SIZE, address,
+                       strrchr(url, ':'));
+        given = built;
+    }
+    const enum tally_err err = check_url(cli, given);
+    if (err == TALLY_OK) memcpy(url, given, strlen(given) + 1); /* its size is checked */
+    return err;
+}
+
+/* The other members must be able to dial the peer URL. */
+static enum tally_err check_peer_url(struct cli *cli, const struct ledger_config *config,
+                                     const struct ledger_member *moved)
+{
+    for (uint32_t i = 0; i < config->members_count && moved->peer_url[0] != '\0'; i++) {
+        const struct ledger_member *other = &config->members[i];
+
+        if (other->id != moved->id && strcmp(other->peer_url, moved->peer_url) == 0)
+            return cli_failf(cli, TALLY_E_INVALID,
+                             "the URL %s belongs to %s; move or remove that member first",
+                             moved->peer_url, other->name);
+        if (other->peer_url[0] != '\0' &&
+            wire_url_tls(other->peer_url) != wire_url_tls(moved->peer_url))
+            return cli_failf(cli, TALLY_E_INVALID,
+                             "the peer URL %s must have the same scheme as %s, because all "
+                             "members use one scheme",
+                             moved->peer_url, other->peer_url);
+    }
+    return TALLY_OK;
+}
+
+/* `record` is the index of the record that made the change, or 0 if no change was needed. */
+static enum tally_err say(struct cli *cli, const struct ledger_member *member, uint64_t record)
+{
+    if (cli_flag(cli, "json"))
+        return out_json(cli,
+                        json_pack("{s:s, s:i, s:s, s:s, s:b, s:o*}", "member", member->name,
+                                  "id", (int)member->id, "peer_url", member->peer_url,
+                                  "client_url", member->client_url, "already", record == 0,
+                                  "record", record == 0 ? NULL : out_json_number(record)));
+    out_line(cli, "member", "%s %s", member->name,
+             record == 0 ? "already has these URLs" : "has new URLs");
+    out_line(cli, "peers", "%s", member->peer_url);
+    out_line(cli, "clients", "%s", member->client_url);
+    if (record == 0) return TALLY_OK;
+    out_line(cli, "record", "%llu", (unsigned long long)record);
+    out_line(
+        cli, "next",
+        "make %s listen on these URLs, update TALLY_CLUSTER on the clients, and delete any "
+        "entry for %s under 'peers' in the other nodes' configuration files",
+        member->name, member->name);
+    return TALLY_OK;
+}
+
+static enum tally_err move(struct change *change)
+{
+    struct cli *cli = change->submit.cli;
+    struct ledger_member *member = NULL, moved;
+    enum tally_err err = members_find(&change->submit, &change->now, &member);
+
+    if (err != TALLY_OK) return err;
+    moved = *member;
+    err = take_url(cli, "peer-url", moved.peer_url);
+    if (err == TALLY_OK) err = take_url(cli, "client-url", moved.client_url);
+    if (err != TALLY_OK) return err;
+    if (strcmp(moved.peer_url, member->peer_url) == 0 &&
+        strcmp(moved.client_url, member->client_url) == 0)
+        return say(cli, member, 0);
+    if (change->now.status->feature_level < LEVEL_ELIGIBILITY)
+        return cli_failf(
+            cli, TALLY_E_LEVEL,
+            "changing a member's URLs requires feature level 4; run 'tally cluster "
+            "upgrade', or list the new URLs under 'peers' on the other nodes");
+    err = check_peer_url(cli, &change->now.config, &moved);
+    if (err == TALLY_OK) err = change_carry_out(change, "MEMBER_ACTION_MOVE", &moved);
+    return err == TALLY_OK ? say(cli, &moved, change->submit.index) : err;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    if (cli_text(cli, "address") == NULL && cli_text(cli, "peer-url") == NULL &&
+        cli_text(cli, "client-url") == NULL) {
+        (void)cli_failf(cli, TALLY_E_INVALID,
+                        "no new address is specified; pass --address, --peer-url or "
+                        "--client-url");
+        return (enum tally_err)CLI_USAGE;
+    }
+    return change_run(cli, cli->arguments[0], move);
+}
+
+static const struct cli_option options[] = {
+    {.name = "address",
+     .type = CLI_TEXT,
+     .argument = "HOST",
+     .text = "new host name or IP address for both URLs, which keep their schemes and ports"},
+    {.name = "peer-url",
+     .type = CLI_TEXT,
+     .argument = "URL",
+     .text = "new URL at which the other members reach the member"},
+    {.name = "client-url",
+     .type = CLI_TEXT,
+     .argument = "URL",
+     .text = "new URL at which clients reach the member"},
+    CHANGE_OPTIONS,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID, "a URL is invalid, or belongs to another member"},
+    {TALLY_E_NOT_FOUND, "the ledger has no member with this name"},
+    {TALLY_E_LEVEL, "the ledger is below feature level 4"},
+    {TALLY_E_TIMEOUT, "no node responded, or the change has not taken effect yet"},
+    SUBMIT_DENIED,
+    {TALLY_E_UNKNOWN_KEY, "the key is not enrolled"},
+    {TALLY_E_SIGNERS, "the key does not belong to an administrator"},
+};
+const struct cli_command command_cluster_move = {
+    .name = "cluster move",
+    .arguments = "NAME",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "change a member's address",
+    .description =
+        "Records a ledger.member_changed event and waits until the change takes effect. The "
+        "other members then dial the new address without a restart. The member keeps its id, "
+        "role and keys. Change the 'listen' addresses in its configuration file yourself, and "
+        "restart it.\n\n"
+        "The command is idempotent: if the ledger already has these URLs, it records nothing.",
+    .examples = "tally cluster move n3 --address=10.0.5.1 --key=alice --with=bob",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};
