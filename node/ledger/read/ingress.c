@@ -38,6 +38,17 @@ enum tally_err ledger_first_results(const struct entries *entries, const struct 
     return TALLY_OK;
 }
 
+enum tally_err ledger_known(const struct entries *entries, const struct batch *batch,
+                            enum ingress_ids *ret_ids)
+{
+    const enum tally_err err = ingress_known(entries, batch, ret_ids);
+
+    /* If apply stored an earlier attempt of this batch between two lookups, the batch seems to
+     * be recorded in part. That write is atomic, so a second pass finds all of it. */
+    if (err != TALLY_OK || *ret_ids != INGRESS_CONFLICT) return err;
+    return ingress_known(entries, batch, ret_ids);
+}
+
 enum tally_err ledger_ingress(struct store *store, const struct batch *batch,
                               struct arena *arena, bool *ret_known,
                               struct ledger_event_result *ret_results, struct tally_diag *diag)
@@ -46,7 +57,7 @@ enum tally_err ledger_ingress(struct store *store, const struct batch *batch,
     enum ingress_ids ids = INGRESS_CONFLICT;
     enum tally_err err = ingress_authentic(&entries, batch);
 
-    if (err == TALLY_OK) err = ingress_known(&entries, batch, &ids);
+    if (err == TALLY_OK) err = ledger_known(&entries, batch, &ids);
     if (err != TALLY_OK) return err;
     if (ids == INGRESS_CONFLICT) return TALLY_E_CONFLICT;
     *ret_known = ids == INGRESS_KNOWN;

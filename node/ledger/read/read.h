@@ -5,6 +5,7 @@
 
 #include "formats/merkle/merkle.h"
 #include "formats/record/batch.h"
+#include "governance/rules/ingress.h"
 #include "governance/state/entry.h"
 #include "ledger/ledger.h"
 #include "ledger/storage/codec.h"
@@ -30,6 +31,10 @@ TALLY_NODISCARD enum tally_err ledger_read_event(struct store *store, uint64_t i
                                                  struct arena *scratch, struct event *ret_event,
                                                  struct tally_diag *diag);
 
+/* read/ingress.c: like ingress_known(), for entries that apply may change during the call. */
+TALLY_NODISCARD enum tally_err ledger_known(const struct entries *entries,
+                                            const struct batch *batch,
+                                            enum ingress_ids *ret_ids);
 /* read/ingress.c: read the original results of an already recorded batch, with outcome
  * LEDGER_REPEATED. The rules live in `results`. */
 TALLY_NODISCARD enum tally_err ledger_first_results(const struct entries *entries,
