@@ -2,6 +2,9 @@
 //
 // Each client has a connection to the leader and one request at a time: a put, or a transaction of BATCH puts. Connecting
 // counts. Prints a line of JSON with the names that `tally bench --json` has.
+//
+// If BATCH is "get", each request is a linearizable read of one key of 1 KiB, connecting does not count, and the names are
+// those of bench_check.
 package main
 
 import (
@@ -19,6 +22,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
+
+const reads = 0 // as a batch size
 
 var value = strings.Repeat("v", 1024)
 
@@ -44,13 +49,19 @@ func findLeader(ctx context.Context, urls []string) (string, error) {
 	}
 }
 
-// One client until `end`: how long each request took.
-func put(ctx context.Context, url, name string, batch int, end time.Time) ([]time.Duration, error) {
+// One client: how long each request took. It calls `start` once, which returns the time to stop.
+func load(ctx context.Context, url, name string, batch int, start func() time.Time) ([]time.Duration, error) {
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{url}})
+	if err == nil {
+		defer client.Close()
+	}
+	if err == nil && batch == reads {
+		_, err = client.Put(ctx, name, value)
+	}
+	end := start()
 	if err != nil {
 		return nil, err
 	}
-	defer client.Close()
 	var took []time.Duration
 	for request := 0; time.Now().Before(end); request++ {
 		puts := make([]clientv3.Op, batch)
@@ -58,7 +69,9 @@ func put(ctx context.Context, url, name string, batch int, end time.Time) ([]tim
 			puts[i] = clientv3.OpPut(fmt.Sprintf("%s/%d/%d", name, request, i), value)
 		}
 		begin := time.Now()
-		if batch == 1 {
+		if batch == reads {
+			_, err = client.Get(ctx, name)
+		} else if batch == 1 {
 			_, err = client.Do(ctx, puts[0])
 		} else {
 			_, err = client.Txn(ctx).Then(puts...).Commit()
@@ -80,11 +93,20 @@ func measure(seconds, clients, batch int, urls []string) error {
 	}
 	took, failed := make([][]time.Duration, clients), make([]error, clients)
 	begin := time.Now()
-	end := begin.Add(time.Duration(seconds) * time.Second)
-	var running sync.WaitGroup
+	var running, connecting sync.WaitGroup
+	connecting.Add(clients)
+	restart := sync.OnceFunc(func() { begin = time.Now() })
+	start := func() time.Time {
+		if batch == reads {
+			connecting.Done()
+			connecting.Wait()
+			restart()
+		}
+		return begin.Add(time.Duration(seconds) * time.Second)
+	}
 	for i := range clients {
 		running.Go(func() {
-			took[i], failed[i] = put(ctx, leader, fmt.Sprintf("%d/%d/%d", clients, batch, i), batch, end)
+			took[i], failed[i] = load(ctx, leader, fmt.Sprintf("%d/%d/%d", clients, batch, i), batch, start)
 		})
 	}
 	running.Wait()
@@ -95,6 +117,11 @@ func measure(seconds, clients, batch int, urls []string) error {
 	all := slices.Concat(took...)
 	slices.Sort(all)
 	percentile := func(p int) float64 { return float64(all[len(all)*p/100].Microseconds()) / 1000 }
+	if batch == reads {
+		return json.NewEncoder(os.Stdout).Encode(map[string]float64{
+			"requests_per_second": float64(len(all)) / passed, "p50_ms": percentile(50), "p99_ms": percentile(99),
+		})
+	}
 	return json.NewEncoder(os.Stdout).Encode(map[string]any{
 		"events_per_second": float64(len(all)*batch) / passed,
 		"commit":            map[string]float64{"p50_ms": percentile(50), "p99_ms": percentile(99)},
@@ -108,7 +135,9 @@ func main() {
 		if len(os.Args) < 5 {
 			log.Fatal("usage: etcdload SECONDS CLIENTS BATCH URL...")
 		}
-		if numbers[i], err = strconv.Atoi(os.Args[i+1]); err != nil || numbers[i] < 1 {
+		if i == 2 && os.Args[3] == "get" {
+			numbers[i] = reads
+		} else if numbers[i], err = strconv.Atoi(os.Args[i+1]); err != nil || numbers[i] < 1 {
 			log.Fatalf("%s is no number of them", os.Args[i+1])
 		}
 	}
