@@ -447,12 +447,20 @@ static enum tally_err take(const Tally__Request *from, struct arena *arena,
 
 /* A kind's value is its field number in Request, and a canonical encoding starts with that
  * field. */
+bool rpc_request_begins_fresh(struct bytes bytes)
+{
+    enum { FRESH_TAG = 9 << 3 };
+
+    return bytes.size >= 2 && bytes.data[0] == FRESH_TAG && bytes.data[1] == 1;
+}
+
 enum rpc_kind rpc_request_kind_claimed(struct bytes bytes)
 {
     enum { WIRE_BYTES = 2 };
+    const size_t at = rpc_request_begins_fresh(bytes) ? 2 : 0;
 
-    if (bytes.size == 0 || (bytes.data[0] & 7) != WIRE_BYTES) return RPC_NONE;
-    const int field = bytes.data[0] >> 3;
+    if (bytes.size == at || (bytes.data[at] & 7) != WIRE_BYTES) return RPC_NONE;
+    const int field = bytes.data[at] >> 3;
     const bool known = (field >= RPC_APPEND && field <= RPC_TRANSFER) ||
                        (field >= RPC_CHECK && field <= RPC_SERVING);
 

@@ -127,7 +127,10 @@ TALLY_NODISCARD enum tally_err rpc_request_encode(const struct rpc_request *requ
  * received. Errors: TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
 TALLY_NODISCARD enum tally_err rpc_request_check(const struct rpc_request *request,
                                                  struct tally_diag *diag);
-/* Returns the kind of an encoded request from its first byte, or RPC_NONE. Decoding may still
+/* Returns true if an encoded request begins with the field `fresh`, as a linearizable check
+ * does. Decoding may still reject the request, but it never clears the field. */
+bool rpc_request_begins_fresh(struct bytes bytes);
+/* Returns the kind of an encoded request from its first bytes, or RPC_NONE. Decoding may still
  * reject the request, but it never yields a different kind. */
 enum rpc_kind rpc_request_kind_claimed(struct bytes bytes);
 /* Decodes a request. Errors: TALLY_E_TOO_LARGE, TALLY_E_MALFORMED (also for unknown fields),

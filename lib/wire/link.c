@@ -239,8 +239,10 @@ static void on_sent(void *context)
 
 /* ---- public functions ----------------------------------------------------------------- */
 
-static void name_peer(nng_stream *stream, char *text, size_t size)
+/* Write the remote address and port as text, and return the FNV-1a hash of the address. */
+static uint64_t name_peer(nng_stream *stream, char *text, size_t size)
 {
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
     nng_sockaddr address = {0};
     char host[INET6_ADDRSTRLEN] = "?";
     unsigned port = 0;
@@ -254,6 +256,9 @@ static void name_peer(nng_stream *stream, char *text, size_t size)
         port = ntohs(address.s_in6.sa_port);
     }
     (void)snprintf(text, size, "%s port %u", host, port);
+    for (const char *c = host; *c != '\0'; c++)
+        hash = (hash ^ (uint8_t)*c) * UINT64_C(0x100000001b3);
+    return hash;
 }
 
 struct link *link_new(nng_stream *stream, const struct link_config *config)
@@ -269,13 +274,13 @@ struct link *link_new(nng_stream *stream, const struct link_config *config)
     atomic_init(&link->holders, 1);
     link->config = *config;
     link->stream = stream;
+    link->source = name_peer(stream, peer, sizeof peer);
     (void)pthread_mutex_init(&link->lock, NULL);
     bool good = nng_aio_alloc(&link->receiving, on_received, link) == 0 &&
                 nng_aio_alloc(&link->sending, on_sent, link) == 0 &&
                 nng_aio_alloc(&link->trying, NULL, NULL) == 0 &&
                 (!config->apart || nng_aio_alloc(&link->receiving_apart, NULL, NULL) == 0);
     if (good && config->tls != NULL) {
-        name_peer(stream, peer, sizeof peer);
         link->tls = tls_session_open(config->tls, peer, &link->waiting);
         good = link->tls != NULL;
     }
@@ -330,6 +335,11 @@ bool link_send(struct link *link, uint32_t number, struct bytes message)
     const bool good = link->up && !link->over;
     pthread_mutex_unlock(&link->lock);
     return good;
+}
+
+uint64_t link_source(const struct link *link)
+{
+    return link->source;
 }
 
 size_t link_waiting(struct link *link)

@@ -56,6 +56,8 @@ void link_release(struct link *link); /* NULL is accepted */
 /* Send a message, and queue whatever the kernel does not accept immediately. Never blocks.
  * Returns false if the link is not up. */
 bool link_send(struct link *link, uint32_t number, struct bytes message);
+/* Return a hash of the remote IP address, without the port. */
+uint64_t link_source(const struct link *link);
 /* Return the number of queued bytes that have not been sent. */
 size_t link_waiting(struct link *link);
 /* Close the link. The `down` callback follows with `why`, unless the link was never started. */

@@ -22,6 +22,7 @@ struct link {
     atomic_uint holders;
     struct link_config config;
     nng_stream *stream;
+    uint64_t source; /* see link_source() */
     nng_aio *receiving, *sending, *trying;
     nng_aio *receiving_apart; /* used by the dedicated thread */
     bool apart;               /* that thread exists; receiving side only */

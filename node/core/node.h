@@ -43,11 +43,14 @@
 
 enum {
     NODE_WAITS_MAX = 4096,              /* pending requests other than appends */
-    NODE_WAITS_LONG_MAX = 1024,         /* the lower limit for proof and record waits */
+    NODE_WAITS_LONG_MAX = 1024,         /* the lower limit for receipt and record waits */
     NODE_FUTURE_MS = 5000,              /* how far a block may be ahead of our clock */
     NODE_CACHE_SIZE = 16 * 1024 * 1024, /* the usual node_setup.cache_size */
-    NODE_PEERS_MAX = RAFT_PEERS_MAX,    /* members, plus recently removed ones */
-    NODE_PROOF_EVENTS_MAX = 256,        /* events in one append that asks for proofs */
+    /* A leader proposes no appends while it has this many bytes of blocks to apply: */
+    NODE_UNAPPLIED_SIZE = 4 * 1024 * 1024, /* in all */
+    NODE_BACKLOG_SIZE = 512 * 1024,        /* that are committed */
+    NODE_PEERS_MAX = RAFT_PEERS_MAX,       /* members, plus recently removed ones */
+    NODE_PROOF_EVENTS_MAX = 256,           /* events in one append that asks for proofs */
 };
 
 struct node_setup {
@@ -160,7 +163,7 @@ struct node_event {
             uint64_t index;            /* PROOF: the record; RECORDS: wait for size > index */
             uint32_t cosignatures_min; /* PROOF */
             /* If the leader's newest checkpoint is older than this, it starts another even
-             * without new records, and PROOF waits for that one. */
+             * without new records, and PROOF waits for that one. Only status proofs set it. */
             uint64_t since_ms;
             /* PROOF: a follower has its leader start that checkpoint, or fails with
              * E_NOT_LEADER if it cannot. */

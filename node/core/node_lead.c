@@ -111,6 +111,23 @@ static bool gather(const struct node *node, bool boundary)
            node->now_ms < node->proposed_ms + GATHER_MS;
 }
 
+/* Return true if appends must wait for apply. A linearizable read waits until every committed
+ * block is applied, and a block that is still in the queue does not delay it. */
+static bool apply_is_behind(struct node *node)
+{
+    uint64_t size = 0, committed_size = 0;
+
+    for (uint64_t i = raft_last_index(node->raft); i > node->applied; i--) {
+        const struct slot *slot = node_slot(node, i);
+
+        if (slot == NULL) return true; /* further behind than the ring of slots reaches */
+        size += slot->size;
+        if (i <= raft_commit(node->raft)) committed_size += slot->size;
+        if (size >= NODE_UNAPPLIED_SIZE || committed_size >= NODE_BACKLOG_SIZE) return true;
+    }
+    return false;
+}
+
 /* Members cosign a boundary once they learn that it is committed. If no new block carries
  * the commit index to them, send a heartbeat now. */
 static void tell_boundary(struct node *node, bool proposed)
@@ -148,7 +165,7 @@ void node_lead(struct node *node)
     while (node->queue.count > 0 && raft_may_propose(node->raft, LIMIT_BLOCK_SIZE)) {
         const bool boundary = !boundary_open(node) && boundary_due(node, node->boundary_ms);
 
-        if (gather(node, boundary)) break;
+        if (gather(node, boundary) || apply_is_behind(node)) break;
         struct buffer *body =
             node_client_body(node, raft_last_index(node->raft) + 1, raft_term(node->raft));
 

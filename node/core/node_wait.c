@@ -77,12 +77,12 @@ void node_client_released(struct node *node, uint64_t round)
     node_wait_settle(node);
 }
 
-static void wait_add(struct node *node, const struct waiting *waiting)
+static void wait_add(struct node *node, const struct waiting *waiting, bool status_proof)
 {
-    /* Any client can start a proof or record wait, which can last a minute. Their lower
-     * limit keeps capacity free for reads. */
+    /* Any client can wait for a receipt or a record for a minute. The lower limit keeps
+     * capacity free for reads and status proofs. */
     const size_t waits_max =
-        waiting->kind == NODE_WAIT_READ ? NODE_WAITS_MAX : NODE_WAITS_LONG_MAX;
+        waiting->kind == NODE_WAIT_READ || status_proof ? NODE_WAITS_MAX : NODE_WAITS_LONG_MAX;
     const struct buffer *checkpoint;
 
     if (waiting_done(node, waiting, &checkpoint)) {
@@ -118,7 +118,7 @@ void node_client_wait(struct node *node, const struct node_event *event)
     }
     if (leads && waiting.kind == NODE_WAIT_READ) read_begin(node, &waiting);
     if (follows) node_read_follow(node, &waiting);
-    wait_add(node, &waiting);
+    wait_add(node, &waiting, event->wait.since_ms != 0);
     if (follows) node_read_ask(node);
 }
 
@@ -130,7 +130,7 @@ void node_wait_read_for(struct node *node, uint32_t member, uint64_t id)
                               .deadline_ms = node_forward_give_up_ms(node) + node->paused_ms};
 
     read_begin(node, &waiting);
-    wait_add(node, &waiting);
+    wait_add(node, &waiting, false);
 }
 
 void node_wait_settle(struct node *node)

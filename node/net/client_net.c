@@ -42,7 +42,7 @@ static void on_up(void *context, struct link *link)
 {
     const struct client_net *net = context;
 
-    hang_up(connections_add(net->connections, link_hold(link)));
+    hang_up(connections_add(net->connections, link_hold(link), link_source(link)));
 }
 
 /* Return true if the link may send another request. The client may already have read its
@@ -192,6 +192,11 @@ void client_net_reply(struct client_request *request, struct bytes response)
     buffer_release(request->bytes);
     link_release(link);
     free(request);
+}
+
+uint64_t client_request_source(const struct client_request *request)
+{
+    return request->link == NULL ? 0 : link_source(request->link);
 }
 
 size_t client_request_held_size(const struct client_request *request)

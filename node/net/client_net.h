@@ -50,6 +50,8 @@ bool client_request_injected(const struct client_request *request);
 
 /* The bytes of a request; the pointer is valid until client_net_reply. */
 struct bytes client_request_bytes(const struct client_request *request);
+/* Return a hash of the client's IP address, or 0 if the request has no connection. */
+uint64_t client_request_source(const struct client_request *request);
 /* Return the total size of all unanswered requests, including this one. Thread-safe. */
 size_t client_request_held_size(const struct client_request *request);
 

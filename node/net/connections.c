@@ -6,6 +6,7 @@
 #include "base/assert.h"
 
 struct connection {
+    uint64_t source;   /* its address */
     uint32_t requests; /* not answered */
     uint32_t answers;  /* not sent yet */
     uint64_t used;     /* `turn` at its last request or response */
@@ -61,6 +62,23 @@ static struct connection *oldest(struct connections *connections, size_t unread_
     return oldest;
 }
 
+/* Under the lock: select the connection of a full table that makes way for one from
+ * `source`. */
+static struct connection *replaced_by(struct connections *connections, uint64_t source)
+{
+    struct connection *own = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
+        struct connection *next = &connections->all[i];
+
+        if (next->source != source) continue;
+        count++;
+        if (own == NULL || next->used < own->used) own = next;
+    }
+    return count > CONNECTIONS_MAX / 2 ? own : oldest(connections, 0);
+}
+
 /* Under the lock: remove the connection and return its link. */
 static struct link *forget(struct connections *connections, struct connection *connection)
 {
@@ -74,17 +92,19 @@ static struct link *forget(struct connections *connections, struct connection *c
     return link;
 }
 
-struct link *connections_add(struct connections *connections, struct link *link)
+struct link *connections_add(struct connections *connections, struct link *link,
+                             uint64_t source)
 {
     struct link *victim = NULL;
 
     pthread_mutex_lock(&connections->lock);
     struct connection *slot = find(connections, NULL);
     if (slot == NULL) {
-        slot = oldest(connections, 0);
+        slot = replaced_by(connections, source);
         victim = forget(connections, slot);
     }
     connections->links[slot - connections->all] = link;
+    slot->source = source;
     slot->used = ++connections->turn;
     pthread_mutex_unlock(&connections->lock);
     return victim;

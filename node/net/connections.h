@@ -32,9 +32,11 @@ struct link;
 TALLY_NODISCARD enum tally_err connections_open(struct connections **ret_connections);
 void connections_free(struct connections *connections); /* of an empty table; or NULL */
 
-/* Add a connection. Returns the one that was evicted for it, which the caller must close, or
- * NULL. */
-struct link *connections_add(struct connections *connections, struct link *link);
+/* Add a connection from the address `source`. Returns the one that was evicted for it, which
+ * the caller must close, or NULL. An address that holds most of a full table evicts only its
+ * own. */
+struct link *connections_add(struct connections *connections, struct link *link,
+                             uint64_t source);
 /* Remove a closed connection. Returns false if it was already evicted. The functions below also
  * accept evicted connections. */
 bool connections_remove(struct connections *connections, struct link *link);

@@ -102,21 +102,31 @@ static void work_drop(struct work *work)
     free(work);
 }
 
+static bool enqueue(struct run *run, struct work *work)
+{
+    const struct served_request *request = work->request;
+    const struct client_request *client = work->client;
+
+    if (work->kind == WORK_BLOCK)
+        return fair_queue_push(run->requests[SCHEDULE_READS], work->member, &work->item);
+    if (work->kind == WORK_ACTION) {
+        /* No client request delays block verification or the answers to recorded appends. */
+        if (work->action.type != NODE_ANSWER_WAIT) return queue_push(run->works, work);
+        request = (struct served_request *)(uintptr_t)work->action.answer_wait.handle;
+    }
+    if (request != NULL) client = request->client;
+
+    const struct bytes bytes = client_request_bytes(client);
+    const enum rpc_kind kind =
+        request != NULL ? request->rpc.kind : rpc_request_kind_claimed(bytes);
+
+    return fair_queue_push(run->requests[schedule_class_of(kind, bytes.size)],
+                           client_request_source(client), &work->item);
+}
+
 void run_work(struct run *run, struct work *work)
 {
-    /* Separate queues keep a flood of requests from delaying block verification and the answers
-     * to recorded appends. The answer to a waiting request may read megabytes. */
-    struct queue *queue = run->asks;
-
-    if (work->kind == WORK_REQUEST) {
-        if (rpc_request_kind_claimed(client_request_bytes(work->client)) == RPC_LOG)
-            queue = run->reads;
-    } else if (work->kind == WORK_ACTION) {
-        queue = work->action.type == NODE_ANSWER_WAIT ? run->reads : run->works;
-    } else if (work->kind == WORK_BLOCK) {
-        queue = run->reads;
-    }
-    if (!queue_push(queue, work)) work_drop(work);
+    if (!enqueue(run, work)) work_drop(work);
 }
 
 /* ---- interruptible sleep ---- */
@@ -181,9 +191,15 @@ static void on_request(void *context, struct client_request *client)
     struct run *run = context;
     struct work *work;
 
-    if (client_request_held_size(client) > RUN_REQUESTS_SIZE_MAX) {
+    switch (schedule_arrival(client_request_bytes(client), client_request_held_size(client))) {
+    case SCHEDULE_REFUSE:
         serve_busy(client);
         return;
+    case SCHEDULE_BEGIN_READ:
+        serve_request(run, client);
+        return;
+    case SCHEDULE_ENQUEUE:
+        break;
     }
     work = run_work_new(WORK_REQUEST);
     work->client = client;
@@ -274,8 +290,8 @@ static enum tally_err open_queues(struct run *run)
     if (err == TALLY_OK) err = queue_open(RUN_QUEUE_ITEMS, &run->writes);
     if (err == TALLY_OK) err = queue_open(RUN_QUEUE_ITEMS, &run->applies);
     if (err == TALLY_OK) err = queue_open(RUN_QUEUE_ITEMS, &run->works);
-    if (err == TALLY_OK) err = queue_open(RUN_QUEUE_ITEMS, &run->asks);
-    if (err == TALLY_OK) err = queue_open(RUN_QUEUE_ITEMS, &run->reads);
+    for (size_t i = 0; i < SCHEDULE_CLASSES && err == TALLY_OK; i++)
+        err = fair_queue_open(secret_random_u64(), &run->requests[i]);
     return err;
 }
 
@@ -303,13 +319,18 @@ static enum tally_err start_threads(struct run *run)
            start(run, &run->request_workers[run->request_workers_count],
                  run_request_worker_main, "asker"))
         run->request_workers_count++;
+    while (run->query_workers_count < workers &&
+           start(run, &run->query_workers[run->query_workers_count], run_query_worker_main,
+                 "query"))
+        run->query_workers_count++;
     run->reader_started = start(run, &run->reader, run_reader_main, "reader");
     run->loop_started = start(run, &run->loop, run_loop_main, "loop");
     run->spacer_started = start(run, &run->spacer, run_space_main, "space");
     /* A scrub cannot repair anything without disk space. */
     run->scrub_started = !run->read_only && start(run, &run->scrub, run_scrub_main, "scrub");
     return run->writer_started && run->applier_started && run->workers_count == workers &&
-                   run->request_workers_count == workers && run->reader_started &&
+                   run->request_workers_count == workers &&
+                   run->query_workers_count == workers && run->reader_started &&
                    run->loop_started && run->spacer_started &&
                    (run->scrub_started || run->read_only)
                ? TALLY_OK

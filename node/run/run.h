@@ -6,7 +6,8 @@
  *   apply            applies committed blocks
  *   workers          verify blocks, send stored blocks to members and answer appends; one per
  *                    core, from 2 to 16
- *   request workers  check and answer client requests; as many as there are workers
+ *   request workers  validate appends and dry runs; as many as there are workers
+ *   query workers    answer checks and other small lookups; as many as there are workers
  *   reader           serves long reads, such as logs and receipts
  *   scrub            checks all stored data and repairs damaged blocks
  *   space            monitors free disk space

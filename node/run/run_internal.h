@@ -45,17 +45,18 @@
 #include "ledger/ledger.h"
 #include "net/client_net.h"
 #include "net/peer_net.h"
+#include "run/fair_queue.h"
 #include "run/jobs/jobs.h"
 #include "run/monitor/log_limit.h"
 #include "run/monitor/monitor.h"
 #include "run/run.h"
+#include "run/schedule.h"
 #include "store/safety_file.h"
 
 enum {
     RUN_WORKERS_MAX = 16,
     RUN_QUEUE_ITEMS = 64 * 1024,
-    RUN_REQUEST_WAIT_MS = 1000,                /* a request queued for longer gets E_BUSY */
-    RUN_REQUESTS_SIZE_MAX = 128 * 1024 * 1024, /* pending bytes; more get E_BUSY */
+    RUN_REQUEST_WAIT_MS = 1000, /* a request queued for longer gets E_BUSY */
 };
 
 /* A request from its arrival to its answer; its address is the node's handle. */
@@ -77,6 +78,7 @@ enum work_kind { WORK_REQUEST, WORK_STATUS, WORK_ACTION, WORK_BLOCK };
 
 /* For the workers. */
 struct work {
+    struct fair_item item;
     enum work_kind kind;
     struct client_request *client;  /* REQUEST: a request that has just arrived */
     uint64_t arrived_ms;            /* its arrival time */
@@ -184,9 +186,8 @@ struct run {
     struct queue *writes;  /* struct node_action: WRITE, SIGN */
     struct queue *applies; /* struct node_action: APPLY, PUBLISH */
     struct queue *works;   /* struct work: internal jobs, mainly block verification */
-    struct queue *asks;    /* struct work: client requests */
-    struct queue *reads;   /* struct work: large reads, such as `log` */
-    char woken;            /* its address marks pending network input */
+    struct fair_queue *requests[SCHEDULE_CLASSES]; /* struct work: client requests */
+    char woken;                                    /* its address marks pending network input */
     atomic_bool wake_pending, stopping;
     atomic_uint_least64_t time_ms; /* of the last record */
     atomic_uint_least64_t applied; /* blocks */
@@ -223,7 +224,8 @@ struct run {
 
     pthread_t loop, writer, applier, scrub, spacer, reader;
     pthread_t workers[RUN_WORKERS_MAX], request_workers[RUN_WORKERS_MAX];
-    size_t workers_count, request_workers_count;
+    pthread_t query_workers[RUN_WORKERS_MAX];
+    size_t workers_count, request_workers_count, query_workers_count;
     int stopped_by;            /* the signal; 0: none */
     uint64_t tls_told_ms;      /* when run_on_tls_reason() last logged */
     uint64_t certificates_day; /* epoch day of the last expiry check; scrub thread */
@@ -407,6 +409,7 @@ void *run_writer_main(void *context);
 void *run_apply_main(void *context);
 void *run_worker_main(void *context);
 void *run_request_worker_main(void *context);
+void *run_query_worker_main(void *context);
 void *run_reader_main(void *context);
 /* run_loop.c: callbacks for node/net. */
 void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,
@@ -423,7 +426,8 @@ void run_action(struct run *run, struct node_action *action);
 /* perform.c: handle an encoded message from a member. Event loop only. */
 void run_peer_message(struct run *run, uint32_t from, struct bytes bytes);
 
-/* serve/serve.c: these run on the workers. */
+/* serve/serve.c: these run on the workers. For a linearizable read, serve_request() only
+ * decodes the request and posts it to the loop, which any thread may do. */
 void serve_request(struct run *run, struct client_request *client);
 void serve_status(struct run *run, struct served_request *request);
 /* peers/follow.c */

@@ -16,8 +16,8 @@ enum { STOP_S = 3 }; /* time for all threads to finish their work */
 /* Stop accepting requests, then stop each thread before those that it posts to. */
 static void stop_threads(struct run *run)
 {
-    struct queue *const queues[] = {run->reads,  run->asks,  run->works, run->applies,
-                                    run->writes, run->inbox, run->bell};
+    struct queue *const queues[] = {run->works, run->applies, run->writes, run->inbox,
+                                    run->bell};
 
     client_net_stop(run->clients);
     run_rest_end(run);
@@ -25,6 +25,7 @@ static void stop_threads(struct run *run)
     if (run->spacer_started) pthread_join(run->spacer, NULL);
     run_follow_stop(run);
     atomic_store(&run->stopping, true);
+    for (size_t i = 0; i < SCHEDULE_CLASSES; i++) fair_queue_close(run->requests[i]);
     for (size_t i = 0; i < sizeof queues / sizeof queues[0]; i++) {
         if (queues[i] != NULL) queue_close(queues[i]);
     }
@@ -34,6 +35,8 @@ static void stop_threads(struct run *run)
     for (size_t i = 0; i < run->workers_count; i++) pthread_join(run->workers[i], NULL);
     for (size_t i = 0; i < run->request_workers_count; i++)
         pthread_join(run->request_workers[i], NULL);
+    for (size_t i = 0; i < run->query_workers_count; i++)
+        pthread_join(run->query_workers[i], NULL);
     if (run->reader_started) pthread_join(run->reader, NULL);
 }
 
@@ -55,8 +58,7 @@ static void drain_queues(struct run *run)
     queue_free(run->writes);
     queue_free(run->applies);
     queue_free(run->works);
-    queue_free(run->asks);
-    queue_free(run->reads);
+    for (size_t i = 0; i < SCHEDULE_CLASSES; i++) fair_queue_free(run->requests[i]);
 }
 
 /* Drop the requests that the node core holds. Their clients do not learn the outcome, and retry

@@ -214,11 +214,11 @@ static void do_work(struct run *run, struct work *work)
     run_action(run, &work->action);
 }
 
-static void work_through(struct run *run, struct queue *queue)
+static void serve_class(struct run *run, enum schedule_class which)
 {
     struct work *work;
 
-    while ((work = queue_pop(queue, UINT64_MAX)) != NULL) {
+    while ((work = (struct work *)fair_queue_pop(run->requests[which])) != NULL) {
         do_work(run, work);
         free(work);
     }
@@ -227,8 +227,12 @@ static void work_through(struct run *run, struct queue *queue)
 void *run_worker_main(void *context)
 {
     struct run *run = context;
+    struct work *work;
 
-    work_through(run, run->works);
+    while ((work = queue_pop(run->works, UINT64_MAX)) != NULL) {
+        do_work(run, work);
+        free(work);
+    }
     return NULL;
 }
 
@@ -242,7 +246,14 @@ void *run_request_worker_main(void *context)
     struct run *run = context;
 
     run_step_back();
-    work_through(run, run->asks);
+    serve_class(run, SCHEDULE_ASKS);
+    return NULL;
+}
+
+/* These threads keep the normal priority, so that they preempt those of the other classes. */
+void *run_query_worker_main(void *context)
+{
+    serve_class(context, SCHEDULE_QUERIES);
     return NULL;
 }
 
@@ -251,6 +262,6 @@ void *run_reader_main(void *context)
     struct run *run = context;
 
     run_step_back();
-    work_through(run, run->reads);
+    serve_class(run, SCHEDULE_READS);
     return NULL;
 }

@@ -19,7 +19,8 @@ def main() -> None:
 
         def append(who: str, status: int, *options: str, text: str = "") -> None:
             result = cluster.append(who, model("m" + secrets.token_hex(4)), *options)
-            check(result.status == status and text in result.text and "must be enrolled" not in result.text, result.text)
+            check(result.status == status and text in result.text, result.text)
+            check("must be enrolled" not in result.text, result.text)
 
         def by_job() -> int:
             return sum("principal/job" in line for line in cluster.records(cluster.urls[0]))
@@ -67,8 +68,8 @@ def main() -> None:
 
         def refused() -> bool:
             """One batch leaves a debt of half an hour. A slow node may cause a timeout instead."""
-            result = cluster.tally("bench", "--key=" + cluster.key("author"), "--clients=1", "--batch=2000", "--size=400",
-                                   "--seconds=1", "--timeout=1")
+            result = cluster.tally("bench", "--key=" + cluster.key("author"), "--clients=1", "--batch=2000",
+                                   "--size=400", "--seconds=1", "--timeout=1")
             return "principal/author is over its limit of 1 events a second" in result.text
 
         until(refused, "the rate limit refuses a batch")

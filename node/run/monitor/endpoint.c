@@ -49,16 +49,19 @@ static uint64_t age_s(uint64_t since_ms, uint64_t now_ms)
 
 static void gather(struct run *run, const struct watch *watch, struct monitor_values *metrics)
 {
-    struct queue *const queues[MONITOR_QUEUES] = {
-        [MONITOR_LOOP] = run->inbox,      [MONITOR_WRITES] = run->writes,
-        [MONITOR_APPLIES] = run->applies, [MONITOR_CHECKS] = run->works,
-        [MONITOR_ASKS] = run->asks,       [MONITOR_READS] = run->reads};
     const uint64_t now_ms = clock_wall_ms(), scrubbed_ms = atomic_load(&run->scrubbed.ended_ms);
     const uint64_t started_ms = run->watch->started_ms;
     const struct state_tree_memory tree = state_tree_memory(ledger_state_tree(run->ledger));
 
     *metrics = (struct monitor_values){
         .syncs_us = atomic_load(&run->counted.syncs_us),
+        .queues = {[MONITOR_LOOP] = queue_count(run->inbox),
+                   [MONITOR_WRITES] = queue_count(run->writes),
+                   [MONITOR_APPLIES] = queue_count(run->applies),
+                   [MONITOR_CHECKS] = queue_count(run->works),
+                   [MONITOR_ASKS] = fair_queue_count(run->requests[SCHEDULE_ASKS]),
+                   [MONITOR_READS] = fair_queue_count(run->requests[SCHEDULE_READS]),
+                   [MONITOR_QUERIES] = fair_queue_count(run->requests[SCHEDULE_QUERIES])},
         .requests = client_net_held(run->clients),
         .checkpoint_age_s = age_s(watch->published_wall_ms, now_ms),
         .scrub_age_s = age_s(scrubbed_ms > 0 ? scrubbed_ms : started_ms, now_ms),
@@ -74,7 +77,6 @@ static void gather(struct run *run, const struct watch *watch, struct monitor_va
         metrics->syncs[i] = atomic_load(&run->counted.syncs[i]);
     for (size_t i = 0; i < MONITOR_VERDICTS; i++)
         metrics->verdicts[i] = atomic_load(&run->counted.verdicts[i]);
-    for (size_t i = 0; i < MONITOR_QUEUES; i++) metrics->queues[i] = queue_count(queues[i]);
     store_rocksdb_memory(run->store, &metrics->block_cache_size, &metrics->write_buffers_size);
     if (disk_available(run->config->data, &metrics->free_size, NULL) != TALLY_OK)
         metrics->free_size = 0;

@@ -158,8 +158,8 @@ static void put_ledger(struct text *to, const struct watch *watch,
 static void put_machine(struct text *to, const struct watch *watch,
                         const struct monitor_values *metrics)
 {
-    static const char *const queues[MONITOR_QUEUES] = {"loop",   "writes", "applies",
-                                                       "checks", "asks",   "reads"};
+    static const char *const queues[MONITOR_QUEUES] = {"loop", "writes", "applies", "checks",
+                                                       "asks", "reads",  "queries"};
     static const char reachable[] = "tally_network_member_reachable";
     static const char waiting[] = "tally_server_queue_length";
 

@@ -46,6 +46,7 @@ enum monitor_queue {
     MONITOR_CHECKS,
     MONITOR_ASKS,
     MONITOR_READS,
+    MONITOR_QUERIES,
     MONITOR_QUEUES,
 };
 

@@ -171,6 +171,49 @@ START_TEST(checkpoint_waits_for_the_next_event)
 }
 END_TEST
 
+/* A read waits for every committed block, so a flood of large batches must stay in the queue
+ * while apply is behind. With _i == 0 no block commits, and the higher limit applies. */
+START_TEST(appends_wait_for_apply)
+{
+    static const uint8_t batch[NODE_BACKLOG_SIZE];
+    const uint64_t blocks = _i == 0 ? NODE_UNAPPLIED_SIZE / NODE_BACKLOG_SIZE : 1;
+
+    lone_node_lead(&lone);
+    const struct raft *raft = node_raft(lone.node);
+    const uint64_t last = raft_last_index(raft);
+
+    for (uint64_t handle = 1; handle <= blocks + 1; handle++) {
+        lone_node_append(&lone, handle, bytes_of(batch, sizeof batch), lone.now_ms + 1000);
+        if (lone_node_asked(&lone, NODE_WRITE)) lone_node_finish(&lone, NODE_WRITE, true);
+        if (_i == 1) lone_node_acknowledge(&lone, 2, last + 1);
+    }
+    ck_assert_uint_eq(raft_last_index(raft), last + blocks);
+    lone_node_acknowledge(&lone, 2, last + blocks);
+    lone_node_settle(&lone);
+    ck_assert_uint_eq(raft_last_index(raft), last + blocks + 1);
+    lone_node_close(&lone);
+}
+END_TEST
+
+/* Clients that wait for new records cannot make a check with a status proof fail. */
+START_TEST(long_waits_leave_capacity_for_status_proofs)
+{
+    struct node_event wait = {.type = NODE_WAIT};
+
+    lone_node_lead(&lone);
+    lone_node_forget(&lone);
+    wait.wait.handle = 2;
+    wait.wait.kind = NODE_WAIT_RECORDS;
+    wait.wait.index = 1000;
+    wait.wait.deadline_ms = lone.now_ms + 1000;
+    for (int i = 0; i <= NODE_WAITS_LONG_MAX; i++) lone_node_step(&lone, &wait);
+    ck_assert_int_eq(lone_node_find(&lone, NODE_ANSWER_WAIT, 0, 0)->answer_wait.code,
+                     TALLY_E_BUSY);
+    ck_assert_ptr_null(ask_checkpoint(1000, 1));
+    lone_node_close(&lone);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("node lead");
@@ -182,6 +225,8 @@ int main(void)
     tcase_add_test(tcase, checkpoints_overlap);
     tcase_add_test(tcase, idle_ledger_begins_a_checkpoint);
     tcase_add_loop_test(tcase, checkpoint_waits_for_the_next_event, 0, 2);
+    tcase_add_loop_test(tcase, appends_wait_for_apply, 0, 2);
+    tcase_add_test(tcase, long_waits_leave_capacity_for_status_proofs);
     suite_add_tcase(suite, tcase);
     return check_main(suite);
 }

@@ -26,7 +26,7 @@ static struct link *name(size_t number)
 
 static void add(size_t number)
 {
-    ck_assert_ptr_null(connections_add(table, name(number)));
+    ck_assert_ptr_null(connections_add(table, name(number), number));
 }
 
 static void ask(size_t number)
@@ -48,14 +48,25 @@ START_TEST(full_table_closes_the_oldest)
 {
     for (size_t i = 0; i < CONNECTIONS_MAX; i++) add(i);
     exchange(0, 10);
-    ck_assert_ptr_eq(connections_add(table, name(CONNECTIONS_MAX)), name(1));
+    ck_assert_ptr_eq(connections_add(table, name(CONNECTIONS_MAX), 0), name(1));
     ck_assert(!connections_request(table, name(1)));
     ck_assert(!connections_remove(table, name(1)));
     ask(0);
     ck_assert(connections_remove(table, name(2)));
     add(CONNECTIONS_MAX + 1);
-    ck_assert_ptr_eq(connections_add(table, name(CONNECTIONS_MAX + 2)), name(3));
+    ck_assert_ptr_eq(connections_add(table, name(CONNECTIONS_MAX + 2), 0), name(3));
     ck_assert_ptr_eq(connections_oldest(table), name(4));
+}
+END_TEST
+
+/* Goal: an address that keeps opening connections does not close another's idle one. */
+START_TEST(a_flood_of_connections_replaces_its_own)
+{
+    add(0);
+    for (size_t i = 1; i < CONNECTIONS_MAX; i++)
+        ck_assert_ptr_null(connections_add(table, name(i), 7));
+    ck_assert_ptr_eq(connections_add(table, name(CONNECTIONS_MAX), 7), name(1));
+    ask(0);
 }
 END_TEST
 
@@ -123,6 +134,7 @@ static Suite *make_suite(void)
 
     tcase_add_checked_fixture(tc, setup, teardown);
     tcase_add_test(tc, full_table_closes_the_oldest);
+    tcase_add_test(tc, a_flood_of_connections_replaces_its_own);
     tcase_add_test(tc, too_many_requests_at_once);
     tcase_add_test(tc, one_at_a_time_goes_on_for_ever);
     tcase_add_test(tc, unread_answers_close_the_oldest_reader);
