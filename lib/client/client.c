@@ -59,6 +59,7 @@ struct call {
     bool unknown;    /* an attempt may have taken effect */
     bool busy;       /* the last response, ignoring redirects, was TALLY_E_BUSY */
     bool election;   /* the last response was TALLY_E_NOT_LEADER */
+    bool leaderless; /* the last TALLY_E_NOT_LEADER named no leader */
     size_t troubled; /* responses that reported a fault of the node itself */
     char last[sizeof(struct tally_diag)]; /* why the last attempt failed */
 };
@@ -202,6 +203,7 @@ static void set_unconnected(struct call *call)
     if (strncmp(why, addressed, sizeof addressed - 1) == 0)
         (void)snprintf(call->last, sizeof call->last, "%.200s", why + sizeof addressed - 1);
     call->cause = "cannot connect to any node";
+    call->leaderless = false;
 }
 
 /* Returns the timeout of the first attempt. A response that takes much longer than earlier ones
@@ -268,10 +270,8 @@ static void follow(struct call *call, const char *leader_url)
 {
     struct reach *reach = call->client->reach;
 
-    call->cause = leader_url[0] == '\0'
-                      ? "no leader was found; a majority of the nodes must be running and "
-                        "connected to each other"
-                      : "the leader could not be reached before the deadline";
+    call->cause = "the leader could not be reached before the deadline";
+    call->leaderless = leader_url[0] == '\0';
     call->election = true;
     call->straight = !call->named;
     call->named = true;
@@ -409,16 +409,25 @@ static bool pause_between(struct call *call)
     return true;
 }
 
+/* Only an append that a node may have received has an unknown outcome. */
+#define OUTCOME_UNKNOWN                                                                        \
+    "the outcome is unknown: the events may have been recorded; resending the same signed "    \
+    "batch is safe"
+
 static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
 {
-    const char *what =
-        call->busy && !call->unknown ? "the ledger was busy until the deadline; try again later"
-        : call->request->kind == RPC_APPEND && call->unknown
-            ? "the events may have been recorded; it is safe to send the same "
-              "signed batch again"
-        : call->cause != NULL ? call->cause
-                              : "no node completed the request before the deadline";
+    const char *what = "no node completed the request before the deadline";
 
+    if (call->busy && !call->unknown) {
+        what = "the ledger was busy until the deadline; try again later";
+    } else if (call->request->kind == RPC_APPEND && call->unknown) {
+        what = call->leaderless ? "no leader was found, and " OUTCOME_UNKNOWN : OUTCOME_UNKNOWN;
+    } else if (call->leaderless) {
+        what = "no leader was found; a majority of the nodes must be running and connected to "
+               "each other";
+    } else if (call->cause != NULL) {
+        what = call->cause;
+    }
     tally_diag_set(diag, "%s (%s)", what, call->last);
     return call->busy && !call->unknown ? TALLY_E_BUSY : TALLY_E_TIMEOUT;
 }

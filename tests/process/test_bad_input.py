@@ -100,7 +100,8 @@ def receipts(cluster):
         json.dump(model("pending"), file)
     unreachable = run("tally", "append", "--cluster=tls+tcp://127.0.0.1:1", "--ca=" + cluster.env["TALLY_CA"],
                       "--key=" + cluster.key("author"), "--trust=" + trust, "--timeout=1", "--out=" + pending, path)
-    expect("nobody there", unreachable, TIMEOUT, "unknown")
+    expect("nobody there", unreachable, TIMEOUT, "cannot connect to any node")
+    check("unknown" not in unreachable.text, "an event that was never sent has no unknown outcome: " + unreachable.text)
     check(os.stat(pending + ".pending").st_mode & 0o777 == 0o600, "the .pending file is not 0600")
     expect("another event under that name", cluster.append("author", model("other"), out=pending), CONFLICT, "pending")
     saved = open(pending + ".pending", "rb").read()
@@ -205,7 +206,7 @@ def no_quorum(cluster):
     for node in ("n1", "n2"):
         cluster.local("pause", "--node=" + node)
     result = cluster.append("author", path, "--timeout=4", out=out)
-    expect("no quorum", result, TIMEOUT, "unknown")
+    expect("no quorum", result, TIMEOUT, "run the same command again")
     for node in ("n1", "n2"):
         cluster.local("resume", "--node=" + node)
     result = until(lambda: (lambda r: r if r.status == 0 else None)(cluster.append("author", path, out=out)), "the receipt")

@@ -36,7 +36,7 @@ extern "C" {
     X(E_NOT_FOUND, 7, false, "not found")                                                      \
     X(E_NOT_LEADER, 8, true, "this node is not the leader")                                    \
     X(E_BUSY, 9, true, "a resource is busy or at its limit")                                   \
-    X(E_TIMEOUT, 10, true, "timed out, and the outcome is unknown")                            \
+    X(E_TIMEOUT, 10, true, "timed out")                                                        \
     X(E_IO, 11, false, "an operating system call failed")                                      \
     X(E_NO_MEMORY, 12, false, "out of memory")                                                 \
     X(E_CONFLICT, 13, false, "an event id or a file already exists with other content")        \

@@ -109,7 +109,7 @@ START_TEST(unknown_outcome)
 
     fake.lose_answer = true;
     ck_assert_int_eq(cli_run(APPEND), TALLY_E_TIMEOUT);
-    ck_assert(said("the outcome is unknown; run the same command again"));
+    ck_assert(said("run the same command again, which sends the identical event"));
     ck_assert(!cli_run_exists("r"));
     ck_assert_int_eq(stat("r.pending", &info), 0);
     ck_assert_uint_eq(info.st_mode & 0777, 0600);

@@ -126,6 +126,7 @@ static const struct {
     {"busy; who leads", {FAKE_BUSY, FAKE_NOT_LEADER}, 2, TALLY_E_BUSY, "busy"},
     {"election", {FAKE_NOT_LEADER, FAKE_NOT_LEADER, FAKE_ANSWER}, 3, TALLY_OK, ""},
     {"no leader", {FAKE_NOT_LEADER}, 1, TALLY_E_TIMEOUT, "the node says why"},
+    {"leader lost", {FAKE_TIMEOUT, FAKE_NOT_LEADER}, 2, TALLY_E_TIMEOUT, "no leader was"},
     {"no quorum", {FAKE_TIMEOUT}, 1, TALLY_E_TIMEOUT, "may have been recorded"},
     {"unknown, then busy",
      {FAKE_TIMEOUT, FAKE_BUSY},

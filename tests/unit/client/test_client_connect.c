@@ -86,6 +86,7 @@ static void must_report(const char *urls, const char *ca_file, const char *cause
     for (uint32_t ms = SHORT_MS; ms < WIRE_ENDS_MS && strstr(diag.text, cause) == NULL; ms *= 2)
         ck_assert_int_eq(append(urls, ca_file, ms, &diag), TALLY_E_TIMEOUT);
     ck_assert_msg(strstr(diag.text, cause) != NULL, "%s", diag.text);
+    ck_assert_ptr_null(strstr(tally_err_text(TALLY_E_TIMEOUT), "unknown"));
 }
 
 START_TEST(an_unknown_name_is_reported)

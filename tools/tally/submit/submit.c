@@ -291,15 +291,11 @@ static enum tally_err send_failed(struct submit *submit, enum tally_err err,
                  "the key is named '%s', so it signs as principal/%s and must be enrolled for "
                  "that principal",
                  submit->key.name, submit->key.name);
-    if (submit->out == NULL) {
-        if (err == TALLY_E_TIMEOUT)
-            cli_note(cli, "the outcome is unknown: the event may have been recorded, or may "
-                          "still be recorded later");
-        return err;
-    }
+    /* After a timeout, `diag` states whether the event may have been recorded. */
+    if (submit->out == NULL) return err;
     if (err == TALLY_E_TIMEOUT)
-        cli_note(cli, "the outcome is unknown; run the same command again, which resends the "
-                      "identical event and cannot record it twice");
+        cli_note(cli, "run the same command again, which sends the identical event and cannot "
+                      "record it twice");
     else
         cli_note(cli, "the signed event is kept in %s; delete that file to abandon the event",
                  submit->pending_path);

@@ -105,9 +105,7 @@ class DeadlineError(TallyError, TimeoutError):
 
     code = 10
     retry = True
-    remedy = (
-        "the outcome is unknown; repeat the call, with the same event_id if it records an event"
-    )
+    remedy = "repeat the call, with the same event_id if it records an event"
 
 
 class SystemRefusedError(TallyError, OSError):
