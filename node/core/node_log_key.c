@@ -1,7 +1,7 @@
 /* A ledger has one log key that all members hold, because outside verifiers expect one key per
- * log. The leader generates it, distributes it to a quorum, and proposes a Config that names
- * it. Members also sign with their own keys, both before and after that. node/run transfers the
- * key between members. */
+ * log. Unless the genesis supplies it, the leader generates it, distributes it to a quorum, and
+ * proposes a Config that names it. Members also sign with their own keys, both before and after
+ * that. node/run transfers the key between members. */
 #include <string.h>
 
 #include "base/assert.h"

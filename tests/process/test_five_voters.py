@@ -45,6 +45,7 @@ def main() -> None:
         until(lambda: cosigners(machines, "n1") == {"n1", "n2", "n3", "n4"}, "a proof of the removal by all who are up")
         change(machines, "promote n6", 4, 1)
         machines.type("n1", "tally trust update")
+        until(lambda: "log_key_held" in pathlib.Path(machines.path("n6", "log")).read_text("utf-8"), "n6 has the key")
         machines.end("n2")
         machines.type("n1", "tally model create --key=alice --model=first --owner=alice --risk-tier=low --timeout=100")
 

@@ -94,7 +94,7 @@ def renew_trust(cluster):
 
 
 def receipt_of_n4(cluster, url):
-    """A receipt that n4 published: the file of before knows none of its keys."""
+    """A receipt that n4 published."""
     path = cluster.path("n4.tlog-proof")
     good("tally", "prove", "--index=0", "--out=" + path, "--cluster=" + url, "--ca=" + cluster.env["TALLY_CA"])
     return path
@@ -128,10 +128,8 @@ def update_trust(cluster, url):
         return done.text
 
     write(str)
-    check("tally trust update" in verify(mine, 4), "the remedy is not named")
     update()
     verify(mine, 0)
-    verify(mine + ".1", 4)
     with open(mine, encoding="utf-8") as file:
         text = file.read()
     check(text.startswith("# from the safe\n# tally ledger") and "\nwitness n4 " in text and "/n1+" not in text,
@@ -221,7 +219,7 @@ def main():
                 check(records[index]["event"]["event"]["subject"] == subject,
                       "acknowledged record %d is lost" % index)
             configs = [r for r in records if "config" in r]
-            check(len(configs) == 10, "%d Configs are recorded" % len(configs))  # 9 changes, and the log key
+            check(len(configs) == 9, "%d Configs are recorded" % len(configs))
             print("%d appends acknowledged while a member was added, promoted, made leader, and another removed"
                   % len(acknowledged))
         finally:

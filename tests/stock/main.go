@@ -215,7 +215,7 @@ func main() {
 		takes     bool
 		err       error
 	}{
-		{"sumdb/note", "a checkpoint, with the log keys of all members", true, open(logs)},
+		{"sumdb/note", "a checkpoint, with the ledger's log key", true, open(logs)},
 		{"sumdb/note", "a checkpoint, with the key of no member", false, open([]string{stranger})},
 		{"formats", "the members' cosignatures, signed just now", true, signedNow(checkpoint, witnesses)},
 		{"formats, merkle", "a receipt, and that its record is in the tree", true, included(p)},
@@ -224,7 +224,7 @@ func main() {
 		{"formats (Tessera)", "a trust file, with a URL for each witness", true, tesseraTakes(trust.withURLs())},
 		{"formats (Tessera)", "a trust file as it is", false, tesseraTakes(trust)},
 		{"torchwood", "a receipt, with the log key of who published it", true, torchwoodTakes(one)},
-		{"torchwood", "a receipt, with a trust file as it is: all logs must sign", false, torchwoodTakes(trust)},
+		{"torchwood", "a receipt, with a trust file as it is", true, torchwoodTakes(trust)},
 		{"torchwood", "every record of an export", true, entries(filepath.Join(dir, "log"), checkpoint)},
 	} {
 		says, good := "takes", (row.err == nil) == row.takes

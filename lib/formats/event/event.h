@@ -82,8 +82,9 @@ struct event_principal {
 struct event_genesis {
     const char *name;
     uint32_t feature_level, root_threshold, stolen_keys;
-    struct bytes config; /* encoded Config, see ledger_config.h */
-    struct bytes policy; /* version 1, in force from the beginning; size 0: none is */
+    struct bytes config;         /* encoded Config, see ledger_config.h */
+    struct bytes policy;         /* version 1, in force from the beginning; size 0: none is */
+    struct bytes sealed_log_key; /* see record/genesis_key.h; size 0: none */
     uint32_t root_keys_count, principals_count;
     const uint8_t (*root_keys)[EVENT_KEY_BYTES];
     const struct event_principal *principals;

@@ -7,13 +7,15 @@
  *   give   sends the key, sealed to that fresh key
  *   held   confirms that the key is stored on disk
  * Everything runs on the event loop. This node's keys are in `log.key` in the data
- * directory. */
+ * directory, or sealed in the genesis. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "crypto/secret.h"
+#include "formats/record/genesis_key.h"
+#include "formats/record/record.h"
 #include "run/run_internal.h"
 
 enum {
@@ -49,7 +51,7 @@ static bool save(const struct run *run)
     return saved;
 }
 
-void run_log_key_load(struct run *run)
+static void load_file(struct run *run)
 {
     uint8_t *seeds = NULL;
     size_t size = 0;
@@ -63,6 +65,37 @@ void run_log_key_load(struct run *run)
         sign_keypair_from_seed(seeds + at, &run->log_key.keys[run->log_key.count++]);
     secret_wipe(seeds, size);
     free(seeds);
+}
+
+/* A first member has the first log key in the genesis, so it needs no other copy. */
+static void load_genesis(struct run *run)
+{
+    struct sign_key key, *keys = run->log_key.keys;
+    struct ledger_leaf leaf = {.block = 0};
+    struct arena *arena = NULL;
+    struct record record;
+    struct event event;
+
+    if (run->log_key.count == RUN_LOG_KEYS_MAX || arena_open(0, &arena) != TALLY_OK) return;
+    if (ledger_read_leaf(run->store, 0, arena, &leaf, NULL) == TALLY_OK &&
+        record_decode(leaf.record, arena, &record, NULL) == TALLY_OK &&
+        record.kind == RECORD_EVENT &&
+        event_decode(record.event.event, arena, &event, NULL) == TALLY_OK &&
+        event.type == EVENT_LEDGER_GENESIS &&
+        genesis_key_open(event.genesis.sealed_log_key, &run->keys.log, run->publish.log_key,
+                         &key)) {
+        memmove(keys + 1, keys, run->log_key.count++ * sizeof *keys);
+        keys[0] = key; /* it is the oldest */
+        sign_key_wipe(&key);
+    }
+    arena_close(arena);
+}
+
+void run_log_key_load(struct run *run)
+{
+    load_file(run);
+    if (sign_key_given(run->publish.log_key) && find(run, run->publish.log_key) == NULL)
+        load_genesis(run);
 }
 
 /* Store a key, evicting the oldest if there are too many. Returns false if it could not be
@@ -80,14 +113,16 @@ static bool hold(struct run *run, const struct sign_key *key)
     return false;
 }
 
-/* Discard the other keys, which are useless once the Config names one. */
-static void hold_alone(struct run *run, const struct sign_key *key)
+/* Move the key that the Config names to the front, and discard those stored before it. Later
+ * ones stay, because a node that applies its log again may reach a Config that names one of
+ * them. */
+static void discard_older(struct run *run, const struct sign_key *key)
 {
-    const struct sign_key kept = *key;
+    const uint32_t older = (uint32_t)(key - run->log_key.keys);
 
-    if (run->log_key.count == 1) return;
-    run->log_key.keys[0] = kept;
-    run->log_key.count = 1;
+    if (older == 0) return;
+    run->log_key.count -= older;
+    memmove(run->log_key.keys, key, run->log_key.count * sizeof *key);
     (void)!save(run);
 }
 
@@ -239,6 +274,15 @@ static void draw(struct run *run, const struct publish_config *config)
         tell_node(run, drawn, true);
 }
 
+/* A new member asks for the key before its log contains its own addition, so that it can sign
+ * the first checkpoint that it publishes. Ids increase, so its id is above all others until
+ * then. */
+static bool has_left(const struct run *run, const struct publish_config *config)
+{
+    return publish_member(config, run->publish.self) == NULL &&
+           run->publish.self < config->members[config->members_count - 1].id;
+}
+
 void run_log_key(struct run *run, uint64_t now_ms)
 {
     const struct sign_key *key;
@@ -254,14 +298,15 @@ void run_log_key(struct run *run, uint64_t now_ms)
     if (key != NULL && now.config->version == run->log_key.told_at) return;
     if (key != NULL) {
         run->log_key.told_at = now.config->version;
-        hold_alone(run, key);
+        discard_older(run, key);
         tell_node(run, &run->log_key.keys[0], false);
         run_log(run, RUN_LOG_INFO, "log_key_held", "config=%llu",
                 (unsigned long long)now.config->version);
         run->log_key.missing_ms = 0;
-    } else if (publish_member(now.config, run->publish.self) != NULL) {
+    } else if (!has_left(run, now.config)) {
         question = make_question(run, now.config->log_key);
         send_all(run, now.config, &question);
+        if (publish_member(now.config, run->publish.self) == NULL) return;
         if (run->log_key.missing_ms == 0) run->log_key.missing_ms = now_ms;
         if (now_ms < run->log_key.missing_ms + MISSING_MS) return;
         run->log_key.missing_ms = now_ms;

@@ -8,7 +8,9 @@
 #include "crypto/keyfile.h"
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
+#include "formats/note/trust.h"
 #include "formats/record/genesis.h"
+#include "formats/record/genesis_key.h"
 #include "governance/policy/policy.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"
@@ -76,6 +78,36 @@ START_TEST(warns_if_one_failure_stops_receipts)
     (void)snprintf(words, sizeof words, "--name=acme --people=a:admin,b:admin %s", options[_i]);
     ck_assert_int_eq(setup(words), 0);
     ck_assert_int_eq(strstr(cli_run_out, "one failed voter stops receipts") != NULL, _i > 0);
+}
+END_TEST
+
+/* Each of the three members can open the key that the trust file names; a fourth node
+ * cannot. */
+START_TEST(the_trust_file_names_one_log_key)
+{
+    static struct trust trust;
+    struct arena *arena = NULL;
+    struct genesis genesis;
+
+    ck_assert_int_eq(setup("--name=acme --people=a:admin,b:admin"), 0);
+    const struct bytes text = cli_run_read("ledger.trust");
+    ck_assert_int_eq(trust_parse(text.data, text.size, &trust, NULL), TALLY_OK);
+    ck_assert_uint_eq(trust.logs_count, 1);
+    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+    ck_assert_int_eq(genesis_decode(cli_run_read("ledger.genesis"), arena, &genesis, NULL),
+                     TALLY_OK);
+    const struct bytes sealed = genesis.event.genesis.sealed_log_key;
+    for (uint8_t i = 0; i < 4; i++) {
+        const uint8_t seed[SIGN_SEED_BYTES] = {i};
+        struct node_keys keys;
+        struct sign_key key;
+
+        keyfile_node_derive("n", 7, seed, &keys);
+        ck_assert(genesis_key_open(sealed, &keys.log, trust.logs[0].key.public_key, &key) ==
+                  (i < 3));
+        ck_assert(!genesis_key_open(sealed, &keys.log, keys.log.public_key, &key));
+    }
+    arena_close(arena);
 }
 END_TEST
 
@@ -201,6 +233,7 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(all, open_folder, cli_run_close);
     tcase_add_test(all, begun);
     tcase_add_test(all, without_policy);
+    tcase_add_test(all, the_trust_file_names_one_log_key);
     tcase_add_loop_test(all, warns_if_one_failure_stops_receipts, 0, 3);
     tcase_add_test(all, older_level);
     tcase_add_loop_test(all, edition_for_the_level, LEVEL_STATUS_PROOFS, LEVEL_NEWEST + 1);

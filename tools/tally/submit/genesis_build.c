@@ -14,6 +14,7 @@
 #include "formats/event/member_line.h"
 #include "formats/event/roles.h"
 #include "formats/receipt/trust_file.h"
+#include "formats/record/genesis_key.h"
 #include "governance/policy/policy_gate.h"
 #include "submit/publication.h"
 
@@ -260,6 +261,20 @@ static uint32_t feature_level(struct config *config, const struct config_number 
     return (uint32_t)configured->value;
 }
 
+/* Adds the publication policy and, from level 4, the log key. */
+static enum tally_err finish_members(struct ledger_config *members, uint32_t level,
+                                     uint32_t stolen_keys, struct arena *arena,
+                                     struct bytes *ret_sealed, struct tally_diag *diag)
+{
+    char policy[LEDGER_PUBLICATION_SIZE];
+    /* This fails if there are too few voters for `stolen_keys`. */
+    const enum tally_err err = trust_file_policy(members, stolen_keys, policy, diag);
+
+    if (err != TALLY_OK) return err;
+    publication_default(members, stolen_keys, members->publication);
+    return level < LEVEL_ELIGIBILITY ? TALLY_OK : genesis_key_new(members, arena, ret_sealed);
+}
+
 enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, uint64_t time_ms,
                              struct arena *arena, struct bytes *ret_file,
                              const char **ret_policy, struct tally_diag *diag)
@@ -275,7 +290,7 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, uint64
         arena_zalloc(arena, file.principals.count, sizeof *principals);
     uint8_t(*roots)[SIGN_PUBLIC_BYTES] = load_user_keys(config, &file.root.keys, arena);
     const struct policy *rules = NULL;
-    struct bytes encoded = {0};
+    struct bytes encoded = {0}, sealed = {0};
     if (principals == NULL || roots == NULL) return TALLY_E_NO_MEMORY;
 
     const uint32_t level = feature_level(config, &file.feature_level);
@@ -300,16 +315,15 @@ enum tally_err genesis_build(struct config *config, uint32_t stolen_keys, uint64
     if (err != TALLY_OK) return err;
     if (config_result(config) != TALLY_OK) return TALLY_E_MALFORMED;
 
-    char policy[LEDGER_PUBLICATION_SIZE];
-    err = trust_file_policy(members, stolen_keys, policy, diag); /* are there enough voters? */
+    err = finish_members(members, level, stolen_keys, arena, &sealed, diag);
     if (err != TALLY_OK) return err;
-    publication_default(members, stolen_keys, members->publication);
     const struct genesis_spec spec = {
         .name = file.name.text,
         .time_ms = time_ms,
         .feature_level = level,
         .config = members,
         .policy = level >= LEVEL_STATUS_PROOFS ? encoded : (struct bytes){0},
+        .sealed_log_key = sealed,
         .root_threshold = (uint32_t)file.root.threshold.value,
         .stolen_keys = stolen_keys,
         .root_keys_count = file.root.keys.count,

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/limits.h"
+#include "crypto/seal.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
 #include "formats/event/ledger_config.h"
@@ -75,6 +76,9 @@ static const struct event_field ledger_genesis[] = {
                  INTO(genesis.stolen_keys)),
     FIELD_BYTES("policy", 0, 40960, "the compiled policy that is in force from the start",
                 MAYBE, INTO(genesis.policy)),
+    FIELD_BYTES("sealed_log_key", 0, LIMIT_MEMBERS *SEAL_SEALED_BYTES,
+                "the log key's secret, encrypted to each member; requires feature level 4",
+                MAYBE, INTO(genesis.sealed_log_key)),
 };
 static const char *check_genesis(const Tally__Event *event)
 {
@@ -88,9 +92,13 @@ static const char *check_genesis(const Tally__Event *event)
     }
     if (genesis->policy.len > 0 && genesis->feature_level < LEVEL_STATUS_PROOFS)
         return "ledger_genesis.policy needs feature level 3";
-    if (genesis->config->log_key.len > 0)
-        return "ledger_genesis.config.log_key must be absent, because the first leader "
-               "generates it";
+    if (genesis->config->log_key.len > 0 && genesis->feature_level < LEVEL_ELIGIBILITY)
+        return "ledger_genesis.config.log_key needs feature level 4";
+    if (genesis->sealed_log_key.len !=
+        (genesis->config->log_key.len > 0 ? genesis->config->n_members * SEAL_SEALED_BYTES : 0))
+        return "ledger_genesis.sealed_log_key must have 80 bytes for each member if "
+               "config.log_key "
+               "is present, and must otherwise be absent";
     for (size_t i = 0; i < genesis->config->n_members; i++) {
         if (genesis->config->members[i]->tls_key.len > 0 &&
             genesis->feature_level < LEVEL_STATUS_PROOFS)
