@@ -289,14 +289,21 @@ START_TEST(too_many)
 }
 END_TEST
 
+/* Older notes give way, but an even older revocation does not, and the page does not claim that
+ * their subject is complete. */
 START_TEST(too_many_notes)
 {
     enum { BATCH = PACK_RECORDS_MAX / 5 };
+    const char *const subject = (const char *[]){"model/m", "model/m/version/1"}[_i];
     const struct fixture_spec spec = {
-        .type = EVENT_ANNOTATION_ADDED, .who = FIXTURE_EVERYONE, .subject = "model/m"};
+        .type = EVENT_ANNOTATION_ADDED, .who = FIXTURE_EVERYONE, .subject = subject};
     struct bytes events[BATCH], batch;
+    char text[64];
 
     setup_level(LEVEL_STATUS_PROOFS);
+    (void)legacy_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
+    const uint64_t revocation = run.run.result.first_record;
+
     for (uint32_t i = 0; i < 5; i++) {
         run.run.chain.time_ms += 1000;
         for (uint32_t k = 0; k < BATCH; k++) events[k] = fixture_event(&run.run.fixture, &spec);
@@ -304,10 +311,16 @@ START_TEST(too_many_notes)
         ledger_run_batches(&run.run, &batch, 1, false);
     }
     export_log();
-    ck_assert_int_eq(cli_run(PACK VERSION), TALLY_E_TOO_LARGE);
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "more than 5000 records"));
-    ck_assert_ptr_nonnull(strstr(cli_run_err, "with 'tally report bundle'"));
-    ck_assert(!cli_run_exists("pack"));
+    make(VERSION);
+    ck_assert_ptr_nonnull(strstr(cli_run_err, "the pack omits 4900 older notes"));
+    snprintf(text, sizeof text, "pack/receipts/%llu.tlog-proof",
+             (unsigned long long)revocation);
+    ck_assert(cli_run_exists(text));
+    snprintf(text, sizeof text, "<bdi>%s</bdi>: ", subject);
+    ck_assert_ptr_null(strstr(page(), text));
+    ck_assert_int_eq(strstr(page(), "contains every record about this version") != NULL,
+                     _i == 0);
+    ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
     teardown();
 }
 END_TEST
@@ -390,7 +403,7 @@ static Suite *make_suite(void)
     tcase_add_test(own, old_level);
     tcase_add_loop_test(own, correction_is_no_override, 0, 2);
     tcase_add_test(own, too_many);
-    tcase_add_test(own, too_many_notes);
+    tcase_add_loop_test(own, too_many_notes, 0, 2);
     tcase_add_test(own, signed_together);
     suite_add_tcase(suite, own);
     return suite;

@@ -29,13 +29,16 @@ struct known_key {
 
 struct prover {
     struct source *source;
-    struct rows hashes[TILES_LEVELS]; /* of the perfect subtrees of 256^level leaves */
+    uint64_t size; /* records */
+    /* Of the perfect subtrees of 256^level leaves. Level 0 has only the last, partial page. */
+    struct rows hashes[TILES_LEVELS];
     struct rows positions, keys;
     bool sorted;
     struct cached {
-        struct source_page page; /* count 0: the slot is empty */
-        uint64_t used;           /* value of `readings` at the last use */
-    } pages[PAGES];              /* LRU cache; related records are usually adjacent */
+        struct source_page page;               /* count 0: the slot is empty */
+        struct tally_hash hashes[TILES_WIDTH]; /* of its leaves */
+        uint64_t used;                         /* value of `readings` at the last use */
+    } pages[PAGES]; /* LRU cache; related records are usually adjacent */
     uint64_t readings;
     /* The event hashes of the most recently read batch. */
     uint64_t batch_first;
@@ -95,6 +98,7 @@ static enum tally_err add_hash(struct prover *prover, struct tally_hash hash)
 
         if (err != TALLY_OK || count % TILES_WIDTH != 0) return err;
         merkle_root(hash_at(prover, level, count - TILES_WIDTH), TILES_WIDTH, &hash);
+        if (level == 0) prover->hashes[0].count = 0;
     }
     return TALLY_OK;
 }
@@ -189,6 +193,7 @@ enum tally_err prover_take(struct prover *prover, const struct replay_item *item
     struct tally_hash about;
     enum tally_err err = add_hash(prover, item->hash);
 
+    prover->size++;
     if (err != TALLY_OK || item->record.kind != RECORD_EVENT) return err;
     err = add_position(prover, &event->hash, index);
     if (err == TALLY_OK && event_subject_kind(event->subject, NULL) == SUBJECT_VERSION) {
@@ -205,10 +210,35 @@ enum tally_err prover_take(struct prover *prover, const struct replay_item *item
 
 /* ---- rereading records --------------------------------------------------------------- */
 
+/* Hashes the leaves of a page that was just read, and compares them with the audited ones. */
+static enum tally_err check_page(const struct prover *prover, struct cached *cached,
+                                 struct tally_diag *diag)
+{
+    const struct source_page *page = &cached->page;
+    const bool full = page->first + TILES_WIDTH <= prover->size;
+    const size_t count = full ? TILES_WIDTH : prover->hashes[0].count;
+    struct tally_hash root;
+    bool same = page->count >= count;
+
+    for (size_t i = 0; i < count && same; i++) {
+        hash_leaf(page->leaves[i].data, page->leaves[i].size, &cached->hashes[i]);
+        same = full || hash_equal(&cached->hashes[i], hash_at(prover, 0, i));
+    }
+    if (same && full) {
+        merkle_root(cached->hashes, TILES_WIDTH, &root);
+        same = hash_equal(&root, hash_at(prover, 1, page->first / TILES_WIDTH));
+    }
+    if (same) return TALLY_OK;
+    tally_diag_set(diag, "a record from %llu to %llu has changed since it was audited",
+                   (unsigned long long)page->first,
+                   (unsigned long long)(page->first + count - 1));
+    return TALLY_E_MISMATCH;
+}
+
 /* Returns the page that contains the record, evicting the least recently used page if
  * needed. */
 static enum tally_err find_page(struct prover *prover, uint64_t index,
-                                const struct source_page **ret_page, struct tally_diag *diag)
+                                const struct cached **ret_cached, struct tally_diag *diag)
 {
     struct cached *oldest = &prover->pages[0];
     const uint64_t first = index / TILES_WIDTH * TILES_WIDTH;
@@ -226,29 +256,25 @@ static enum tally_err find_page(struct prover *prover, uint64_t index,
     if (oldest->page.count == 0 || oldest->page.first != first) {
         source_page_free(&oldest->page);
         err = source_page(prover->source, first, &oldest->page, diag);
+        if (err == TALLY_OK) err = check_page(prover, oldest, diag);
     }
     if (err != TALLY_OK) source_page_free(&oldest->page);
     oldest->used = ++prover->readings;
-    *ret_page = &oldest->page;
+    *ret_cached = oldest;
     return err;
 }
 
 enum tally_err prover_record(struct prover *prover, uint64_t index, struct arena *arena,
                              struct replay_item *ret_item, struct tally_diag *diag)
 {
-    const struct source_page *page = NULL;
+    const struct cached *cached = NULL;
 
-    ASSERT(index < prover->hashes[0].count);
-    enum tally_err err = find_page(prover, index, &page, diag);
+    ASSERT(index < prover->size);
+    const enum tally_err err = find_page(prover, index, &cached, diag);
     if (err != TALLY_OK) return err;
-    const struct bytes leaf = arena_copy(arena, page->leaves[index - page->first]);
+    const struct bytes leaf = arena_copy(arena, cached->page.leaves[index % TILES_WIDTH]);
     if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
-    err = replay_decode(leaf, index, arena, ret_item, diag);
-    if (err == TALLY_OK && hash_equal(&ret_item->hash, hash_at(prover, 0, index)))
-        return TALLY_OK;
-    tally_diag_set(diag, "record %llu has changed since it was audited",
-                   (unsigned long long)index);
-    return err == TALLY_E_NO_MEMORY ? err : TALLY_E_MISMATCH;
+    return replay_decode(leaf, index, arena, ret_item, diag);
 }
 
 static int compare_positions(const void *a, const void *b)
@@ -295,12 +321,25 @@ enum tally_err prover_key(const struct prover *prover, const struct tally_hash *
 
 /* ---- receipts ------------------------------------------------------------------------ */
 
+struct node_reader {
+    struct prover *prover;
+    struct tally_diag *diag;
+};
+
 static enum tally_err read_node(void *context, uint32_t level, uint64_t index,
                                 struct tally_hash *ret_hash)
 {
+    const struct node_reader *reader = context;
     const uint32_t tile = level / LEVEL_BITS, height = level % LEVEL_BITS;
+    const uint64_t first = index << height;
+    const struct cached *cached = NULL;
+    const enum tally_err err =
+        tile > 0 ? TALLY_OK : find_page(reader->prover, first, &cached, reader->diag);
 
-    merkle_root(hash_at(context, tile, index << height), (size_t)1 << height, ret_hash);
+    if (err != TALLY_OK) return err;
+    merkle_root(tile > 0 ? hash_at(reader->prover, tile, first)
+                         : &cached->hashes[first % TILES_WIDTH],
+                (size_t)1 << height, ret_hash);
     return TALLY_OK;
 }
 
@@ -364,7 +403,8 @@ enum tally_err prover_receipt(struct prover *prover, uint64_t index,
                               const struct proof_extra *extra, struct arena *arena,
                               struct bytes *ret_file, struct tally_diag *diag)
 {
-    const struct merkle_reader reader = {.ctx = prover, .read = read_node};
+    struct node_reader nodes = {.prover = prover, .diag = diag};
+    const struct merkle_reader reader = {.ctx = &nodes, .read = read_node};
     struct receipt_parts parts = {.index = index,
                                   .checkpoint = prover->source->checkpoint.note};
     struct replay_item *item = arena_alloc(arena, sizeof *item);
@@ -377,8 +417,7 @@ enum tally_err prover_receipt(struct prover *prover, uint64_t index,
     parts.extra.record = item->leaf;
     if (item->record.kind == RECORD_EVENT)
         err = put_signers(prover, item, arena, &parts.extra, diag);
-    if (err == TALLY_OK)
-        err = merkle_prove_inclusion(&reader, index, prover->hashes[0].count, &proof);
+    if (err == TALLY_OK) err = merkle_prove_inclusion(&reader, index, prover->size, &proof);
     if (err != TALLY_OK) return err;
     parts.path = proof.hashes;
     parts.path_count = proof.count;

@@ -1,9 +1,9 @@
 /* prover - Rereads records of an audited log and builds receipts for them, without asking a
  * node for proofs.
  *
- * The audit passes every record to the prover once. The prover keeps about 50 bytes per record:
- * the leaf hash and index entries for finding events. A record that is read again must have the
- * same hash. It is not thread-safe. */
+ * The audit passes every record to the prover once. The prover keeps 16 to 48 bytes per record:
+ * index entries for finding events. It also keeps the root of each page of records, which a
+ * page that is read again must match. It is not thread-safe. */
 #ifndef LOG_PROVER_H
 #define LOG_PROVER_H
 

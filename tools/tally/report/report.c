@@ -109,34 +109,45 @@ enum tally_err report_each_kept(struct report *report, report_item_fn *visit)
 }
 
 struct loader {
-    struct arena *arena;
+    struct report *report;
+    report_wanted_fn *wanted;
+    struct arena *arena, *scratch;
     struct history *history;
 };
 
 static enum tally_err load_kept(void *context, uint64_t index, struct bytes leaf)
 {
     const struct loader *loader = context;
-    const struct bytes copy = arena_copy(loader->arena, leaf);
+    struct history *history = loader->history;
     struct replay_item item;
     struct tally_diag diag;
 
-    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = replay_decode(copy, index, loader->arena, &item, &diag);
+    arena_reset(loader->scratch, 0);
+    enum tally_err err = replay_decode(leaf, index, loader->scratch, &item, &diag);
+    if (err != TALLY_OK || !loader->wanted(loader->report, &item)) return err;
+    const struct bytes copy = arena_copy(loader->arena, leaf);
+
+    history->events =
+        arena_grow(loader->arena, history->events, history->count, sizeof *history->events);
+    if (copy.data == NULL || history->events == NULL) return TALLY_E_NO_MEMORY;
+    err = replay_decode(copy, index, loader->arena, &item, &diag);
     if (err != TALLY_OK) return err;
-    loader->history->events[loader->history->count++] = (struct history_event){
+    history->events[history->count++] = (struct history_event){
         .index = index, .time_ms = item.record.time_ms, .event = item.event};
     return TALLY_OK;
 }
 
-enum tally_err report_history(struct report *report, struct history *ret_history)
+enum tally_err report_history(struct report *report, report_wanted_fn *wanted,
+                              struct arena *arena, struct history *ret_history)
 {
-    struct loader loader = {.arena = report->arena, .history = ret_history};
+    struct loader loader = {
+        .report = report, .wanted = wanted, .arena = arena, .history = ret_history};
+    enum tally_err err = arena_open(0, &loader.scratch);
 
-    *ret_history =
-        (struct history){.events = arena_zalloc(report->arena, report->kept.count + 1,
-                                                sizeof *ret_history->events)};
-    if (ret_history->events == NULL) return TALLY_E_NO_MEMORY;
-    return spool_each(&report->kept, load_kept, &loader, &report->refusal);
+    *ret_history = (struct history){.count = 0};
+    if (err == TALLY_OK) err = spool_each(&report->kept, load_kept, &loader, &report->refusal);
+    arena_close(loader.scratch);
+    return err;
 }
 
 /* ---- rows ---- */

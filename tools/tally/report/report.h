@@ -101,9 +101,11 @@ TALLY_NODISCARD enum tally_err report_each_kept(struct report *report, report_it
 /* Visit the records of the bundle, after the last record. Errors: those of spool_each(). */
 TALLY_NODISCARD enum tally_err report_bundle_each(struct report *report, report_item_fn *visit);
 
-/* Load all kept records, which must be events. Errors: those of spool_each(). */
-TALLY_NODISCARD enum tally_err report_history(struct report *report,
-                                              struct history *ret_history);
+/* Load into `arena` the kept records, which must be events, for which `wanted` returns true.
+ * Errors: those of spool_each(). */
+typedef bool report_wanted_fn(struct report *report, const struct replay_item *item);
+TALLY_NODISCARD enum tally_err report_history(struct report *report, report_wanted_fn *wanted,
+                                              struct arena *arena, struct history *ret_history);
 
 /* The time that a report is about: that of --at or --on, or else report_now(). */
 uint64_t report_moment(const struct report *report);

@@ -7,6 +7,15 @@
 #include "crypto/hash.h"
 #include "report/report.h"
 
+/* The emergencies are loaded one group at a time, so memory does not grow with their number. */
+enum { GROUP_SIZE = 256 };
+
+struct group {
+    uint64_t from; /* the first record that can open an emergency of this group */
+    uint32_t count;
+    struct tally_hash openings[GROUP_SIZE];
+};
+
 /* Returns the BreakglassAction that corresponds to an event type, or 0. */
 static uint32_t action_of(enum event_type type)
 {
@@ -29,7 +38,8 @@ static enum tally_err breakglass_record(struct report *report, const struct repl
 
     if (!report_allowed(item)) return TALLY_OK;
     if (type != EVENT_BREAKGLASS_OPENED && type != EVENT_BREAKGLASS_CLOSED &&
-        type != EVENT_BREAKGLASS_REVIEWED && action_of(type) == 0)
+        type != EVENT_BREAKGLASS_REVIEWED &&
+        (action_of(type) == 0 || event_ref(&item->event, REL_CAUSED_BY) == NULL))
         return TALLY_OK;
     return report_keep(report, item);
 }
@@ -88,14 +98,15 @@ static json_t *time_of(const struct history_event *item)
     return item == NULL ? json_string("") : out_json_time(item->time_ms);
 }
 
-static enum tally_err add_emergency(struct report *report, const struct history *all,
+static enum tally_err add_emergency(struct report *report, struct arena *arena,
+                                    const struct history *all,
                                     const struct history_event *opened)
 {
     const struct event *opening = &opened->event;
     const struct history_event *closing = answer_to(all, opening, EVENT_BREAKGLASS_CLOSED);
     const struct history_event *review = answer_to(all, opening, EVENT_BREAKGLASS_REVIEWED);
-    json_t *payload = history_payload(opening, report->arena);
-    json_t *found = review == NULL ? NULL : history_payload(&review->event, report->arena);
+    json_t *payload = history_payload(opening, arena);
+    json_t *found = review == NULL ? NULL : history_payload(&review->event, arena);
     const char *finding = json_string_value(json_object_get(found, "finding"));
     json_t *row = json_pack(
         "{s:s, s:s, s:o, s:s, s:s, s:o, s:O, s:o, s:o, s:o, s:o, s:s, s:s, s:o, s:o}",
@@ -114,17 +125,49 @@ static enum tally_err add_emergency(struct report *report, const struct history 
     return report_add(report, row);
 }
 
+/* Adds openings to the group until it is full, and selects the later events about them. */
+static bool is_in_group(struct report *report, const struct replay_item *item)
+{
+    struct group *group = report->state;
+    const struct event *event = &item->event;
+
+    if (event->type == EVENT_BREAKGLASS_OPENED) {
+        if (group->count == GROUP_SIZE || item->record.index < group->from ||
+            !report_inside(report, item->record.time_ms))
+            return false;
+        group->openings[group->count++] = event->hash;
+        group->from = item->record.index + 1;
+        return true;
+    }
+    const struct event_ref *cause = event_ref(event, REL_CAUSED_BY);
+    const struct tally_hash *opening = action_of(event->type) != 0 && cause != NULL
+                                           ? &cause->event_hash
+                                           : &event->breakglass.opening;
+
+    for (uint32_t i = 0; i < group->count; i++)
+        if (hash_equal(&group->openings[i], opening)) return true;
+    return false;
+}
+
 static enum tally_err breakglass_end(struct report *report)
 {
-    struct history all = {0};
-    enum tally_err err = report_history(report, &all);
+    struct group *group = arena_zalloc(report->arena, 1, sizeof *group);
+    struct arena *arena = NULL;
+    struct history all;
 
-    for (uint32_t i = 0; i < all.count && err == TALLY_OK; i++) {
-        const struct history_event *item = &all.events[i];
+    if (group == NULL) return TALLY_E_NO_MEMORY;
+    report->state = group;
+    enum tally_err err = arena_open(0, &arena);
 
-        if (item->event.type == EVENT_BREAKGLASS_OPENED && report_inside(report, item->time_ms))
-            err = add_emergency(report, &all, item);
+    for (bool more = true; more && err == TALLY_OK; more = group->count == GROUP_SIZE) {
+        arena_reset(arena, 0);
+        group->count = 0;
+        err = report_history(report, is_in_group, arena, &all);
+        for (uint32_t i = 0; i < all.count && err == TALLY_OK; i++)
+            if (all.events[i].event.type == EVENT_BREAKGLASS_OPENED)
+                err = add_emergency(report, arena, &all, &all.events[i]);
     }
+    arena_close(arena);
     return err;
 }
 

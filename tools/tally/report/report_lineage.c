@@ -319,6 +319,8 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
                strcmp(event->subject, model) != 0 && !has(report->maps[1], event->subject)) {
         return TALLY_OK;
     }
+    /* The model is always in the bundle, so a reference to one of its events adds nothing. */
+    if (err == TALLY_OK && strcmp(event->subject, model) == 0) return report_keep(report, item);
     if (err == TALLY_OK && !has(report->maps[3], event->subject))
         err = put(report->maps[3], event->subject, event->subject);
     if (err != TALLY_OK) return err;

@@ -10,7 +10,7 @@
 #include "report/serving.h"
 
 enum { RESULT_PASSED = 1, OUTCOME_BREACH = 3, MINUTE_MS = 60 * 1000 }; /* proto/event.proto */
-enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 64 };
+enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 64, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
 /* A task with a due time. */
 struct duty {
@@ -22,18 +22,64 @@ struct duty {
     const struct tally_hash *event; /* the event that requires it, or the last of its kind */
 };
 
+/* In report->maps, after those of serving.c: a set of marked hashes, and for each series of
+ * evaluations or monitoring reports of a serving artifact, the index of its newest record. */
+enum { MARKS = 2, NEWEST = 3 };
+enum mark { RETRACTED = 'r', REVIEWED = 'v', ERASED = 'e', SERVING = 's' };
+
+struct overdue {
+    struct ledger_replay *replay;
+    struct history newest; /* the records in NEWEST */
+};
+
+static const char *mark_key(enum mark mark, const struct tally_hash *hash,
+                            char to[1 + OUT_HEX_SIZE])
+{
+    to[0] = (char)mark;
+    (void)out_hex(hash->bytes, to + 1);
+    return to;
+}
+
+static enum tally_err set_mark(struct report *report, enum mark mark,
+                               const struct tally_hash *hash)
+{
+    char key[1 + OUT_HEX_SIZE];
+
+    return json_object_set_new(report->maps[MARKS], mark_key(mark, hash, key), json_true()) == 0
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+static bool has_mark(const struct report *report, enum mark mark, const struct tally_hash *hash)
+{
+    char key[1 + OUT_HEX_SIZE];
+
+    return json_object_get(report->maps[MARKS], mark_key(mark, hash, key)) != NULL;
+}
+
 static enum tally_err overdue_record(struct report *report, const struct replay_item *item)
 {
+    const struct event *event = &item->event;
+    const struct event_ref *corrected;
+    enum tally_err err = TALLY_OK;
+
     if (!report_inside(report, item->record.time_ms) || !report_allowed(item)) return TALLY_OK;
-    switch (item->event.type) {
-    case EVENT_EVALUATION_RECORDED:
+    switch (event->type) {
     case EVENT_EVALUATION_RETRACTED:
+        corrected = event_ref(event, REL_CORRECTS);
+        return corrected == NULL ? TALLY_OK
+                                 : set_mark(report, RETRACTED, &corrected->event_hash);
+    case EVENT_BREAKGLASS_REVIEWED:
+        return set_mark(report, REVIEWED, &event->breakglass.opening);
+    case EVENT_ERASURE_EXECUTED:
+        for (uint32_t i = 0; i < event->erasure.commitments_count && err == TALLY_OK; i++)
+            err = set_mark(report, ERASED, &event->erasure.commitments[i]);
+        return err;
+    case EVENT_EVALUATION_RECORDED:
     case EVENT_MONITORING_REPORTED:
     case EVENT_STAGE_TRANSITIONED:
     case EVENT_BREAKGLASS_OPENED:
-    case EVENT_BREAKGLASS_REVIEWED:
     case EVENT_ERASURE_REQUESTED:
-    case EVENT_ERASURE_EXECUTED:
         return report_keep(report, item);
     default:
         return report_serving_learn(report, item);
@@ -63,29 +109,54 @@ static enum tally_err add_duty(struct report *report, const struct duty *duty)
 
 /* ---- serving artifacts ---- */
 
-/* Is it an evaluation of this artifact that was not retracted? */
-static bool is_of(const struct history *all, const struct history_event *item,
-                  const struct tally_hash *root)
+static enum tally_err mark_serving(struct report *report, struct ledger_replay *replay,
+                                   const struct report_target *target)
 {
-    return item->event.type == EVENT_EVALUATION_RECORDED &&
-           hash_equal(&item->event.judged.manifest_root, root) &&
-           !history_is_retracted(all, &item->event.hash);
+    enum tally_err err = TALLY_OK;
+
+    (void)replay;
+    for (uint32_t i = 0; i < target->served.count && err == TALLY_OK; i++)
+        err = set_mark(report, SERVING, &target->served.items[i].manifest_root);
+    return err;
 }
 
-/* Did the same suite evaluate the same artifact again? */
-static bool is_repeated(const struct history *all, uint32_t at)
+/* Names the series in which a newer event replaces this one. Returns false unless the event is
+ * a monitoring report or an unretracted evaluation of a serving artifact. */
+static bool series_of(const struct report *report, const struct event *event,
+                      char to[SERIES_SIZE])
 {
-    const struct event *event = &all->events[at].event;
+    const bool evaluates = event->type == EVENT_EVALUATION_RECORDED;
+    const struct tally_hash *root =
+        evaluates ? &event->judged.manifest_root : &event->monitoring.manifest_root;
+    char hex[OUT_HEX_SIZE];
 
-    for (uint32_t i = at + 1; i < all->count; i++) {
-        const struct event *later = &all->events[i].event;
+    if ((!evaluates && event->type != EVENT_MONITORING_REPORTED) ||
+        !has_mark(report, SERVING, root) ||
+        (evaluates && has_mark(report, RETRACTED, &event->hash)))
+        return false;
+    (void)snprintf(to, SERIES_SIZE, "%d %s %u %s", evaluates, out_hex(root->bytes, hex),
+                   evaluates ? (unsigned)event->judged.kind : (unsigned)event->monitoring.kind,
+                   evaluates ? event->judged.suite : event->subject);
+    return true;
+}
 
-        if (is_of(all, &all->events[i], &event->judged.manifest_root) &&
-            later->judged.kind == event->judged.kind &&
-            strcmp(later->judged.suite, event->judged.suite) == 0)
-            return true;
-    }
-    return false;
+static enum tally_err note_newest(struct report *report, const struct replay_item *item)
+{
+    char series[SERIES_SIZE];
+
+    if (!series_of(report, &item->event, series)) return TALLY_OK;
+    return json_object_set_new(report->maps[NEWEST], series,
+                               json_integer((json_int_t)item->record.index)) == 0
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+static bool is_newest(struct report *report, const struct replay_item *item)
+{
+    char series[SERIES_SIZE];
+
+    return series_of(report, &item->event, series) &&
+           report_number(json_object_get(report->maps[NEWEST], series)) == item->record.index;
 }
 
 /* Each suite whose newest result did not pass or is too old. A failure that the artifact's own
@@ -95,7 +166,7 @@ static enum tally_err check_evaluations(struct report *report,
                                         const struct served *served,
                                         const struct tally_answer *answer)
 {
-    const struct history *all = report->state;
+    const struct history *all = &((const struct overdue *)report->state)->newest;
     const char *version = served->version[0] != '\0' ? served->version : answer->check.version;
     char note[NOTE_SIZE];
     struct duty duty = {.what = "evaluation",
@@ -108,7 +179,9 @@ static enum tally_err check_evaluations(struct report *report,
     for (uint32_t i = 0; i < all->count && err == TALLY_OK; i++) {
         const struct history_event *item = &all->events[i];
 
-        if (!is_of(all, item, duty.root) || is_repeated(all, i)) continue;
+        if (item->event.type != EVENT_EVALUATION_RECORDED ||
+            !hash_equal(&item->event.judged.manifest_root, duty.root))
+            continue;
         const bool passed = item->event.judged.verdict == RESULT_PASSED;
         all_passed = all_passed && passed;
         duty.event = &item->event.hash;
@@ -152,7 +225,7 @@ static enum tally_err check_monitoring(struct report *report,
                                        const struct report_target *target,
                                        const struct served *served)
 {
-    const struct history *all = report->state;
+    const struct history *all = &((const struct overdue *)report->state)->newest;
     struct duty duty = {.what = "monitoring",
                         .subject = target->endpoint,
                         .note = "this artifact has no monitoring report",
@@ -217,7 +290,7 @@ static enum tally_err check_target(struct report *report, struct ledger_replay *
 
 /* An expired approval is listed until it is renewed or withdrawn, or the version has ended. */
 static enum tally_err check_approval(struct report *report, struct ledger_replay *replay,
-                                     const struct history_event *item)
+                                     const struct replay_item *item)
 {
     const struct event *event = &item->event;
     const struct eligibility_question question = {.root = event->transition.manifest_root,
@@ -231,7 +304,7 @@ static enum tally_err check_approval(struct report *report, struct ledger_replay
     enum tally_err err = terms_get(replay_entries(replay, &report->refusal), event->subject,
                                    question.environment, &terms);
 
-    if (err != TALLY_OK || terms.changed_index != item->index || terms.expires_ms == 0)
+    if (err != TALLY_OK || terms.changed_index != item->record.index || terms.expires_ms == 0)
         return err;
     const struct duty duty = {.what = "approval",
                               .subject = event->subject,
@@ -248,21 +321,8 @@ static enum tally_err check_approval(struct report *report, struct ledger_replay
 
 /* ---- erasures and reviews ---- */
 
-/* Was this destroyed, whichever request asked for it? */
-static bool is_erased(const struct history *all, const struct tally_hash *commitment)
-{
-    for (uint32_t i = 0; i < all->count; i++) {
-        const struct event *event = &all->events[i].event;
-
-        for (uint32_t k = 0;
-             event->type == EVENT_ERASURE_EXECUTED && k < event->erasure.commitments_count; k++)
-            if (hash_equal(&event->erasure.commitments[k], commitment)) return true;
-    }
-    return false;
-}
-
-static enum tally_err check_erasure(struct report *report, const struct history *all,
-                                    const struct event *request)
+/* A file counts as destroyed whichever request asked for it. */
+static enum tally_err check_erasure(struct report *report, const struct event *request)
 {
     const uint32_t count = request->erasure.commitments_count;
     struct duty duty = {.what = "erasure",
@@ -273,15 +333,14 @@ static enum tally_err check_erasure(struct report *report, const struct history 
     uint32_t left = 0;
 
     for (uint32_t i = 0; i < count; i++)
-        left += is_erased(all, &request->erasure.commitments[i]) ? 0 : 1;
+        left += has_mark(report, ERASED, &request->erasure.commitments[i]) ? 0 : 1;
     if (left == 0 || report_moment(report) < duty.due_ms) return TALLY_OK;
     (void)snprintf(note, sizeof note, "%u of %u files have not been destroyed", left, count);
     duty.note = note;
     return add_duty(report, &duty);
 }
 
-static enum tally_err check_review(struct report *report, const struct history *all,
-                                   const struct event *opening)
+static enum tally_err check_review(struct report *report, const struct event *opening)
 {
     const struct duty duty = {.what = "review",
                               .subject = opening->subject,
@@ -289,28 +348,39 @@ static enum tally_err check_review(struct report *report, const struct history *
                               .due_ms = opening->breakglass.review_due_ms,
                               .event = &opening->hash};
 
-    if (report_moment(report) < duty.due_ms ||
-        history_is_answered(all, &opening->hash, EVENT_BREAKGLASS_REVIEWED))
+    if (report_moment(report) < duty.due_ms || has_mark(report, REVIEWED, &opening->hash))
         return TALLY_OK;
     return add_duty(report, &duty);
 }
 
+static enum tally_err check_kept(struct report *report, const struct replay_item *item)
+{
+    switch (item->event.type) {
+    case EVENT_STAGE_TRANSITIONED:
+        return check_approval(report, ((struct overdue *)report->state)->replay, item);
+    case EVENT_BREAKGLASS_OPENED:
+        return check_review(report, &item->event);
+    case EVENT_ERASURE_REQUESTED:
+        return check_erasure(report, &item->event);
+    default:
+        return TALLY_OK;
+    }
+}
+
 static enum tally_err overdue_state(struct report *report, struct ledger_replay *replay)
 {
-    struct history *all = arena_alloc(report->arena, sizeof *all);
-    enum tally_err err = all == NULL ? TALLY_E_NO_MEMORY : report_history(report, all);
+    struct overdue *overdue = arena_alloc(report->arena, sizeof *overdue);
 
-    report->state = all;
+    if (overdue == NULL) return TALLY_E_NO_MEMORY;
+    overdue->replay = replay;
+    report->state = overdue;
+    enum tally_err err = report_serving_visit(report, replay, mark_serving);
+
+    if (err == TALLY_OK) err = report_each_kept(report, note_newest);
+    if (err == TALLY_OK)
+        err = report_history(report, is_newest, report->arena, &overdue->newest);
     if (err == TALLY_OK) err = report_serving_visit(report, replay, check_target);
-    for (uint32_t i = 0; err == TALLY_OK && i < all->count; i++) {
-        const struct event *event = &all->events[i].event;
-
-        if (event->type == EVENT_STAGE_TRANSITIONED)
-            err = check_approval(report, replay, &all->events[i]);
-        if (event->type == EVENT_BREAKGLASS_OPENED) err = check_review(report, all, event);
-        if (event->type == EVENT_ERASURE_REQUESTED) err = check_erasure(report, all, event);
-    }
-    return err;
+    return err == TALLY_OK ? report_each_kept(report, check_kept) : err;
 }
 
 static const char *const overdue_columns[] = {

@@ -30,13 +30,14 @@ static enum tally_err work_open(struct report *report)
     work->report = report;
     work->chosen = json_object();
     work->subjects = json_object();
+    work->expanded = json_object();
     work->environments = json_array();
     work->upgrades = json_pack("[i]", 0);
     err = prover_open(report->source, &work->prover);
     if (err == TALLY_OK) err = arena_open(0, &work->item);
     if (err == TALLY_OK) err = arena_open(0, &work->other);
     return work->chosen == NULL || work->subjects == NULL || work->environments == NULL ||
-                   work->upgrades == NULL
+                   work->upgrades == NULL || work->expanded == NULL
                ? TALLY_E_NO_MEMORY
                : err;
 }
@@ -49,6 +50,8 @@ static void pack_close(struct report *report)
     prover_close(work->prover);
     json_decref(work->chosen);
     json_decref(work->subjects);
+    json_decref(work->expanded);
+    free(work->notes);
     json_decref(work->environments);
     json_decref(work->upgrades);
     arena_close(work->item);
@@ -59,7 +62,7 @@ static void pack_close(struct report *report)
 
 /* ---- the requested records --------------------------------------------------------------- */
 
-static bool is_chosen(const struct pack_work *work, uint64_t index)
+bool pack_is_chosen(const struct pack_work *work, uint64_t index)
 {
     char number[24];
 
@@ -82,7 +85,7 @@ enum tally_err pack_choose(struct pack_work *work, uint64_t index)
 {
     char number[24];
 
-    if (is_chosen(work, index)) return TALLY_OK;
+    if (pack_is_chosen(work, index)) return TALLY_OK;
     if (work->count == PACK_RECORDS_MAX) return refuse_size(work->report);
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
     work->records[work->count++] = index;
@@ -103,13 +106,15 @@ static enum tally_err learn(struct pack_work *work, const struct replay_item *it
     return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-/* A version's pack has every event about the version and every allowed event about its model.
+/* A version's pack has every event about the version and every allowed event about its model,
+ * except for notes.
  * If these alone are too many, the rest of the log need not be read. */
 static enum tally_err version_record(struct report *report, const struct replay_item *item)
 {
     char model[LIMIT_SUBJECT_SIZE + 1];
 
-    if (item->record.kind == RECORD_EVENT && report_inside(report, item->record.time_ms) &&
+    if (item->record.kind == RECORD_EVENT && item->event.type != EVENT_ANNOTATION_ADDED &&
+        report_inside(report, item->record.time_ms) &&
         (strcmp(item->event.subject, report->subject) == 0 ||
          (report_allowed(item) &&
           strcmp(item->event.subject, report_model_of(report->subject, model)) == 0)))
@@ -132,13 +137,13 @@ static enum tally_err pack_record(struct report *report, const struct replay_ite
     if (item->record.kind != RECORD_EVENT || !report_inside(report, item->record.time_ms) ||
         json_object_get(scope->known, out_hex(item->event.hash.bytes, hex)) == NULL)
         return TALLY_OK;
-    return pack_choose(report->work, item->record.index);
+    return pack_offer(report->work, item);
 }
 
 static enum tally_err choose_member(struct report *report, const struct replay_item *item)
 {
     if (!report_inside(report, item->record.time_ms)) return TALLY_OK;
-    return pack_choose(report->work, item->record.index);
+    return pack_offer(report->work, item);
 }
 
 /* ---- supporting records ------------------------------------------------------------------ */
@@ -154,14 +159,16 @@ static enum tally_err choose_named(struct pack_work *work, const struct tally_ha
     size_t at = 0;
 
     while (err == TALLY_OK && prover_next(work->prover, hash, &at, &index)) {
-        if (is_chosen(work, index)) continue;
+        if (pack_is_chosen(work, index)) continue;
         arena_reset(work->other, 0);
         item = arena_alloc(work->other, sizeof *item);
         if (item == NULL) return TALLY_E_NO_MEMORY;
         err = prover_record(work->prover, index, work->other, item, &work->diag);
-        if (err == TALLY_OK && (subject == NULL ? hash_equal(&item->event.hash, hash)
-                                                : strcmp(item->event.subject, subject) == 0))
+        if (err != TALLY_OK) break;
+        if (subject == NULL && hash_equal(&item->event.hash, hash))
             err = pack_choose(work, index);
+        if (subject != NULL && strcmp(item->event.subject, subject) == 0)
+            err = pack_offer(work, item);
     }
     return err;
 }
@@ -174,6 +181,9 @@ static enum tally_err choose_subject(struct pack_work *work, const char *subject
         work->report->subject == NULL && event_subject_kind(subject, NULL) == SUBJECT_VERSION;
     struct tally_hash about;
 
+    if (json_object_get(work->expanded, subject) != NULL) return TALLY_OK;
+    if (json_object_set_new(work->expanded, subject, json_true()) != 0)
+        return TALLY_E_NO_MEMORY;
     prover_about(subject, all, &about);
     return choose_named(work, &about, subject);
 }
@@ -299,7 +309,7 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
     enum tally_err err =
         report->subject != NULL ? report_bundle_each(report, choose_member) : TALLY_OK;
 
-    if (err == TALLY_OK && work->count == 0) {
+    if (err == TALLY_OK && work->count == 0 && work->notes == NULL) {
         const bool known = report->found || report->scopes[REPORT_ENVIRONMENT].found;
 
         if (!known) return TALLY_OK; /* the command reports this */
@@ -310,8 +320,11 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
     if (err == TALLY_OK) err = pack_choose_answers(work, replay);
     /* Put the pack's own subject first among the candidates for a completeness proof. */
     (void)json_object_set_new(work->subjects, subject_of(report), json_integer(0));
-    for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++)
+    for (uint32_t i = 0; err == TALLY_OK; i++) {
+        if (i == work->count) err = pack_choose_notes(work);
+        if (err != TALLY_OK || i == work->count) break;
         err = follow(work, work->records[i]);
+    }
     if (err == TALLY_OK) err = prove_complete(work, replay);
     if (err != TALLY_OK && report->refusal.text[0] == '\0') report->refusal = work->diag;
     return err;
@@ -438,6 +451,11 @@ static enum tally_err pack_end(struct report *report)
     enum tally_err err = write_receipts(report->work, out);
 
     if (err != TALLY_OK) report->refusal = report->work->diag;
+    if (err == TALLY_OK && report->work->notes_omitted > 0)
+        cli_note(report->cli,
+                 "the pack omits %llu older notes to stay within %d records; "
+                 "'tally report changes' lists all of them",
+                 (unsigned long long)report->work->notes_omitted, PACK_RECORDS_MAX);
     pack_close(report);
     if (err == TALLY_OK) err = write_page(report, out);
     if (err == TALLY_OK)
