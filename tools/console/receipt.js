@@ -80,7 +80,7 @@ async function checkSigners(record, event, eventHash, extra) {
 export async function checkReceipt(types, trust, bytes) {
   const proof = readProof(bytes);
   const checkpoint = await checkCheckpoint(trust, proof.checkpoint);
-  if (proof.extra.length === 0 || proof.extra.length > 73727)
+  if (proof.extra.length === 0 || proof.extra.length > 73727 + 262144)
     malformed('the record in the receipt is missing or too large');
   const extra = readMessage(types, 'ProofExtra', proof.extra);
   if (!extra.record || [...(extra.public_keys ?? []), ...(extra.batch_path ?? [])].some((one) => one.length !== 32))

@@ -131,8 +131,7 @@ uint32_t trust_tolerates(const struct trust *trust)
 }
 
 /* The remedy when the signers are not those in the trust file. */
-static const char too_old[] = "if the members have changed, run 'tally trust update'; a "
-                              "receipt from before the change needs the earlier trust file";
+static const char too_old[] = "if the members have changed, run 'tally trust update'";
 
 /* Require a valid signature by at least one log key, and no invalid one. */
 static enum tally_err check_logs(const struct trust *trust, const struct note *note,

@@ -133,6 +133,7 @@ struct trust_update {
     /* True if the user gave that number; false if it comes from the genesis, in which case a
      * group that tolerated a different number keeps it. */
     bool stolen_keys_asked;
+    struct bytes history; /* replaces the file's lines of trust_history.h */
 };
 /* Rewrite the file for the current members, keeping comments, URLs, groups and external
  * witnesses. A group of all voters gets all current voters; any other group loses the members
@@ -159,6 +160,9 @@ uint32_t trust_overlap(const struct trust *trust);
  * witness: trust_overlap() - 1, and at least 0. For k of n witnesses, that requires k >=
  * floor((n + f) / 2) + 1. */
 uint32_t trust_tolerates(const struct trust *trust);
+/* Return the smallest f for which that formula gives the threshold of the group of all voters,
+ * or 0 if there is no such group. */
+uint32_t trust_stolen_keys(const struct trust *trust);
 
 /* Verify a signed checkpoint against the trust file: its origin, the signature of at least one
  * log key, all cosignatures of known witnesses, and the quorum. Lines by unknown keys are

@@ -3,6 +3,7 @@
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
 #include "formats/note/trust.h"
+#include "formats/note/trust_history.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -190,6 +191,31 @@ bool trust_is_member(const struct trust *trust, const struct vkey *key)
     return strncmp(key->name, origin, size) == 0 && key->name[size] == '/';
 }
 
+/* Does the group consist of exactly the voters? */
+static bool of_all_voters(const struct trust *trust, const struct trust_group *group)
+{
+    uint32_t voters = 0;
+
+    for (uint32_t i = 0; i < trust->witnesses_count; i++)
+        voters += trust_is_member(trust, &trust->witnesses[i].key) ? 1 : 0;
+    for (uint32_t i = 0; i < group->members_count; i++)
+        if (group->members[i] >= TRUST_GROUP ||
+            !trust_is_member(trust, &trust->witnesses[group->members[i]].key))
+            return false;
+    return voters == group->members_count;
+}
+
+uint32_t trust_stolen_keys(const struct trust *trust)
+{
+    for (uint32_t i = 0; i < trust->groups_count; i++) {
+        const struct trust_group *group = &trust->groups[i];
+        const int least = 2 * (group->threshold - 1) - group->members_count;
+
+        if (of_all_voters(trust, group) && least > 0) return (uint32_t)least;
+    }
+    return 0;
+}
+
 /* Return the key's index among the witnesses, or their count if it is absent. */
 static uint32_t find_witness(const struct trust *trust, const struct vkey *key)
 {
@@ -341,23 +367,16 @@ static enum tally_err put_own_group(const struct updating *updating,
 static enum tally_err put_group(const struct updating *updating,
                                 const struct trust_group *group, struct bytes line)
 {
-    const struct trust *old = updating->old;
-    uint32_t left = 0, voters = 0, all_voters = 0;
+    const bool of_voters = of_all_voters(updating->old, group);
+    uint32_t left = 0;
     enum tally_err err;
 
-    for (uint32_t i = 0; i < old->witnesses_count; i++)
-        all_voters += trust_is_member(old, &old->witnesses[i].key) ? 1 : 0;
-    for (uint32_t i = 0; i < group->members_count; i++) {
-        const uint8_t member = group->members[i];
-
-        if (member >= TRUST_GROUP || !trust_is_member(old, &old->witnesses[member].key))
-            continue;
-        voters++;
-        left += has_left(updating, member) ? 1 : 0;
-    }
-    const bool of_voters = voters == all_voters && voters == group->members_count;
-    const bool same = left == 0 && (!of_voters || (!updating->update->stolen_keys_asked &&
-                                                   voters == updating->now->witnesses_count));
+    for (uint32_t i = 0; i < group->members_count; i++)
+        left +=
+            group->members[i] < TRUST_GROUP && has_left(updating, group->members[i]) ? 1 : 0;
+    const bool same =
+        left == 0 && (!of_voters || (!updating->update->stolen_keys_asked &&
+                                     group->members_count == updating->now->witnesses_count));
     if (same) {
         bytes_put(updating->writer, line.data, line.size);
         return TALLY_OK;
@@ -456,9 +475,11 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
             rest.size = 0;
         }
         if (is_rule(line)) {
-            if (!comments_written) put_comments(writer, update->now);
+            if (comments_written) continue;
+            put_comments(writer, update->now);
+            bytes_put(writer, update->history.data, update->history.size);
             comments_written = true;
-        } else if (!names_former_member(&updating, number)) {
+        } else if (!trust_history_line(line) && !names_former_member(&updating, number)) {
             err = put_line(&updating, number, line);
         }
         if (number == last.log) put_new_logs(&updating);

@@ -12,6 +12,20 @@
 #include "formats/event/ledger_config.h"
 #include "formats/note/trust.h"
 
+/* The content of a proof. It borrows from the proof and from the arena. */
+struct config_proof {
+    uint64_t index, time_ms; /* of the Config's record */
+    struct bytes encoded;
+    struct ledger_config config;
+    struct bytes note; /* the checkpoint */
+};
+
+/* Decode a proof and verify the record's inclusion, but none of the checkpoint's signatures.
+ * Errors: TALLY_E_PROOF, TALLY_E_MALFORMED, TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err config_proof_read(struct bytes proof, struct arena *arena,
+                                                 struct config_proof *ret_content,
+                                                 struct tally_diag *diag);
+
 /* Verify the proof against `known` and decode its Config. The caller must check that it is the
  * next version. *ret_encoded lives in the arena. Errors: TALLY_E_QUORUM (too few known keys
  * signed), TALLY_E_SIGNATURE, TALLY_E_PROOF, TALLY_E_WRONG_LEDGER, TALLY_E_MALFORMED,

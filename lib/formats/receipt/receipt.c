@@ -4,14 +4,13 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/buffer.h"
 #include "base/text/lines.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
 #include "formats/event/event.h"
 #include "formats/event/event_types.h"
 #include "formats/note/tlogproof.h"
-#include "formats/note/trust.h"
+#include "formats/receipt/trust_chain.h"
 #include "formats/record/batch.h"
 #include "formats/record/record.h"
 
@@ -19,9 +18,8 @@
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024 };
 
 struct receipt_judge {
-    struct trust trust;
-    struct trust_checkpoint found; /* of the newest note ... */
-    struct buffer *note;           /* ... that was verified, or NULL */
+    struct trust_chain *chain;
+    struct tally_hash links; /* of the last proof's chain, which need not be followed again */
     /* For each signer of an event, the hash of the last verified key, message and signature. */
     struct tally_hash signatures[LIMIT_GENESIS_SIGNERS];
 };
@@ -33,6 +31,7 @@ struct checked {
     struct arena *arena;
     struct receipt_judge *judge;
     struct receipt_judge *own_judge; /* closed with the receipt; may be NULL */
+    struct trust_signed by;
     struct tlogproof proof;
     struct proof_extra extra;
     struct tally_hash leaf;
@@ -78,122 +77,59 @@ static enum tally_err unreadable(enum tally_err err)
     return err == TALLY_E_TOO_LARGE || err == TALLY_E_INVALID ? TALLY_E_MALFORMED : err;
 }
 
-/* A trust file must name its ledger, and its origin must agree. */
-static enum tally_err check_trust(const struct trust *trust, struct tally_diag *diag)
-{
-    char hex[2 * TALLY_HASH_BYTES + 1];
-    const char *origin = trust_origin(trust);
-    const char *slash = strrchr(origin, '/');
-
-    if (!trust->has_ledger) {
-        tally_diag_set(diag, "the trust file has no line '# tally ledger <id>'");
-        return TALLY_E_MALFORMED;
-    }
-    bytes_hex(trust->ledger_id.bytes, TALLY_HASH_BYTES, hex);
-    if (slash == NULL || strlen(slash + 1) != 32 || strncmp(slash + 1, hex, 32) != 0) {
-        tally_diag_set(diag,
-                       "the trust file's origin %.120s does not match its ledger id %.32s...",
-                       origin, hex);
-        return TALLY_E_WRONG_LEDGER;
-    }
-    return TALLY_OK;
-}
-
-/* Replace a file's text with a normalised copy. A file over its limit is rejected later. */
-static enum tally_err tidy(struct arena *arena, size_t size_max, bool close, struct bytes *file,
-                           struct tally_diag *diag)
-{
-    size_t size = file->size;
-
-    if (size > size_max) return TALLY_OK;
-    uint8_t *copy = arena_alloc(arena, size + 1);
-    if (copy == NULL) return TALLY_E_NO_MEMORY;
-    if (size > 0) memcpy(copy, file->data, size);
-    const enum tally_err err = lines_tidy(copy, &size, close, diag);
-    *file = bytes_of(copy, size);
-    return err;
-}
-
-static enum tally_err read_trust(struct receipt_judge *judge, struct bytes trust,
-                                 struct arena *arena, struct tally_diag *diag)
-{
-    struct tally_diag detail = {""};
-    enum tally_err err = tidy(arena, LIMIT_TRUST_FILE_SIZE, false, &trust, &detail);
-
-    if (err != TALLY_OK)
-        tally_diag_set(diag, "trust file: %s", detail.text);
-    else
-        err = trust_parse(trust.data, trust.size, &judge->trust, diag);
-    return err == TALLY_OK ? check_trust(&judge->trust, diag) : unreadable(err);
-}
-
 static enum tally_err read_proof(struct checked *checked, struct bytes proof,
                                  struct tally_diag *diag)
 {
     struct tally_diag detail = {""};
+
     /* Its lines have a known length or are signed, so truncation is always detected. */
-    enum tally_err err = tidy(checked->arena, LIMIT_PROOF_FILE_SIZE, true, &proof, &detail);
+    if (proof.size <= LIMIT_PROOF_FILE_SIZE) {
+        uint8_t *copy = arena_alloc(checked->arena, proof.size + 1);
 
-    if (err != TALLY_OK)
-        tally_diag_set(diag, "proof file: %s", detail.text);
-    else
-        err = tlogproof_parse(proof.data, proof.size, &checked->proof, diag);
-    return unreadable(err);
+        if (copy == NULL) return TALLY_E_NO_MEMORY;
+        if (proof.size > 0) memcpy(copy, proof.data, proof.size);
+        proof.data = copy;
+        if (lines_tidy(copy, &proof.size, true, &detail) != TALLY_OK) {
+            tally_diag_set(diag, "proof file: %s", detail.text);
+            return TALLY_E_MALFORMED;
+        }
+    }
+    return unreadable(tlogproof_parse(proof.data, proof.size, &checked->proof, diag));
 }
 
-static void forget_note(struct receipt_judge *judge)
+static void follow_links(struct receipt_judge *judge, const struct proof_extra *extra)
 {
-    buffer_release(judge->note);
-    judge->note = NULL;
+    struct tally_hash all = {{0}}, one;
+
+    for (uint32_t i = 0; i < extra->chain_count; i++) {
+        hash_leaf(extra->chain[i].data, extra->chain[i].size, &one);
+        hash_node(&all, &one, &all);
+    }
+    if (hash_equal(&all, &judge->links)) return;
+    judge->links = all;
+    for (uint32_t i = 0; i < extra->chain_count; i++)
+        (void)trust_chain_follow(judge->chain, extra->chain[i]);
 }
 
-static enum tally_err check_checkpoint(struct receipt_judge *judge, struct bytes note,
-                                       struct tally_diag *diag)
+/* The extra data is needed first, for its chain, but its faults are reported second. */
+static enum tally_err check_checkpoint(struct checked *checked, struct tally_diag *diag)
 {
-    const struct trust *trust = &judge->trust;
-    struct trust_checkpoint *found = &judge->found;
+    struct tally_diag fault = {""};
+    const enum tally_err extra_err =
+        receipt_read_extra(&checked->proof, checked->arena, &checked->extra, &fault);
 
-    if (judge->note != NULL && bytes_equal(buffer_bytes(judge->note), note)) return TALLY_OK;
-    forget_note(judge);
-    judge->note = buffer_copy(note);
-    if (judge->note == NULL) return TALLY_E_NO_MEMORY;
+    if (extra_err == TALLY_OK) follow_links(checked->judge, &checked->extra);
     const enum tally_err err =
-        trust_check_checkpoint(trust, judge->note->data, judge->note->size, found, diag);
-    if (err != TALLY_OK) {
-        forget_note(judge);
-        return unreadable(err);
-    }
-    /* Without a consistency proof, only checkpoints of equal size can be compared. */
-    if (trust->has_checkpoint && trust->checkpoint_size == found->checkpoint.size &&
-        !hash_equal(&trust->checkpoint_root, &found->checkpoint.root)) {
-        tally_diag_set(
-            diag,
-            "two different trees of %llu records were signed; keep both files as evidence",
-            (unsigned long long)found->checkpoint.size);
-        forget_note(judge);
-        return TALLY_E_SPLIT_VIEW;
-    }
-    return TALLY_OK;
+        trust_chain_check(checked->judge->chain, checked->proof.checkpoint, &checked->by, diag);
+    if (err == TALLY_OK && extra_err != TALLY_OK) tally_diag_set(diag, "%s", fault.text);
+    return unreadable(err == TALLY_OK ? extra_err : err);
 }
 
 static enum tally_err check_inclusion(struct checked *checked, struct tally_diag *diag)
 {
-    const struct checkpoint *checkpoint = &checked->judge->found.checkpoint;
+    const struct checkpoint *checkpoint = &checked->by.found->checkpoint;
     const struct tlogproof *proof = &checked->proof;
-    const size_t extra_size = tlogproof_extra_size(proof);
-    uint8_t *extra = NULL;
-
-    if (extra_size == 0 || extra_size > PROOF_EXTRA_SIZE_MAX) {
-        tally_diag_set(diag, extra_size == 0 ? "proof file: the record (`extra`) is missing"
-                                             : "proof file: its extra data is too large");
-        return TALLY_E_MALFORMED;
-    }
-    extra = arena_alloc(checked->arena, extra_size);
-    if (extra == NULL) return TALLY_E_NO_MEMORY;
-    tlogproof_extra(proof, extra);
-    enum tally_err err =
-        proof_extra_decode(bytes_of(extra, extra_size), checked->arena, &checked->extra, diag);
-    if (err != TALLY_OK) return unreadable(err);
+    enum tally_err err;
 
     hash_leaf(checked->extra.record.data, checked->extra.record.size, &checked->leaf);
     err = tally_verify_inclusion(&checked->leaf, proof->index, checkpoint->size, proof->hashes,
@@ -211,7 +147,8 @@ static enum tally_err check_inclusion(struct checked *checked, struct tally_diag
                        (unsigned long long)proof->index);
         return TALLY_E_PROOF;
     }
-    return TALLY_OK;
+    return trust_chain_covers(checked->judge->chain, proof->index, checked->record.time_ms,
+                              diag);
 }
 
 static bool is_genesis(const struct checked *checked)
@@ -226,7 +163,7 @@ static enum tally_err check_ledger(struct checked *checked, struct tally_diag *d
         is_genesis(checked) ? &checked->leaf : &checked->event.ledger_id;
     char hex[2 * TALLY_HASH_BYTES + 1];
 
-    if (hash_equal(found, &checked->judge->trust.ledger_id)) return TALLY_OK;
+    if (hash_equal(found, &receipt_judge_trust(checked->judge)->ledger_id)) return TALLY_OK;
     bytes_hex(found->bytes, TALLY_HASH_BYTES, hex);
     tally_diag_set(diag, "the event was made for the ledger %s", hex);
     return TALLY_E_WRONG_LEDGER;
@@ -320,24 +257,34 @@ static enum tally_err check_event(struct checked *checked, struct tally_diag *di
 
 /* ---- filling in the result ----------------------------------------------------------- */
 
-static void tell_checkpoint(struct checked *checked)
+static const char *copy_text(struct checked *checked, const char *text)
+{
+    return (const char *)arena_copy(checked->arena, bytes_of(text, strlen(text))).data;
+}
+
+/* The names are copied, because a later receipt can change the judge's members. */
+static enum tally_err tell_checkpoint(struct checked *checked)
 {
     struct tally_receipt *receipt = &checked->receipt;
-    const struct trust_checkpoint *found = &checked->judge->found;
-    const struct trust *trust = &checked->judge->trust;
+    const struct trust *now = receipt_judge_trust(checked->judge), *trust = checked->by.trust;
+    const struct trust_checkpoint *found = checked->by.found;
 
-    memcpy(receipt->ledger_id, trust->ledger_id.bytes, TALLY_HASH_BYTES);
-    receipt->origin = trust_origin(trust);
+    memcpy(receipt->ledger_id, now->ledger_id.bytes, TALLY_HASH_BYTES);
+    receipt->origin = trust_origin(now);
     receipt->size = found->checkpoint.size;
     memcpy(receipt->root, found->checkpoint.root.bytes, TALLY_HASH_BYTES);
     receipt->tolerated = trust_tolerates(trust);
-    receipt->expires_s = trust->expires_s;
+    receipt->expires_s = now->expires_s;
     receipt->cosigners = checked->cosigners;
     for (uint32_t i = 0; i < trust->witnesses_count; i++) {
         if ((found->witnesses >> i & 1) == 0) continue;
-        checked->cosigners[receipt->cosigners_count++] = (struct tally_receipt_cosigner){
-            .name = trust->witnesses[i].name, .time_s = found->times_s[i]};
+        const char *name = copy_text(checked, trust->witnesses[i].name);
+
+        if (name == NULL) return TALLY_E_NO_MEMORY;
+        checked->cosigners[receipt->cosigners_count++] =
+            (struct tally_receipt_cosigner){.name = name, .time_s = found->times_s[i]};
     }
+    return TALLY_OK;
 }
 
 static void tell_record(struct checked *checked)
@@ -401,12 +348,9 @@ enum tally_err receipt_judge_open(struct bytes trust, struct receipt_judge **ret
                                   struct tally_diag *diag)
 {
     struct receipt_judge *judge = calloc(1, sizeof *judge);
-    struct arena *arena = NULL;
-    enum tally_err err = judge == NULL ? TALLY_E_NO_MEMORY : sign_init();
+    const enum tally_err err =
+        judge == NULL ? TALLY_E_NO_MEMORY : trust_chain_open(trust, &judge->chain, diag);
 
-    if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &arena);
-    if (err == TALLY_OK) err = read_trust(judge, trust, arena, diag);
-    arena_close(arena);
     if (err == TALLY_OK)
         *ret_judge = judge;
     else
@@ -417,13 +361,13 @@ enum tally_err receipt_judge_open(struct bytes trust, struct receipt_judge **ret
 void receipt_judge_close(struct receipt_judge *judge)
 {
     if (judge == NULL) return;
-    forget_note(judge);
+    trust_chain_close(judge->chain);
     free(judge);
 }
 
 uint32_t receipt_judge_cosigners(const struct receipt_judge *judge)
 {
-    return (uint32_t)__builtin_popcount(judge->found.witnesses);
+    return trust_chain_cosigners(judge->chain);
 }
 
 const struct proof_extra *receipt_extra(const struct tally_receipt *receipt)
@@ -433,7 +377,12 @@ const struct proof_extra *receipt_extra(const struct tally_receipt *receipt)
 
 const struct trust *receipt_judge_trust(const struct receipt_judge *judge)
 {
-    return &judge->trust;
+    return trust_chain_now(judge->chain);
+}
+
+uint64_t receipt_recovered_ms(const struct tally_receipt *receipt)
+{
+    return trust_chain_recovered_ms(((const struct checked *)receipt)->judge->chain);
 }
 
 enum tally_err receipt_judge(struct receipt_judge *judge, struct bytes proof,
@@ -447,16 +396,16 @@ enum tally_err receipt_judge(struct receipt_judge *judge, struct bytes proof,
     checked->judge = judge;
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &checked->arena);
     if (err == TALLY_OK) err = read_proof(checked, proof, diag);
-    if (err == TALLY_OK) err = check_checkpoint(judge, checked->proof.checkpoint, diag);
+    if (err == TALLY_OK) err = check_checkpoint(checked, diag);
     if (err == TALLY_OK) err = check_inclusion(checked, diag);
     const bool event = err == TALLY_OK && checked->record.kind == RECORD_EVENT;
     if (event) err = check_event(checked, diag);
+    if (err == TALLY_OK) err = tell_checkpoint(checked);
     if (err != TALLY_OK) {
         tally_receipt_free(&checked->receipt);
         return err;
     }
 
-    tell_checkpoint(checked);
     tell_record(checked);
     if (event) tell_event(checked);
     *ret_verdict = checked->receipt.verdict;

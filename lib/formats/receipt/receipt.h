@@ -2,6 +2,7 @@
  *
  * tally_receipt_verify() in tally/receipt.h verifies a single receipt. To verify many, keep a
  * struct receipt_judge: it checks a shared trust file, checkpoint or batch signature only once.
+ * It also remembers the membership changes that its receipts have proven (trust_chain.h).
  * Thread-safe, but a judge belongs to one thread at a time. */
 #ifndef RECEIPT_RECEIPT_H
 #define RECEIPT_RECEIPT_H
@@ -13,6 +14,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "formats/note/tlogproof.h"
 #include "formats/note/trust.h"
 #include "formats/record/proof_extra.h"
 
@@ -28,6 +30,18 @@ struct receipt_parts {
 /* Write the proof file into the arena. Nothing is verified. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err receipt_format(const struct receipt_parts *parts,
                                               struct arena *arena, struct bytes *ret_file);
+
+/* Decode the extra data of a proof file into the arena. Errors: TALLY_E_MALFORMED,
+ * TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err receipt_read_extra(const struct tlogproof *proof,
+                                                  struct arena *arena,
+                                                  struct proof_extra *ret_extra,
+                                                  struct tally_diag *diag);
+/* Write a copy of a proof file that carries the newest of these links, as many as the limits
+ * of proof_extra.h allow. Errors: as above. */
+TALLY_NODISCARD enum tally_err receipt_add_chain(struct bytes file, const struct bytes *links,
+                                                 size_t links_count, struct arena *arena,
+                                                 struct bytes *ret_file);
 
 /* Compute the root that a leaf hash and its inclusion path lead to (RFC 9162 2.1.3.2, without
  * the final comparison). Errors: TALLY_E_PROOF (index >= size, or a path of the wrong
@@ -54,7 +68,9 @@ TALLY_NODISCARD enum tally_err receipt_judge(struct receipt_judge *judge, struct
 const struct proof_extra *receipt_extra(const struct tally_receipt *receipt);
 /* After TALLY_E_QUORUM: how many known witnesses had cosigned. */
 uint32_t receipt_judge_cosigners(const struct receipt_judge *judge);
-/* Return the judge's parsed trust file. */
+/* Return the time of the newest recovery that the receipt's judge knows, or 0. */
+uint64_t receipt_recovered_ms(const struct tally_receipt *receipt);
+/* Return the judge's trust file, with the membership changes that it has followed. */
 const struct trust *receipt_judge_trust(const struct receipt_judge *judge);
 
 #endif

@@ -80,3 +80,24 @@ enum tally_err trust_file_make(const char *name, const struct tally_hash *ledger
     }
     return TALLY_OK;
 }
+
+enum tally_err trust_file_describe(const struct trust *known,
+                                   const struct ledger_config *config, struct trust *ret_trust,
+                                   struct tally_diag *diag)
+{
+    const char *origin = trust_origin(known);
+    char name[LIMIT_NAME_SIZE + 1];
+
+    (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(origin, "/"), origin);
+    const enum tally_err err =
+        trust_file_make(name, &known->ledger_id, config, config->publication, ret_trust, diag);
+    if (err != TALLY_OK) return err;
+    ret_trust->roots_threshold = known->roots_threshold;
+    ret_trust->roots_count = known->roots_count;
+    memcpy(ret_trust->roots, known->roots, sizeof ret_trust->roots);
+    ret_trust->has_checkpoint = known->has_checkpoint;
+    ret_trust->checkpoint_size = known->checkpoint_size;
+    ret_trust->checkpoint_root = known->checkpoint_root;
+    ret_trust->expires_s = known->expires_s;
+    return TALLY_OK;
+}

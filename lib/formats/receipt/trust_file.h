@@ -29,4 +29,12 @@ TALLY_NODISCARD enum tally_err trust_file_make(const char *name,
                                                const char *policy, struct trust *ret_trust,
                                                struct tally_diag *diag);
 
+/* Build the trust file of the publication policy of `config`, with the ledger, root keys,
+ * checkpoint and expiry of `known`. trust_update() accepts the result as `now`. Errors: as
+ * above. */
+TALLY_NODISCARD enum tally_err trust_file_describe(const struct trust *known,
+                                                   const struct ledger_config *config,
+                                                   struct trust *ret_trust,
+                                                   struct tally_diag *diag);
+
 #endif

@@ -7,6 +7,16 @@
 #include "formats/event/canon.h"
 #include "ledger.pb-c.h"
 
+static enum tally_err too_large(struct tally_diag *diag)
+{
+    tally_diag_set(
+        diag,
+        "the proof's extra data exceeds its limit of %d bytes, or of %d bytes and %d "
+        "links for its chain",
+        PROOF_EXTRA_SIZE_MAX, PROOF_EXTRA_CHAIN_SIZE_MAX, PROOF_EXTRA_CHAIN_MAX);
+    return TALLY_E_TOO_LARGE;
+}
+
 /* ---- entries ---- */
 
 /* Most keys are one type byte and a hash or a path, and many share the same hash. */
@@ -67,25 +77,63 @@ static Tally__ShownEntry **put_shown(const struct proof_extra *extra, struct are
     return list;
 }
 
-/* NULL without memory. */
-static ProtobufCBinaryData *put_history(const struct proof_extra *extra, struct arena *arena)
-{
-    ProtobufCBinaryData *list = arena_zalloc(arena, extra->root_history_count, sizeof *list);
+/* ---- lists of byte strings ---- */
 
-    for (uint32_t i = 0; list != NULL && i < extra->root_history_count; i++)
-        list[i] = canon_data(extra->root_history[i].data, extra->root_history[i].size);
+/* Both functions return NULL without memory. */
+static ProtobufCBinaryData *put_strings(const struct bytes *from, size_t count,
+                                        struct arena *arena)
+{
+    ProtobufCBinaryData *list = arena_zalloc(arena, count, sizeof *list);
+
+    for (size_t i = 0; list != NULL && i < count; i++)
+        list[i] = canon_data(from[i].data, from[i].size);
     return list;
 }
 
-/* NULL without memory. */
-static struct bytes *take_history(const Tally__ProofExtra *message, struct arena *arena)
+static struct bytes *take_strings(const ProtobufCBinaryData *from, size_t count,
+                                  struct arena *arena)
 {
-    struct bytes *list = arena_zalloc(arena, message->n_root_history, sizeof *list);
+    struct bytes *list = arena_zalloc(arena, count, sizeof *list);
 
-    for (size_t i = 0; list != NULL && i < message->n_root_history; i++)
-        list[i] = canon_bytes(message->root_history[i]);
+    for (size_t i = 0; list != NULL && i < count; i++) list[i] = canon_bytes(from[i]);
     return list;
 }
+
+/* ---- the chain ---- */
+
+/* The encoded size of a link: its tag, its length and its content. */
+static size_t framed_size(struct bytes link)
+{
+    return link.size + (link.size < 128 ? 2 : link.size < 128 * 128 ? 3 : 4);
+}
+
+uint32_t proof_extra_chain_fits(const struct bytes *links, size_t count)
+{
+    uint32_t fits = 0;
+
+    for (size_t size = 0; fits < count && fits < PROOF_EXTRA_CHAIN_MAX; fits++) {
+        size += framed_size(links[count - 1 - fits]);
+        if (size > PROOF_EXTRA_CHAIN_SIZE_MAX) break;
+    }
+    return fits;
+}
+
+/* Take the links, and check the limits of the chain and of the other `size` bytes. */
+static enum tally_err take_chain(const Tally__ProofExtra *message, size_t size,
+                                 struct arena *arena, struct proof_extra *extra,
+                                 struct tally_diag *diag)
+{
+    const struct bytes *chain = take_strings(message->chain, message->n_chain, arena);
+
+    if (chain == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < message->n_chain; i++) size -= framed_size(chain[i]);
+    extra->chain = chain;
+    extra->chain_count = proof_extra_chain_fits(chain, message->n_chain);
+    if (size <= PROOF_EXTRA_SIZE_MAX && extra->chain_count == message->n_chain) return TALLY_OK;
+    return too_large(diag);
+}
+
+/* ---- the message ---- */
 
 struct bytes proof_extra_encode(const struct proof_extra *extra, struct arena *arena)
 {
@@ -93,6 +141,7 @@ struct bytes proof_extra_encode(const struct proof_extra *extra, struct arena *a
     ProtobufCBinaryData keys[LIMIT_GENESIS_SIGNERS];
     ProtobufCBinaryData path[PROOF_EXTRA_PATH_MAX];
 
+    ASSERT(extra->chain_count <= PROOF_EXTRA_CHAIN_MAX);
     ASSERT(extra->public_keys_count <= LIMIT_GENESIS_SIGNERS);
     ASSERT(extra->batch_path_count <= PROOF_EXTRA_PATH_MAX);
     ASSERT(extra->shown_count <= PROOF_EXTRA_SHOWN_MAX);
@@ -100,6 +149,8 @@ struct bytes proof_extra_encode(const struct proof_extra *extra, struct arena *a
         keys[i] = canon_data(extra->public_keys[i], SIGN_PUBLIC_BYTES);
     for (uint32_t i = 0; i < extra->batch_path_count; i++)
         path[i] = canon_data(extra->batch_path[i].bytes, TALLY_HASH_BYTES);
+    message.n_chain = extra->chain_count;
+    message.chain = put_strings(extra->chain, extra->chain_count, arena);
     message.record = canon_data(extra->record.data, extra->record.size);
     message.n_public_keys = extra->public_keys_count;
     message.public_keys = keys;
@@ -109,8 +160,9 @@ struct bytes proof_extra_encode(const struct proof_extra *extra, struct arena *a
     message.shown = put_shown(extra, arena);
     message.map_proof = canon_data(extra->map_proof.data, extra->map_proof.size);
     message.n_root_history = extra->root_history_count;
-    message.root_history = put_history(extra, arena);
-    if (message.shown == NULL || message.root_history == NULL) return (struct bytes){0};
+    message.root_history = put_strings(extra->root_history, extra->root_history_count, arena);
+    if (message.chain == NULL || message.shown == NULL || message.root_history == NULL)
+        return (struct bytes){0};
     return canon_pack(&message, arena);
 }
 
@@ -180,12 +232,8 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
     uint8_t(*keys)[32] = NULL;
     uint8_t(*path)[32] = NULL;
 
-    if (bytes.size > PROOF_EXTRA_SIZE_MAX) {
-        tally_diag_set(diag, "the proof's extra data has %zu bytes, over the limit of %d",
-                       bytes.size, PROOF_EXTRA_SIZE_MAX);
-        return TALLY_E_TOO_LARGE;
-    }
-    const enum tally_err err =
+    if (bytes.size > PROOF_EXTRA_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX) return too_large(diag);
+    enum tally_err err =
         canon_unpack(&tally__proof_extra__descriptor, bytes, arena, &unpacked, diag);
     if (err != TALLY_OK) return err;
     const Tally__ProofExtra *message = (const Tally__ProofExtra *)unpacked;
@@ -218,9 +266,10 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
         .shown = shown,
         .shown_count = (uint32_t)message->n_shown,
         .map_proof = canon_bytes(message->map_proof),
-        .root_history = take_history(message, arena),
+        .root_history = take_strings(message->root_history, message->n_root_history, arena),
         .root_history_count = (uint32_t)message->n_root_history,
     };
     if (ret_extra->root_history == NULL) return TALLY_E_NO_MEMORY;
-    return check_form(ret_extra, bytes, arena, diag);
+    err = take_chain(message, bytes.size, arena, ret_extra, diag);
+    return err == TALLY_OK ? check_form(ret_extra, bytes, arena, diag) : err;
 }

@@ -19,6 +19,9 @@ enum {
     PROOF_EXTRA_SIZE_MAX = LIMIT_RECORD_SIZE + 8 * 1024,
     PROOF_EXTRA_PATH_MAX = 12, /* a batch has at most 4096 events */
     PROOF_EXTRA_SHOWN_MAX = 2048,
+    /* The chain may add this much, with its framing, to PROOF_EXTRA_SIZE_MAX. */
+    PROOF_EXTRA_CHAIN_SIZE_MAX = 256 * 1024,
+    PROOF_EXTRA_CHAIN_MAX = 128, /* links */
 };
 _Static_assert(1 << PROOF_EXTRA_PATH_MAX >= LIMIT_BLOCK_EVENTS, "the longest batch path");
 
@@ -39,13 +42,19 @@ struct proof_extra {
     /* For a recovery: the encoded extra data of each record that set the root keys. */
     const struct bytes *root_history;
     uint32_t root_history_count;
+    /* The links that lead an older trust file to the checkpoint's signers, oldest first (see
+     * formats/receipt/trust_chain.h). */
+    const struct bytes *chain;
+    uint32_t chain_count;
 };
 
+/* Return how many links at the end of a list fit into a chain. */
+uint32_t proof_extra_chain_fits(const struct bytes *links, size_t count);
 /* Encode into the arena; counts are within LIMIT_GENESIS_SIGNERS, PROOF_EXTRA_PATH_MAX and
  * PROOF_EXTRA_SHOWN_MAX (asserted). The data is NULL without memory. */
 struct bytes proof_extra_encode(const struct proof_extra *extra, struct arena *arena);
 /* Decode canonical bytes; the form only, nothing is verified.
- * Errors: TALLY_E_TOO_LARGE (over PROOF_EXTRA_SIZE_MAX), TALLY_E_MALFORMED,
+ * Errors: TALLY_E_TOO_LARGE (over the limits above), TALLY_E_MALFORMED,
  * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
                                                   struct proof_extra *ret_extra,

@@ -114,8 +114,8 @@ static enum tally_err check_entries(struct checked *checked, const struct tally_
     return TALLY_E_PROOF;
 }
 
-/* The trust file lists the members. It must include their latest change, and must not have
- * expired when the proof was made. */
+/* The trust file lists the members. With the proof's chain it must include their latest change,
+ * and it must not have expired when the proof was made. */
 static enum tally_err check_members(const struct checked *checked, uint64_t version,
                                     struct tally_diag *diag)
 {

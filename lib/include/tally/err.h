@@ -56,7 +56,8 @@ extern "C" {
     X(E_WITHDRAWN, 27, false, "the training data is withdrawn or quarantined")                 \
     X(E_FAILED, 28, false, "an evaluation failed or was retracted")                            \
     X(E_IN_DOUBT, 29, false, "the approval was signed with a compromised key")                 \
-    X(E_WARNING, 30, false, "approved with a warning, which a strict check refuses")
+    X(E_WARNING, 30, false, "approved with a warning, which a strict check refuses")           \
+    X(E_LOST, 31, false, "the record was lost in a disaster recovery")
 
 /* The error codes. Each row of TALLY_ERR_TABLE defines one, with the prefix `TALLY_`. */
 enum tally_err {

@@ -106,7 +106,8 @@ struct tally_receipt {
  * The function checks, in this order, that both files can be parsed, that the checkpoint has
  * its signature and enough cosignatures, that the record is in the checkpoint's tree at its
  * index, that the record belongs to this ledger, that the event's signatures are valid, and
- * that the record is about the expected artifact.
+ * that the record is about the expected artifact. It first follows the membership changes that
+ * the receipt carries, so the trust file may be older than the receipt.
  *
  * Parameters:
  *   trust          The contents of the trust file.
@@ -126,6 +127,7 @@ struct tally_receipt {
  *   TALLY_E_PROOF         The record is not in the tree at its index.
  *   TALLY_E_WRONG_LEDGER  The receipt belongs to a different ledger.
  *   TALLY_E_MISMATCH      The record is proven, but it is about a different artifact.
+ *   TALLY_E_LOST          The trust file lists a disaster recovery that dropped the record.
  *   TALLY_E_NO_MEMORY     An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_receipt_verify(const void *trust, size_t trust_size, const void *proof, size_t proof_size,

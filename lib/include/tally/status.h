@@ -58,9 +58,9 @@ struct tally_status {
  *   TALLY_E_MISMATCH  The proof is valid, but it was made for a different query.
  *   TALLY_E_PROOF     The file is a receipt and not a status proof, or its entries do not match
  *                     the ledger's state.
- *   TALLY_E_STALE     The membership has changed since the trust file was made (run `tally
- *                     trust update`), the trust file had expired by `time_ms`, or the answer is
- *                     a yes that has expired by this machine's clock.
+ *   TALLY_E_STALE     The proof does not lead from the trust file to the current members (run
+ *                     `tally trust update`), the trust file had expired by `time_ms`, or the
+ *                     answer is a yes that has expired by this machine's clock.
  *   TALLY_E_INVALID   `query` is invalid. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_status_verify(const void *trust, size_t trust_size, const void *proof, size_t proof_size,

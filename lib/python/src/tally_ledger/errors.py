@@ -253,6 +253,13 @@ class WarningError(RefusedError):
     remedy = "resolve the warnings in `error.answer.warnings`; without strict the answer is yes"
 
 
+class LostError(TallyError):
+    """The proof is for a record that was lost in a disaster recovery."""
+
+    code = 31
+    remedy = "record the event again, or create a new status proof"
+
+
 class TooLargeError(TallyError, ValueError):
     """An event or a request exceeds a size limit."""
 

@@ -1,0 +1,340 @@
+#include "formats/receipt/trust_chain.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buffer.h"
+#include "base/text/lines.h"
+#include "crypto/hash.h"
+#include "formats/note/trust_history.h"
+#include "formats/receipt/config_proof.h"
+#include "formats/receipt/recovery_proof.h"
+#include "formats/receipt/trust_file.h"
+
+enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
+
+struct trust_chain {
+    struct buffer *text, *history; /* the current file, and the lines of its history */
+    struct trust trust;            /* `text`, parsed */
+    struct trust_end recovery;     /* the newest, or zeros */
+    uint32_t stolen_keys;          /* compromised keys that the original file allows for */
+    bool followed;                 /* at least one link */
+    struct tally_diag trouble;
+
+    struct buffer *note;           /* the last verified checkpoint, or NULL */
+    struct trust_checkpoint found; /* its current signers, even if they are too few */
+    bool by_former;                /* only `former` accepts it */
+    struct trust_former former;
+};
+
+/* ---- opening ---- */
+
+/* A trust file must name its ledger, and its origin must agree. */
+static enum tally_err check_ledger(const struct trust *trust, struct tally_diag *diag)
+{
+    char hex[2 * TALLY_HASH_BYTES + 1];
+    const char *origin = trust_origin(trust);
+    const char *slash = strrchr(origin, '/');
+
+    if (!trust->has_ledger) {
+        tally_diag_set(diag, "the trust file has no line '# tally ledger <id>'; ask the "
+                             "ledger's operator for a new copy");
+        return TALLY_E_MALFORMED;
+    }
+    bytes_hex(trust->ledger_id.bytes, TALLY_HASH_BYTES, hex);
+    if (slash == NULL || strlen(slash + 1) != 32 || strncmp(slash + 1, hex, 32) != 0) {
+        tally_diag_set(diag,
+                       "the trust file's origin %.120s does not match its ledger id %.32s...",
+                       origin, hex);
+        return TALLY_E_WRONG_LEDGER;
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err read_file(struct trust_chain *chain, struct bytes file,
+                                struct tally_diag *diag)
+{
+    struct tally_diag detail = {""};
+
+    if (file.size > LIMIT_TRUST_FILE_SIZE)
+        return trust_parse(file.data, file.size, &chain->trust, diag); /* names the limit */
+    chain->text = buffer_copy(file);
+    chain->history = buffer_new(file.size + 1);
+    if (chain->text == NULL || chain->history == NULL) return TALLY_E_NO_MEMORY;
+    struct bytes_writer history = bytes_writer(chain->history->data, chain->history->size);
+    enum tally_err err = lines_tidy(chain->text->data, &chain->text->size, false, &detail);
+
+    if (err != TALLY_OK) tally_diag_set(diag, "trust file: %s", detail.text);
+    if (err == TALLY_OK)
+        err = trust_parse(chain->text->data, chain->text->size, &chain->trust, diag);
+    if (err == TALLY_OK)
+        err = trust_history_read(buffer_bytes(chain->text), &history, &chain->recovery, diag);
+    chain->history->size = history.at;
+    return err == TALLY_OK ? check_ledger(&chain->trust, diag) : err;
+}
+
+enum tally_err trust_chain_open(struct bytes file, struct trust_chain **ret_chain,
+                                struct tally_diag *diag)
+{
+    struct trust_chain *chain = calloc(1, sizeof *chain);
+    enum tally_err err = chain == NULL ? TALLY_E_NO_MEMORY : sign_init();
+
+    if (err == TALLY_OK) err = read_file(chain, file, diag);
+    if (err != TALLY_OK) {
+        trust_chain_close(chain);
+        return err == TALLY_E_TOO_LARGE ? TALLY_E_MALFORMED : err;
+    }
+    chain->stolen_keys = trust_stolen_keys(&chain->trust);
+    *ret_chain = chain;
+    return TALLY_OK;
+}
+
+static void forget_note(struct trust_chain *chain)
+{
+    buffer_release(chain->note);
+    chain->note = NULL;
+}
+
+void trust_chain_close(struct trust_chain *chain)
+{
+    if (chain == NULL) return;
+    forget_note(chain);
+    buffer_release(chain->text);
+    buffer_release(chain->history);
+    free(chain);
+}
+
+const struct trust *trust_chain_now(const struct trust_chain *chain)
+{
+    return &chain->trust;
+}
+
+uint64_t trust_chain_recovered_ms(const struct trust_chain *chain)
+{
+    return chain->recovery.time_ms;
+}
+
+const char *trust_chain_trouble(const struct trust_chain *chain)
+{
+    return chain->trouble.text;
+}
+
+/* ---- following a link ---- */
+
+/* Make the members that `next` describes the current ones. The thresholds allow for as many
+ * compromised keys as the original file or the new publication policy does. */
+static enum tally_err advance(struct trust_chain *chain, struct trust *next,
+                              struct trust_end end, bool recovered, struct arena *arena,
+                              struct tally_diag *diag)
+{
+    uint8_t *space = arena_alloc(arena, (size_t)2 * LIMIT_TRUST_FILE_SIZE);
+    const uint32_t published = trust_stolen_keys(next);
+    const struct trust_update update = {
+        .text = buffer_bytes(chain->text),
+        .old = &chain->trust,
+        .now = next,
+        .stolen_keys = published > chain->stolen_keys ? published : chain->stolen_keys,
+        .stolen_keys_asked = true};
+
+    if (space == NULL) return TALLY_E_NO_MEMORY;
+    struct bytes_writer text = bytes_writer(space, LIMIT_TRUST_FILE_SIZE);
+    struct bytes_writer history =
+        bytes_writer(space + LIMIT_TRUST_FILE_SIZE, LIMIT_TRUST_FILE_SIZE);
+    enum tally_err err = trust_update(&update, &text, diag);
+
+    if (err == TALLY_OK) err = trust_parse(space, text.at, next, diag);
+    if (err != TALLY_OK) return err;
+    bytes_put(&history, chain->history->data, chain->history->size);
+    trust_history_put_change(&history, update.text, bytes_of(space, text.at), end);
+    if (recovered) trust_history_put_recovery(&history, end);
+    if (history.bad) return TALLY_E_TOO_LARGE;
+
+    struct buffer *new_text = buffer_copy(bytes_of(space, text.at));
+    struct buffer *new_history = buffer_copy(bytes_of(history.data, history.at));
+    const bool copied = new_text != NULL && new_history != NULL;
+
+    buffer_release(copied ? chain->text : new_text);
+    buffer_release(copied ? chain->history : new_history);
+    if (!copied) return TALLY_E_NO_MEMORY;
+    chain->text = new_text;
+    chain->history = new_history;
+    chain->trust = *next;
+    chain->followed = true;
+    if (recovered) chain->recovery = end;
+    forget_note(chain);
+    return TALLY_OK;
+}
+
+/* External witnesses sign checkpoints, but not membership changes, so a link needs only the
+ * members' part of the quorum. That part must not be empty. */
+static enum tally_err check_signers(const struct trust *trust, struct bytes note,
+                                    struct tally_diag *diag)
+{
+    struct trust_checkpoint found = {.witnesses = 0};
+    const enum tally_err err = trust_check_later(trust, note.data, note.size, &found, diag);
+    uint32_t external = 0;
+
+    for (uint32_t i = 0; i < trust->witnesses_count; i++)
+        if (!trust_is_member(trust, &trust->witnesses[i].key)) external |= UINT32_C(1) << i;
+    return err == TALLY_E_QUORUM && !trust_satisfied(trust, external) &&
+                   trust_satisfied(trust, found.witnesses | external)
+               ? TALLY_OK
+               : err;
+}
+
+/* Each of these functions returns TALLY_E_NOT_FOUND for a link that is not newer. */
+static enum tally_err follow_config(struct trust_chain *chain, const struct config_proof *proof,
+                                    struct trust *next, struct arena *arena,
+                                    struct tally_diag *diag)
+{
+    const struct trust_end end = {proof->index + 1, proof->time_ms};
+    const uint64_t version = chain->trust.config_version;
+
+    /* Without a version, the file could not tell a later Config from an earlier one. */
+    if (version == 0 || proof->config.version <= version) return TALLY_E_NOT_FOUND;
+    enum tally_err err = check_signers(&chain->trust, proof->note, diag);
+    if (err == TALLY_OK) err = trust_file_describe(&chain->trust, &proof->config, next, diag);
+    return err == TALLY_OK ? advance(chain, next, end, false, arena, diag) : err;
+}
+
+static enum tally_err follow_recovery(struct trust_chain *chain, struct bytes link,
+                                      struct trust *next, struct arena *arena,
+                                      struct tally_diag *diag)
+{
+    struct recovery *recovery = arena_alloc(arena, sizeof *recovery);
+    enum tally_err err = recovery == NULL
+                             ? TALLY_E_NO_MEMORY
+                             : recovery_proof_check(&chain->trust, link, arena, recovery, diag);
+
+    if (err != TALLY_OK) return err;
+    /* Versions cannot order recoveries, because the lost records may include Configs. */
+    if (recovery->time_ms <= chain->recovery.time_ms) return TALLY_E_NOT_FOUND;
+    err = trust_file_describe(&chain->trust, &recovery->config, next, diag);
+    if (err != TALLY_OK) return err;
+    next->roots_threshold = recovery->roots_threshold;
+    next->roots_count = recovery->roots_count;
+    memcpy(next->roots, recovery->roots, sizeof next->roots);
+    if (next->checkpoint_size > recovery->size) next->has_checkpoint = false;
+    return advance(chain, next, (struct trust_end){recovery->size, recovery->time_ms}, true,
+                   arena, diag);
+}
+
+static enum tally_err follow(struct trust_chain *chain, struct bytes link, struct arena *arena,
+                             struct tally_diag *diag)
+{
+    struct config_proof *proof = arena_alloc(arena, sizeof *proof);
+    struct trust *next = arena_alloc(arena, sizeof *next);
+
+    if (proof == NULL || next == NULL) return TALLY_E_NO_MEMORY;
+    if (config_proof_read(link, arena, proof, NULL) == TALLY_OK)
+        return follow_config(chain, proof, next, arena, diag);
+    return follow_recovery(chain, link, next, arena, diag);
+}
+
+bool trust_chain_follow(struct trust_chain *chain, struct bytes link)
+{
+    struct tally_diag diag = {""};
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
+
+    if (err == TALLY_OK) err = follow(chain, link, arena, &diag);
+    arena_close(arena);
+    if (err == TALLY_OK)
+        chain->trouble.text[0] = '\0';
+    else if (err != TALLY_E_NOT_FOUND && err != TALLY_E_WRONG_LEDGER &&
+             chain->trouble.text[0] == '\0')
+        tally_diag_set(
+            &chain->trouble,
+            "the trust file cannot follow the change after configuration %llu: %.160s",
+            (unsigned long long)chain->trust.config_version,
+            diag.text[0] != '\0' ? diag.text : tally_err_text(err));
+    return err == TALLY_OK;
+}
+
+/* ---- checkpoints ---- */
+
+static enum tally_err check_signed(struct trust_chain *chain, struct tally_diag *diag)
+{
+    const struct bytes note = buffer_bytes(chain->note);
+    /* A member that has just joined may not hold the ledger's log key yet. */
+    const enum tally_err err =
+        chain->followed
+            ? trust_check_later(&chain->trust, note.data, note.size, &chain->found, diag)
+            : trust_check_checkpoint(&chain->trust, note.data, note.size, &chain->found, diag);
+
+    chain->by_former = false;
+    if (err != TALLY_E_QUORUM && err != TALLY_E_SIGNATURE) return err;
+    const enum tally_err former =
+        trust_history_find(buffer_bytes(chain->history), note, &chain->former);
+
+    chain->by_former = former == TALLY_OK;
+    if (former != TALLY_E_NOT_FOUND) return former;
+    if (chain->trouble.text[0] != '\0') tally_diag_set(diag, "%s", chain->trouble.text);
+    return err;
+}
+
+/* Without a consistency proof, only checkpoints of equal size can be compared. A lost
+ * checkpoint differs from the recovered ledger's by design. */
+static enum tally_err check_saved(const struct trust_chain *chain, struct tally_diag *diag)
+{
+    const struct trust *trust = &chain->trust;
+    const struct checkpoint *checkpoint =
+        chain->by_former ? &chain->former.found.checkpoint : &chain->found.checkpoint;
+    const bool lost = chain->by_former && chain->former.recovered &&
+                      checkpoint->size > chain->former.end.records;
+
+    if (lost || !trust->has_checkpoint || trust->checkpoint_size != checkpoint->size ||
+        hash_equal(&trust->checkpoint_root, &checkpoint->root))
+        return TALLY_OK;
+    tally_diag_set(
+        diag, "two different trees of %llu records were signed; keep both files as evidence",
+        (unsigned long long)checkpoint->size);
+    return TALLY_E_SPLIT_VIEW;
+}
+
+enum tally_err trust_chain_check(struct trust_chain *chain, struct bytes note,
+                                 struct trust_signed *ret_signed, struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (chain->note == NULL || !bytes_equal(buffer_bytes(chain->note), note)) {
+        forget_note(chain);
+        chain->found.witnesses = 0;
+        chain->note = buffer_copy(note);
+        err = chain->note == NULL ? TALLY_E_NO_MEMORY : check_signed(chain, diag);
+        if (err == TALLY_OK) err = check_saved(chain, diag);
+    }
+    if (err != TALLY_OK)
+        forget_note(chain);
+    else if (chain->by_former)
+        *ret_signed = (struct trust_signed){&chain->former.trust, &chain->former.found};
+    else
+        *ret_signed = (struct trust_signed){&chain->trust, &chain->found};
+    return err;
+}
+
+enum tally_err trust_chain_covers(const struct trust_chain *chain, uint64_t index,
+                                  uint64_t time_ms, struct tally_diag *diag)
+{
+    const struct trust_end *end = &chain->former.end;
+
+    if (!chain->by_former || (index < end->records && time_ms <= end->time_ms)) return TALLY_OK;
+    if (chain->former.recovered && index >= end->records) {
+        tally_diag_set(
+            diag,
+            "former members signed record %llu, but the ledger was recovered from a "
+            "snapshot of %llu records; record the event again, or create a new proof",
+            (unsigned long long)index, (unsigned long long)end->records);
+        return TALLY_E_LOST;
+    }
+    tally_diag_set(diag,
+                   "no quorum: the cosigners satisfy only a former membership, which had ended "
+                   "before record %llu was made",
+                   (unsigned long long)index);
+    return TALLY_E_QUORUM;
+}
+
+uint32_t trust_chain_cosigners(const struct trust_chain *chain)
+{
+    return (uint32_t)__builtin_popcount(chain->found.witnesses);
+}

@@ -1,0 +1,61 @@
+/* trust_chain - A trust file in memory that follows the ledger's membership changes.
+ *
+ * A link is the proof of a Config (config_proof.h) or of a recovery (recovery_proof.h). Each
+ * link that the trusted keys signed changes the file as `tally trust update` would: the new
+ * voters take the place of the old ones, and the old policy becomes part of the file's history
+ * (formats/note/trust_history.h). Links need no trusted source, and never lead back to earlier
+ * members. A chain belongs to one thread at a time. */
+#ifndef RECEIPT_TRUST_CHAIN_H
+#define RECEIPT_TRUST_CHAIN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <tally/err.h>
+
+#include "base/bytes.h"
+#include "formats/note/trust.h"
+
+struct trust_chain;
+
+/* Parse a trust file as an editor may have saved it. Errors: TALLY_E_MALFORMED (also if the
+ * file names no ledger), TALLY_E_WRONG_LEDGER (its ledger id and origin disagree),
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err trust_chain_open(struct bytes file,
+                                                struct trust_chain **ret_chain,
+                                                struct tally_diag *diag);
+void trust_chain_close(struct trust_chain *chain); /* NULL is accepted */
+
+/* Return the newest known members. Following a link changes the content, but not the
+ * address. */
+const struct trust *trust_chain_now(const struct trust_chain *chain);
+/* Return the time of the newest known recovery in milliseconds since 1970, or 0. */
+uint64_t trust_chain_recovered_ms(const struct trust_chain *chain);
+
+/* Follow one link. Returns false, with nothing changed, if the link is not newer than the file
+ * or cannot be followed. trust_chain_trouble() then describes the first link of this ledger
+ * that could not be followed since the last success, and otherwise returns "". */
+bool trust_chain_follow(struct trust_chain *chain, struct bytes link);
+const char *trust_chain_trouble(const struct trust_chain *chain);
+
+/* A verified checkpoint, and the current or former policy that accepted it. */
+struct trust_signed {
+    const struct trust *trust;
+    const struct trust_checkpoint *found;
+};
+/* Verify a checkpoint. Use trust_chain_covers() on every record that relies on it. The result
+ * is valid until the next call that changes the chain. Errors: those of
+ * trust_check_checkpoint(), TALLY_E_SPLIT_VIEW (the file has another root for this size),
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err trust_chain_check(struct trust_chain *chain, struct bytes note,
+                                                 struct trust_signed *ret_signed,
+                                                 struct tally_diag *diag);
+/* Were the signers of the last verified checkpoint members when this record was made? Errors:
+ * TALLY_E_QUORUM (they had been replaced), TALLY_E_LOST (a recovery dropped the record). */
+TALLY_NODISCARD enum tally_err trust_chain_covers(const struct trust_chain *chain,
+                                                  uint64_t index, uint64_t time_ms,
+                                                  struct tally_diag *diag);
+/* After TALLY_E_QUORUM: how many of the current witnesses had cosigned. */
+uint32_t trust_chain_cosigners(const struct trust_chain *chain);
+
+#endif
