@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
+#include "client/members.h"
 #include "client/perform.h"
 #include "client/reach.h"
 #include "client/rpc.h"
@@ -37,6 +38,7 @@ enum {
 
 struct tally_client {
     struct reach *reach;
+    struct members_tls tls;
     uint32_t timeout_ms;
     uint32_t answer_ms; /* a decaying maximum of the response times */
     bool fresh;
@@ -132,8 +134,12 @@ enum tally_err tally_client_open(const struct tally_client_options *options,
     client->fresh = options->fresh;
     client->timeout_ms = options->timeout_ms == 0 ? TIMEOUT_MS_DEFAULT : options->timeout_ms;
     err = reach_open(options->urls, options->ca_file, &client->reach, diag);
+    if (err == TALLY_OK && options->ca_file != NULL) {
+        client->tls.path = strdup(options->ca_file);
+        if (client->tls.path == NULL) err = TALLY_E_NO_MEMORY;
+    }
     if (err != TALLY_OK) {
-        free(client);
+        tally_client_close(client);
         return err;
     }
     *ret_client = client;
@@ -144,6 +150,7 @@ void tally_client_close(struct tally_client *client)
 {
     if (client == NULL || process_check(NULL) != TALLY_OK) return;
     reach_close(client->reach);
+    free(client->tls.path);
     free(client);
 }
 
@@ -165,6 +172,7 @@ static enum tally_err result_new(struct bytes bytes, struct result **ret_result,
         return err;
     }
     result->arena = arena;
+    members_add_chain(result);
     *ret_result = result;
     return TALLY_OK;
 }
@@ -202,6 +210,8 @@ static void set_unconnected(struct call *call)
     /* A TLS error is long and already names the address. */
     if (strncmp(why, addressed, sizeof addressed - 1) == 0)
         (void)snprintf(call->last, sizeof call->last, "%.200s", why + sizeof addressed - 1);
+    if (call->client->tls.trouble.text[0] != '\0' && reach_rejected(call->client->reach))
+        (void)snprintf(call->last, sizeof call->last, "%s", call->client->tls.trouble.text);
     call->cause = "cannot connect to any node";
     call->leaderless = false;
 }
@@ -347,7 +357,8 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
     bool connected = false;
 
     call->election = false;
-    enum tally_err err = reach_connect(reach, call->deadline_ms, &connected, &trouble);
+    enum tally_err err =
+        members_connect(&call->client->tls, reach, call->deadline_ms, &connected, &trouble);
     if (err != TALLY_OK && unknown_before) {
         /* Failing to dial this node does not settle the outcome of the earlier attempt. */
         set_last(call, trouble.text);

@@ -194,6 +194,29 @@ void reach_select_rejected(struct reach *reach)
     }
 }
 
+bool reach_rejected(struct reach *reach)
+{
+    struct dialer *dialer = reach->nodes[reach->wanted].dialer;
+
+    return dialer != NULL && dialer_rejected(dialer);
+}
+
+bool reach_trust(struct reach *reach, char *ca)
+{
+    if (ca == NULL) return false;
+    for (size_t i = 0; i < reach->count; i++) {
+        struct node *node = &reach->nodes[i];
+
+        dialer_close(node->dialer);
+        node->dialer = NULL;
+        node->had_start = false;
+        set_connected(node, false);
+    }
+    free(reach->ca);
+    reach->ca = ca;
+    return true;
+}
+
 void reach_redial(struct reach *reach)
 {
     struct node *node = &reach->nodes[reach->wanted];

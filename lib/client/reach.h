@@ -35,6 +35,11 @@ const char *reach_trouble(struct reach *reach);
 /* Selects a node whose handshake failed, if there is one. Its trouble, such as an untrusted
  * key, explains more than that of a node that is down. */
 void reach_select_rejected(struct reach *reach);
+/* Returns true if the last handshake with the selected node failed. */
+bool reach_rejected(struct reach *reach);
+/* Closes all connections, and uses `ca` (a path or PEM text) for the next ones. Takes ownership
+ * of it. Returns false, and does nothing, if `ca` is NULL. */
+bool reach_trust(struct reach *reach, char *ca);
 /* Reconnects to the selected URL. Behind a load balancer or a name with several addresses, the
  * new connection can lead to another node. */
 void reach_redial(struct reach *reach);

@@ -110,6 +110,7 @@ struct rpc_response {
         struct tally_ask_result ask;
         struct rpc_configs configs;
     };
+    struct rpc_configs chain; /* with proof files: the links to add to each of them */
 };
 
 /* The text that an admin signs to transfer leadership:

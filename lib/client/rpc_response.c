@@ -423,7 +423,9 @@ enum tally_err rpc_response_encode(const struct rpc_response *response,
         message.message = text;
     }
     message.leader_url = text_of(response->leader_url);
-    err = fill(response, &parts, &message)
+    err = fill(response, &parts, &message) &&
+                  fill_data(&parts, response->chain.proofs, response->chain.proofs_count,
+                            &message.n_chain, &message.chain)
               ? proto_encode(&message, LIMIT_RESPONSE_SIZE, ret_bytes, diag)
               : TALLY_E_NO_MEMORY;
     arena_close(parts.arena);

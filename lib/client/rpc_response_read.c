@@ -357,6 +357,9 @@ enum tally_err rpc_response_decode(struct bytes bytes, struct arena *arena,
     response.message = message->message;
     response.leader_url = message->leader_url;
     if (response.code == TALLY_OK) err = take_body(arena, message, &response, diag);
+    if (err == TALLY_OK && message->n_chain > 0)
+        err = take_data(arena, message->chain, message->n_chain, &response.chain.proofs,
+                        &response.chain.proofs_count);
     if (err == TALLY_OK) *ret_response = response;
     return err;
 }

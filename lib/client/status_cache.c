@@ -16,6 +16,7 @@
 #include "base/os/file.h"
 #include "base/text/duration.h"
 #include "crypto/hash.h"
+#include "formats/receipt/receipt.h"
 
 enum {
     COSIGNATURES_PAUSE_MS = 1280, /* the longest pause; all of them take twice as long */
@@ -117,6 +118,14 @@ static enum tally_err verify_file(const struct slot *slot, const char *path,
 
 enum order { UNUSABLE, OLDER, SAME, NEWER };
 
+/* A recovered ledger is newer than the lost one, even if it has fewer records. */
+static enum order compare(const struct tally_receipt *a, const struct tally_receipt *b)
+{
+    if (receipt_recovered_ms(a) != receipt_recovered_ms(b))
+        return receipt_recovered_ms(a) > receipt_recovered_ms(b) ? NEWER : OLDER;
+    return a->size > b->size ? NEWER : a->size == b->size ? SAME : OLDER;
+}
+
 /* Returns how the proof in a file compares with `status`, whatever its question was. */
 static enum order order_of(const struct slot *slot, const char *path,
                            const struct tally_status *status)
@@ -131,7 +140,7 @@ static enum order order_of(const struct slot *slot, const char *path,
     if (file_read(path, LIMIT_PROOF_FILE_SIZE, &data, &size, NULL) == TALLY_OK &&
         tally_receipt_verify(slot->cache->trust, slot->cache->trust_size, data, size, NULL,
                              &verdict, &theirs, NULL) == TALLY_OK)
-        order = theirs->size > ours->size ? NEWER : theirs->size == ours->size ? SAME : OLDER;
+        order = compare(theirs, ours);
     tally_receipt_free(theirs);
     free(data);
     return order;

@@ -89,41 +89,45 @@ out:
     return err;
 }
 
+char *identity_keys_of(const struct trust *trust)
+{
+    char *keys = calloc(LIMIT_MEMBERS, CERTIFICATE_KEY_SIZE);
+
+    if (keys == NULL) return NULL;
+    struct bytes_writer writer =
+        bytes_writer(keys, (size_t)LIMIT_MEMBERS * CERTIFICATE_KEY_SIZE);
+
+    for (uint32_t i = 0; i < trust->tls_count; i++)
+        certificate_put_public(&writer, trust->tls[i].key);
+    return keys;
+}
+
 /* If *text is a trust file, replace it with its TLS keys in PEM. */
 static enum tally_err take_keys(const char *path, char **text, struct tally_diag *diag)
 {
     struct trust *trust = NULL;
-    char *keys = NULL;
     struct tally_diag fault = {""};
     enum tally_err err = TALLY_OK;
 
     if (strstr(*text, "-----BEGIN ") != NULL) return TALLY_OK;
     trust = malloc(sizeof *trust);
-    keys = calloc(LIMIT_MEMBERS, CERTIFICATE_KEY_SIZE);
-    if (trust == NULL || keys == NULL) {
+    if (trust == NULL) {
         err = TALLY_E_NO_MEMORY;
     } else if (trust_parse(*text, strlen(*text), trust, &fault) != TALLY_OK) {
         tally_diag_set(diag, "%.100s is neither a PEM certificate file nor a trust file: %.80s",
                        path, fault.text);
         err = TALLY_E_IO;
+    } else if (trust->tls_count == 0) {
+        tally_diag_set(diag,
+                       "trust file %.120s contains no TLS keys; provide the nodes' "
+                       "certificates instead",
+                       path);
+        err = TALLY_E_INVALID;
     } else {
-        struct bytes_writer writer =
-            bytes_writer(keys, (size_t)LIMIT_MEMBERS * CERTIFICATE_KEY_SIZE);
-
-        for (uint32_t i = 0; i < trust->tls_count; i++)
-            certificate_put_public(&writer, trust->tls[i].key);
-        if (trust->tls_count == 0) {
-            tally_diag_set(diag,
-                           "trust file %.120s contains no TLS keys; provide the nodes' "
-                           "certificates instead",
-                           path);
-            err = TALLY_E_INVALID;
-        }
         free(*text);
-        *text = keys;
-        keys = NULL;
+        *text = identity_keys_of(trust);
+        if (*text == NULL) err = TALLY_E_NO_MEMORY;
     }
-    free(keys);
     free(trust);
     return err;
 }

@@ -12,6 +12,7 @@
 
 struct identity;
 struct tls_config;
+struct trust;
 
 /* Load the files for a server that listens on `url`, or a client that connects to it. tcp://
  * allows no files. Errors: TALLY_E_INVALID (a bad URL, or missing or superfluous files),
@@ -30,5 +31,8 @@ struct tls_config *identity_config(struct identity *identity);
 void identity_renew(struct identity *identity);
 /* Replace the trusted certificates and keys with the PEM text `ca`. Takes ownership of it. */
 void identity_trust(struct identity *identity, char *ca);
+/* Return the TLS keys of a trust file as PEM text, which the caller frees. NULL if out of
+ * memory. */
+char *identity_keys_of(const struct trust *trust);
 
 #endif

@@ -51,6 +51,7 @@
 #include "run/monitor/monitor.h"
 #include "run/run.h"
 #include "run/schedule.h"
+#include "run/serve/chain.h"
 #include "store/safety_file.h"
 
 enum {
@@ -147,7 +148,10 @@ struct run {
         pthread_mutex_t lock;
         uint32_t met_count; /* members to connect to that our log lacks; under the lock */
         struct publish_member met[LIMIT_MEMBERS];
+        /* The thread has tried to obtain the proofs of all Configs up to this version. */
+        _Atomic uint64_t searched;
     } follow; /* peers/follow.c */
+    struct run_chain chain;
     struct {
         struct sign_key keys[RUN_LOG_KEYS_MAX]; /* the keys that we hold, also on disk */
         uint32_t count;
@@ -382,6 +386,10 @@ const struct run_peer *run_peer_named(const struct run *run, const char *name);
  * ones have been replaced. */
 void run_follow_start(struct run *run);
 void run_follow_stop(struct run *run);
+/* Return the version of the Config in force in our log, or 0 if it cannot be read. */
+uint64_t run_follow_version(struct run *run);
+/* Read the stored proof of a Config. The data is NULL when there is none. */
+struct bytes run_follow_proof(const struct run *run, uint64_t version, struct arena *arena);
 /* Apply thread: keep a proof of each Config, from the first checkpoint that covers it. */
 void run_follow_applied(struct run *run, const struct ledger_block_result *result);
 void run_follow_published(struct run *run, uint64_t size, struct bytes checkpoint);

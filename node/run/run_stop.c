@@ -134,6 +134,8 @@ void run_close(struct run *run)
     (void)pthread_mutex_destroy(&run->rest.lock);
     (void)pthread_mutex_destroy(&run->space.lock);
     (void)pthread_mutex_destroy(&run->follow.lock);
+    (void)pthread_mutex_destroy(&run->chain.lock);
+    arena_close(run->chain.arena);
     (void)pthread_mutex_destroy(&run->directory.lock);
     (void)pthread_mutex_destroy(&run->turn);
     free(run);

@@ -22,6 +22,7 @@
 
 enum {
     LOOK_MS = 1000,
+    GLANCE_MS = 100,    /* interval of the cheap test for a gap among the stored proofs */
     PATIENCE_MS = 4000, /* wait before requesting a missing proof */
     AGAIN_MS = 10000,   /* interval between retries */
     ASK_MS = 1500,
@@ -35,6 +36,7 @@ struct follower {
         *next;               /* the newest proven Config, and a buffer for the next */
     uint64_t lacks_since_ms; /* 0: nothing is missing */
     uint64_t ask_at_ms;
+    bool answered; /* the last request got a response */
 };
 
 /* ---- stored proofs ---- */
@@ -51,18 +53,17 @@ static bool proof_path(const struct run *run, uint64_t version, char ret_path[40
     return run_path(run->config->data, name, ret_path, NULL) == TALLY_OK;
 }
 
-static void keep(const struct run *run, uint64_t version, struct bytes proof)
+static void keep(struct run *run, uint64_t version, struct bytes proof)
 {
     char path[4096];
 
     if (!proof_path(run, 0, path) || (mkdir(path, 0700) != 0 && errno != EEXIST)) return;
     /* A failure is harmless, because other members also have the proof. */
-    if (!proof_path(run, version, path) || file_write(path, proof, 0644, NULL) != TALLY_OK)
-        return;
+    if (proof_path(run, version, path) && file_write(path, proof, 0644, NULL) == TALLY_OK)
+        serve_chain_changed(run, 0);
 }
 
-/* The data is NULL when there is none. */
-static struct bytes kept(const struct run *run, uint64_t version, struct arena *arena)
+struct bytes run_follow_proof(const struct run *run, uint64_t version, struct arena *arena)
 {
     struct bytes proof = {0};
     uint8_t *data = NULL;
@@ -77,8 +78,7 @@ static struct bytes kept(const struct run *run, uint64_t version, struct arena *
     return proof;
 }
 
-/* Return the version of the Config in force in our log, or 0 if it cannot be read. */
-static uint64_t own_version(struct run *run)
+uint64_t run_follow_version(struct run *run)
 {
     struct ledger_identity identity;
     struct ledger_config config = {.version = 0};
@@ -97,6 +97,7 @@ void run_follow_applied(struct run *run, const struct ledger_block_result *resul
     if (result->config.size == 0) return;
     run->follow.record = result->first_record;
     run->follow.rank = 0;
+    serve_chain_changed(run, result->first_record);
 }
 
 /* Load the publication policy of the Config before the one in force. */
@@ -128,7 +129,7 @@ void run_follow_published(struct run *run, uint64_t size, struct bytes checkpoin
     if (run->follow.rank > 0 || load_former(run, arena))
         rank = publish_proof_rank(&run->follow.former, checkpoint);
     if (rank > run->follow.rank) {
-        const uint64_t version = own_version(run);
+        const uint64_t version = run_follow_version(run);
 
         if (version > 0 && job_receipt(run->store, run->follow.record, checkpoint, arena, &leaf,
                                        &proof, NULL) == TALLY_OK)
@@ -148,7 +149,7 @@ void serve_configs(struct run *run, struct served_request *request)
 
     for (size_t i = 0; proofs != NULL && i < PROOFS_MAX && size < ANSWER_SIZE_MAX; i++) {
         const struct bytes proof =
-            kept(run, request->rpc.config_version + i + 1, request->arena);
+            run_follow_proof(run, request->rpc.config_version + i + 1, request->arena);
 
         if (proof.data == NULL) break;
         proofs[response.configs.proofs_count++] = serve_lend(proof);
@@ -178,7 +179,7 @@ static void follow_kept(struct follower *follower)
     bool more = arena_open(0, &arena) == TALLY_OK;
 
     while (more) {
-        proof = kept(follower->run, follower->known->version + 1, arena);
+        proof = run_follow_proof(follower->run, follower->known->version + 1, arena);
         more = proof.data != NULL && follow(follower, proof);
         arena_reset(arena, 0);
     }
@@ -196,8 +197,9 @@ static bool ask(struct follower *follower, const char *url)
     struct result *result = NULL;
     bool further = false;
 
-    if (tally_client_open(&options, &client, NULL) != TALLY_OK) return false;
-    if (client_perform(client, &request, 0, &result, NULL) == TALLY_OK) {
+    follower->answered = tally_client_open(&options, &client, NULL) == TALLY_OK &&
+                         client_perform(client, &request, 0, &result, NULL) == TALLY_OK;
+    if (follower->answered) {
         const struct rpc_configs *configs = &result->response.configs;
 
         for (size_t i = 0; i < configs->proofs_count; i++) {
@@ -214,36 +216,47 @@ static bool ask(struct follower *follower, const char *url)
     return further;
 }
 
-/* List the client URLs from the configuration file and from our log. Any node may supply
- * proofs. */
-static uint32_t list_urls(struct run *run, char (*ret_urls)[LIMIT_URL_SIZE + 1])
+/* Append the client URLs of the members that are connected, or of those that are not. */
+static uint32_t list_members(struct run *run, bool connected, char (*urls)[LIMIT_URL_SIZE + 1],
+                             uint32_t count)
 {
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < run->config->peers_count && count < URLS_MAX; i++)
-        (void)snprintf(ret_urls[count++], LIMIT_URL_SIZE + 1, "%s",
-                       run->config->peers[i].client_url);
     pthread_mutex_lock(&run->directory.lock);
-    for (uint32_t i = 0; i < run->directory.count && count < URLS_MAX; i++)
-        if (run->directory.slots[i].client_url[0] != '\0')
-            memcpy(ret_urls[count++], run->directory.slots[i].client_url, LIMIT_URL_SIZE + 1);
+    for (uint32_t i = 0; i < run->directory.count && count < URLS_MAX; i++) {
+        const struct run_peer_slot *slot = &run->directory.slots[i];
+
+        if (slot->client_url[0] != '\0' &&
+            peer_net_connected(run->peers, slot->id) == connected)
+            memcpy(urls[count++], slot->client_url, LIMIT_URL_SIZE + 1);
+    }
     pthread_mutex_unlock(&run->directory.lock);
     return count;
 }
 
-static void ask_around(struct follower *follower)
+/* Ask the connected members, and then the other nodes of our configuration and log, until the
+ * proofs have led to version `own`. Returns false if a connected member did not respond. */
+static bool ask_around(struct follower *follower, uint64_t own)
 {
     static char urls[URLS_MAX][LIMIT_URL_SIZE + 1]; /* only this thread uses it */
     struct run *run = follower->run;
-    const uint32_t count = list_urls(run, urls);
+    const uint32_t connected = list_members(run, true, urls, 0);
     const uint64_t before = follower->known->version;
+    uint32_t count = connected;
+    bool answered = true;
 
-    for (uint32_t i = 0; i < count && run_rest(run, 0); i++)
+    for (uint32_t i = 0; i < run->config->peers_count && count < URLS_MAX; i++)
+        (void)snprintf(urls[count++], LIMIT_URL_SIZE + 1, "%s",
+                       run->config->peers[i].client_url);
+    count = list_members(run, false, urls, count);
+    for (uint32_t i = 0; i < count && run_rest(run, 0); i++) {
         while (ask(follower, urls[i])) {
         }
-    if (follower->known->version == before) return;
-    run_log(run, RUN_LOG_INFO, "configs_followed", "version=%llu from=%llu",
-            (unsigned long long)follower->known->version, (unsigned long long)before);
+        if (i < connected && !follower->answered) answered = false;
+        if (before < own && follower->known->version >= own) break;
+    }
+    if (follower->known->version > before)
+        run_log(run, RUN_LOG_INFO, "configs_followed", "version=%llu from=%llu",
+                (unsigned long long)follower->known->version, (unsigned long long)before);
+    return answered;
 }
 
 /* ---- detecting missed Configs ---- */
@@ -299,19 +312,26 @@ static void meet(struct follower *follower)
 
 static void look(struct follower *follower)
 {
-    const uint64_t now_ms = clock_monotonic_ms(), own = own_version(follower->run);
+    const uint64_t now_ms = clock_monotonic_ms(), own = run_follow_version(follower->run);
 
     follow_kept(follower);
     if (own <= follower->known->version && is_heard(follower->run)) {
         follower->lacks_since_ms = 0;
+        follower->run->follow.searched = own;
         return;
     }
     if (follower->lacks_since_ms == 0) follower->lacks_since_ms = now_ms;
-    if (now_ms < follower->lacks_since_ms + PATIENCE_MS || now_ms < follower->ask_at_ms) return;
-    ask_around(follower);
+    /* The proof of the newest Config may still be in the making, but an earlier one is not. */
+    if (!serve_chain_pending(follower->run) &&
+        (now_ms < follower->lacks_since_ms + PATIENCE_MS || now_ms < follower->ask_at_ms))
+        return;
+    const bool answered = ask_around(follower, own);
+
+    if (answered || now_ms >= follower->lacks_since_ms + PATIENCE_MS)
+        follower->run->follow.searched = own;
     follower->ask_at_ms = clock_monotonic_ms() + AGAIN_MS;
     /* In the rare case that no member has a proof, our own log is equally trustworthy. */
-    if (own > follower->known->version) begin_with_own(follower, false);
+    if (answered && own > follower->known->version) begin_with_own(follower, false);
     if (own < follower->known->version) meet(follower);
 }
 
@@ -323,7 +343,11 @@ static void *follow_main(void *context)
 
     if (follower.known != NULL && follower.next != NULL) {
         begin_with_own(&follower, true);
-        while (run_rest(follower.run, LOOK_MS)) look(&follower);
+        for (uint32_t ms = GLANCE_MS; run_rest(follower.run, GLANCE_MS); ms += GLANCE_MS) {
+            if (ms < LOOK_MS && !serve_chain_pending(follower.run)) continue;
+            look(&follower);
+            ms = 0;
+        }
     }
     free(follower.known);
     free(follower.next);

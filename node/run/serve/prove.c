@@ -77,7 +77,7 @@ void serve_prove_answer(struct run *run, struct served_request *request,
         serve_error(run, request, err, &diag);
         return;
     }
-    serve_answer(request, &response);
+    serve_answer_proofs(run, request, checkpoint, &response);
 }
 
 /* ---- status proofs ---- */
@@ -152,5 +152,5 @@ void serve_prove_status_proof_answer(struct run *run, struct served_request *req
     else if (size > 0) /* the answer has changed, so wait for a newer checkpoint */
         wait_for_newer(run, request, size - 1, 0);
     else
-        serve_answer(request, &response);
+        serve_answer_proofs(run, request, checkpoint, &response);
 }

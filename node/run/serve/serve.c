@@ -122,7 +122,7 @@ static void answer_append(struct run *run, struct served_request *request,
     response.append.outcomes_count = count;
     response.append.proofs = proofs;
     response.append.proofs_count = checkpoint.size > 0 ? count : 0;
-    serve_answer(request, &response);
+    serve_answer_proofs(run, request, checkpoint, &response);
 }
 
 void serve_append_known(struct run *run, struct served_request *request, uint64_t index_max)

@@ -1,0 +1,218 @@
+#include "client/members.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/limits.h"
+#include "base/os/clock.h"
+#include "base/os/file.h"
+#include "formats/receipt/receipt.h"
+#include "wire/identity.h"
+
+enum {
+    LOOK_MS = 20,   /* how often to look for a failed handshake while connecting */
+    ASK_MS = 2000,  /* the timeout of a request for proofs */
+    AGAIN_MS = 250, /* the pause after asking */
+};
+
+/* ---- fetching ---- */
+
+/* The requests start at the first Config, because a recovery can reuse the versions of lost
+ * Configs. A response may skip versions, so the next one may repeat some proofs. */
+struct links members_fetch(struct tally_client *client, struct arena *arena)
+{
+    struct links links = {.list = arena_alloc(arena, LINKS_MAX * sizeof *links.list)};
+    bool more = links.list != NULL;
+    size_t size = 0;
+
+    while (more) {
+        const struct rpc_request request = {.kind = RPC_CONFIGS,
+                                            .config_version = 1 + (uint64_t)links.count};
+        struct result *result = NULL;
+
+        if (client_perform(client, &request, 0, &result, NULL) != TALLY_OK) break;
+        const struct rpc_configs *page = &result->response.configs;
+
+        more = page->proofs_count > 0;
+        for (size_t i = 0; i < page->proofs_count && more; i++) {
+            const struct bytes link =
+                arena_copy(arena, bytes_of(page->proofs[i].data, page->proofs[i].size));
+
+            size += link.size;
+            more = link.data != NULL && size <= LINKS_SIZE_MAX && links.count < LINKS_MAX;
+            if (more) links.list[links.count++] = link;
+        }
+        tally_client_result_free(&result->response.append);
+    }
+    return links;
+}
+
+static bool follow_all(struct tally_client *client, struct trust_chain *chain)
+{
+    struct arena *arena = NULL;
+    bool followed = false;
+
+    if (arena_open(0, &arena) != TALLY_OK) return false;
+    const struct links links = members_fetch(client, arena);
+
+    for (uint32_t i = 0; i < links.count; i++)
+        followed |= trust_chain_follow(chain, links.list[i]);
+    arena_close(arena);
+    return followed;
+}
+
+/* ---- TLS keys ---- */
+
+static struct timespec modified(const char *path)
+{
+    struct stat status;
+
+    return stat(path, &status) == 0 ? status.st_mtim : (struct timespec){0};
+}
+
+static bool has_followed(const struct members_tls *tls)
+{
+    return tls->version != 0;
+}
+
+static bool is_newer(const struct trust_chain *chain, const struct members_tls *tls)
+{
+    const uint64_t recovered_ms = trust_chain_recovered_ms(chain);
+
+    return recovered_ms != tls->recovered_ms
+               ? recovered_ms > tls->recovered_ms
+               : trust_chain_now(chain)->config_version > tls->version;
+}
+
+/* Returns NULL unless `path` is a trust file. */
+static struct trust_chain *open_chain(const char *path)
+{
+    struct trust_chain *chain = NULL;
+    uint8_t *text = NULL;
+    size_t size = 0;
+
+    if (file_read(path, LIMIT_TRUST_FILE_SIZE, &text, &size, NULL) != TALLY_OK ||
+        trust_chain_open(bytes_of(text, size), &chain, NULL) != TALLY_OK)
+        chain = NULL;
+    free(text);
+    return chain;
+}
+
+/* Ask the selected node for its proofs, over a connection that accepts any key. */
+static void follow_selected(struct members_tls *tls, struct reach *reach, uint64_t left_ms)
+{
+    const struct tally_client_options options = {
+        .urls = reach_url(reach),
+        .ca_file = WIRE_ANYONE,
+        .timeout_ms = left_ms < ASK_MS ? (uint32_t)left_ms : ASK_MS};
+    const struct timespec read = modified(tls->path);
+    struct trust_chain *chain = open_chain(tls->path);
+    struct tally_client *client = NULL;
+
+    if (chain == NULL) return;
+    const struct trust *now = trust_chain_now(chain);
+
+    if (tally_client_open(&options, &client, NULL) == TALLY_OK && follow_all(client, chain) &&
+        now->tls_count > 0 && is_newer(chain, tls) &&
+        reach_trust(reach, identity_keys_of(now))) {
+        tls->modified = read;
+        tls->recovered_ms = trust_chain_recovered_ms(chain);
+        tls->version = now->config_version;
+    }
+    tally_diag_set(&tls->trouble, "%s", trust_chain_trouble(chain));
+    tally_client_close(client);
+    trust_chain_close(chain);
+}
+
+/* A replaced file takes precedence over what was followed from the previous one. */
+static void notice_new_file(struct members_tls *tls, struct reach *reach)
+{
+    const struct timespec now = modified(tls->path);
+
+    if (now.tv_sec != 0 && memcmp(&now, &tls->modified, sizeof now) != 0 &&
+        reach_trust(reach, strdup(tls->path)))
+        tls->recovered_ms = tls->version = 0;
+}
+
+enum tally_err members_connect(struct members_tls *tls, struct reach *reach, uint64_t until_ms,
+                               bool *ret_connected, struct tally_diag *diag)
+{
+    if (tls->path == NULL || strcmp(tls->path, WIRE_ANYONE) == 0)
+        return reach_connect(reach, until_ms, ret_connected, diag);
+    if (has_followed(tls)) notice_new_file(tls, reach);
+    for (;;) {
+        uint64_t now_ms = clock_monotonic_ms();
+
+        if (now_ms < until_ms && now_ms >= tls->again_ms && reach_rejected(reach)) {
+            follow_selected(tls, reach, until_ms - now_ms);
+            now_ms = clock_monotonic_ms();
+            tls->again_ms = now_ms + AGAIN_MS;
+            if (reach_rejected(reach)) reach_next(reach); /* another node may know more */
+        }
+        const bool last = now_ms + LOOK_MS >= until_ms;
+        const enum tally_err err =
+            reach_connect(reach, last ? until_ms : now_ms + LOOK_MS, ret_connected, diag);
+
+        if (err != TALLY_OK || *ret_connected || last) return err;
+        reach_select_rejected(reach);
+    }
+}
+
+/* ---- proof files ---- */
+
+struct adding {
+    struct arena *result, *scratch;
+    const struct bytes *links;
+    size_t links_count;
+};
+
+static void add_to_file(const struct adding *adding, struct tally_bytes *proof)
+{
+    struct bytes file = bytes_of(proof->data, proof->size);
+
+    arena_reset(adding->scratch, 0);
+    if (receipt_add_chain(file, adding->links, adding->links_count, adding->scratch, &file) !=
+        TALLY_OK)
+        return;
+    file = arena_copy(adding->result, file);
+    if (file.data != NULL) *proof = (struct tally_bytes){file.data, file.size};
+}
+
+static void add_to_list(const struct adding *adding, const struct tally_bytes **list,
+                        size_t count)
+{
+    struct tally_bytes *files = arena_zalloc(adding->result, count, sizeof *files);
+
+    if (files == NULL) return;
+    for (size_t i = 0; i < count; i++) {
+        files[i] = (*list)[i];
+        add_to_file(adding, &files[i]);
+    }
+    *list = files;
+}
+
+void members_add_chain(struct result *result)
+{
+    struct rpc_response *response = &result->response;
+    const size_t count = response->chain.proofs_count;
+
+    if (count == 0) return;
+    struct bytes *links = arena_zalloc(result->arena, count, sizeof *links);
+    struct adding adding = {.result = result->arena, .links = links, .links_count = count};
+
+    if (links == NULL || arena_open(0, &adding.scratch) != TALLY_OK) return;
+    for (size_t i = 0; i < count; i++)
+        links[i] = bytes_of(response->chain.proofs[i].data, response->chain.proofs[i].size);
+    if (response->kind == RPC_APPEND) {
+        add_to_list(&adding, &response->append.proofs, response->append.proofs_count);
+    } else if (response->kind == RPC_PROVE) {
+        add_to_file(&adding, &response->prove.proof);
+        add_to_list(&adding, &response->prove.more, response->prove.more_count);
+    } else if (response->kind == RPC_CHECK) {
+        add_to_file(&adding, &response->answer.check.proof);
+    } else if (response->kind == RPC_SUBJECT) {
+        add_to_file(&adding, &response->subject.proof);
+    }
+    arena_close(adding.scratch);
+}
