@@ -128,11 +128,13 @@ def update_trust(cluster, url):
         return done.text
 
     write(str)
+    verify(mine, 0)
     update()
     verify(mine, 0)
+    verify(mine + ".1", 0)
     with open(mine, encoding="utf-8") as file:
         text = file.read()
-    check(text.startswith("# from the safe\n# tally ledger") and "\nwitness n4 " in text and "/n1+" not in text,
+    check(text.startswith("# from the safe\n# tally ledger") and "\nwitness n4 " in text and "\nwitness n1 " not in text,
           "the new file:\n" + text)
     size = int(re.search(r"# tally checkpoint (\d+)", text).group(1))
     until(lambda: len(cluster.records(url)) > size, "more records")
@@ -141,7 +143,8 @@ def update_trust(cluster, url):
     update("--expires=400d", source=["--from-log=" + copy])
     write(lambda text: text + "# tally expires 1700000000\n")
     update(expect=17)
-    write(lambda text: text.replace("group members 2", "group members 3"))
+    # Without its version, the file cannot follow the chain, and it requires the removed member's cosignature.
+    write(lambda text: text.replace("group members 2", "group members 3").replace("# tally config", "# config"))
     check("--trust-admins" in update("--timeout=3", expect=14), "who else can be believed is not named")
     update("--believe-admins", "--stolen-keys=0")
 

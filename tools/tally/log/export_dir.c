@@ -115,7 +115,8 @@ enum tally_err export_dir_make(const char *directory, struct tally_diag *diag)
 
 static bool part_of_export(const char *name)
 {
-    static const char *const parts[] = {".", "..", "tile", "checkpoint", "checkpoint.new"};
+    static const char *const parts[] = {".",     "..",         "tile",
+                                        "chain", "checkpoint", "checkpoint.new"};
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         if (strcmp(name, parts[i]) == 0) return true;
@@ -171,6 +172,41 @@ enum tally_err export_file_write(const char *directory, const char *path, struct
 
     if (err == TALLY_OK) err = make_above(directory, whole, diag);
     return err == TALLY_OK ? file_write_unsynced(whole, data, 0644, diag) : err;
+}
+
+static void link_name(uint32_t position, char ret_name[TILES_PATH_SIZE])
+{
+    (void)snprintf(ret_name, TILES_PATH_SIZE, "chain/%u.tlog-proof", (unsigned)position + 1);
+}
+
+enum tally_err export_chain_write(const char *directory, struct links links,
+                                  struct tally_diag *diag)
+{
+    char name[TILES_PATH_SIZE];
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < links.count && err == TALLY_OK; i++) {
+        link_name(i, name);
+        err = export_file_write(directory, name, links.list[i], diag);
+    }
+    return err;
+}
+
+struct links export_chain_read(const char *directory, struct arena *arena)
+{
+    struct links links = {.list = arena_alloc(arena, LINKS_MAX * sizeof *links.list)};
+    char name[TILES_PATH_SIZE], path[DISK_PATH_MAX];
+
+    for (size_t size = 0;
+         links.list != NULL && links.count < LINKS_MAX && size < LINKS_SIZE_MAX;
+         size += links.list[links.count++].size) {
+        link_name(links.count, name);
+        if (join(directory, name, path, NULL) != TALLY_OK ||
+            disk_read(path, LIMIT_PROOF_FILE_SIZE, arena, &links.list[links.count], NULL) !=
+                TALLY_OK)
+            break;
+    }
+    return links;
 }
 
 /* Syncs the whole file system, because an fsync for each of thousands of files would take

@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "client/members.h"
 #include "formats/note/export_checkpoint.h"
 #include "log/tiles.h"
 
@@ -25,6 +26,13 @@ TALLY_NODISCARD enum tally_err export_tile_read(const char *directory, uint32_t 
 TALLY_NODISCARD enum tally_err export_bundle_read(const char *directory, uint64_t index,
                                                   uint32_t width, uint8_t **ret_data,
                                                   struct bytes *ret_leaves,
+                                                  struct tally_diag *diag);
+
+/* Reads the proofs of the membership changes into the arena, up to the first that is
+ * missing. */
+struct links export_chain_read(const char *directory, struct arena *arena);
+/* Writes them, as export_file_write() does. */
+TALLY_NODISCARD enum tally_err export_chain_write(const char *directory, struct links links,
                                                   struct tally_diag *diag);
 
 /* Creates the directory if it does not exist. Its parent must exist. Errors: TALLY_E_IO. */

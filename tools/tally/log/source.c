@@ -20,24 +20,17 @@ enum {
 
 /* ---- checkpoint and trust ------------------------------------------------------------ */
 
-static enum tally_err load_trust(struct cli *cli, struct source *source)
+enum tally_err source_load_trust(struct cli *cli, const char *path, struct source *source)
 {
-    const char *path = cli_has(cli, "trust") ? cli_text(cli, "trust") : NULL;
     struct tally_diag diag = {""};
     struct bytes text = {0};
-    enum tally_err err;
+    enum tally_err err =
+        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &text, &diag);
 
-    if (path == NULL) return TALLY_OK;
-    source->trust = malloc(sizeof *source->trust);
-    if (source->trust == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &text, &diag);
-    if (err == TALLY_OK) err = trust_parse(text.data, text.size, source->trust, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    if (!source->trust->has_ledger)
-        return cli_failf(cli, TALLY_E_MALFORMED,
-                         "trust file '%s' has no '# tally ledger <id>' line; ask the ledger's "
-                         "operator for a new copy",
-                         path);
+    err = trust_chain_open(text, &source->chain, &diag);
+    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
+    source->trust = trust_chain_now(source->chain);
     return TALLY_OK;
 }
 
@@ -50,13 +43,24 @@ static enum tally_err check_signed(struct source *source, struct tally_diag *dia
 {
     const struct bytes note = source->checkpoint.note;
 
-    if (source->asked == SOURCE_TRUSTED)
-        return trust_check_checkpoint(source->trust, note.data, note.size, &source->found,
-                                      diag);
-    enum tally_err err =
-        trust_check_later(source->trust, note.data, note.size, &source->found, diag);
-    if (err == TALLY_E_QUORUM && source->asked == SOURCE_LATER && source->client != NULL)
-        err = source_follow(source, diag);
+    return source->asked == SOURCE_TRUSTED && !source->followed
+               ? trust_check_checkpoint(source->trust, note.data, note.size, &source->found,
+                                        diag)
+               : trust_check_later(source->trust, note.data, note.size, &source->found, diag);
+}
+
+enum tally_err source_check_members(struct source *source, struct tally_diag *diag)
+{
+    enum tally_err err = check_signed(source, diag);
+
+    if (err != TALLY_E_QUORUM && err != TALLY_E_SIGNATURE) return err;
+    const struct links links = source_links(source);
+
+    for (uint32_t i = 0; i < links.count && err != TALLY_OK; i++) {
+        if (!trust_chain_follow(source->chain, links.list[i])) continue;
+        source->followed = true;
+        err = check_signed(source, diag);
+    }
     return source->asked == SOURCE_ANY && err == TALLY_E_QUORUM ? TALLY_OK : err;
 }
 
@@ -76,7 +80,7 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
                        trust_origin(trust));
         return TALLY_E_WRONG_LEDGER;
     }
-    err = check_signed(source, diag);
+    err = source_check_members(source, diag);
     if (err != TALLY_OK) return err;
     if (has_expired(trust)) {
         tally_diag_set(diag,
@@ -94,8 +98,10 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
 static enum tally_err begin(struct cli *cli, struct source *ret_source)
 {
     const enum tally_err err = arena_open(0, &ret_source->arena);
+    const char *path = cli_has(cli, "trust") ? cli_text(cli, "trust") : NULL;
 
-    return err == TALLY_OK ? load_trust(cli, ret_source) : cli_fail(cli, err, NULL);
+    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
+    return path == NULL ? TALLY_OK : source_load_trust(cli, path, ret_source);
 }
 
 enum tally_err source_open_directory(struct cli *cli, const char *directory,
@@ -232,6 +238,13 @@ static void ahead_end(struct source *source)
     }
 }
 
+struct links source_links(struct source *source)
+{
+    if (source->directory != NULL) return export_chain_read(source->directory, source->arena);
+    ahead_end(source); /* a prefetch thread may be using the client */
+    return members_fetch(source->client, source->arena);
+}
+
 void source_close(struct source *source)
 {
     ahead_end(source);
@@ -239,7 +252,7 @@ void source_close(struct source *source)
         tally_client_close(source->ahead[i].client);
     free(source->ahead);
     arena_close(source->arena);
-    free(source->trust);
+    trust_chain_close(source->chain);
     *source = (struct source){0};
 }
 

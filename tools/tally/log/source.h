@@ -13,7 +13,7 @@
 
 #include "base/arena.h"
 #include "cli/cli.h"
-#include "formats/note/trust.h"
+#include "formats/receipt/trust_chain.h"
 #include "log/export_dir.h"
 
 /* The options that select a source and the trust file that it must satisfy. */
@@ -46,7 +46,9 @@ struct source {
     struct export_checkpoint checkpoint;
     uint64_t next;                 /* the end of the previous page */
     struct source_ahead *ahead;    /* pages being prefetched from the nodes */
-    struct trust *trust;           /* NULL without a trust file */
+    struct trust_chain *chain;     /* NULL without a trust file */
+    const struct trust *trust;     /* its newest members, or NULL */
+    bool followed;                 /* they are newer than the file's */
     struct trust_checkpoint found; /* with a trust file: who signed */
 };
 
@@ -68,7 +70,8 @@ struct source_page {
 TALLY_NODISCARD enum tally_err source_open_directory(struct cli *cli, const char *directory,
                                                      struct source *ret_source);
 /* Opens the nodes at "URL[,URL]", using the command's --ca, --timeout and --trust options.
- * Waits for a checkpoint with the cosignatures that the trust file requires. Errors, reported
+ * Follows membership changes, and waits for a checkpoint with the cosignatures that the trust
+ * file requires. Errors, reported
  * through cli_fail: TALLY_E_NOT_FOUND (no checkpoint is published), and those of the client and
  * of the trust check. */
 TALLY_NODISCARD enum tally_err source_open_nodes(struct cli *cli, const char *urls,
@@ -76,10 +79,16 @@ TALLY_NODISCARD enum tally_err source_open_nodes(struct cli *cli, const char *ur
 /* Opens the value of --from-log: nodes if it is a URL, otherwise a directory. */
 TALLY_NODISCARD enum tally_err source_open(struct cli *cli, const char *from,
                                            struct source *ret_source);
-/* Handles a checkpoint that too few of the trust file's members signed, by following signed
- * membership changes from those members to the actual signers (source_follow.c). Errors:
- * TALLY_E_QUORUM (there is no such chain), and those of the trust check. */
-TALLY_NODISCARD enum tally_err source_follow(struct source *source, struct tally_diag *diag);
+/* Loads a trust file into an open source that has none. The checkpoint is not verified. Errors,
+ * reported through cli_fail: those of disk_read_trust() and trust_chain_open(). */
+TALLY_NODISCARD enum tally_err source_load_trust(struct cli *cli, const char *path,
+                                                 struct source *source);
+/* Checks the checkpoint's signatures, and follows membership changes until the members that
+ * signed it are reached. Errors: those of trust_check_checkpoint(). */
+TALLY_NODISCARD enum tally_err source_check_members(struct source *source,
+                                                    struct tally_diag *diag);
+/* Returns the unverified proofs of the membership changes. They live as long as the source. */
+struct links source_links(struct source *source);
 /* Closes the source. It accepts a zeroed struct, and a source that failed to open. */
 void source_close(struct source *source);
 

@@ -347,6 +347,9 @@ static enum tally_err finish(struct exporter *exporter)
     if (width > 0) err = put_bundle(exporter, size / TILES_WIDTH, width);
     if (err == TALLY_OK)
         err = tiles_finish(&exporter->builder, put_tile, exporter, &exporter->diag);
+    if (err == TALLY_OK)
+        err = export_chain_write(exporter->directory, source_links(&exporter->source),
+                                 &exporter->diag);
     if (err != TALLY_OK) return err;
     exporter->written += checkpoint->note.size;
     return export_checkpoint_write(exporter->directory, checkpoint->note, &exporter->diag);

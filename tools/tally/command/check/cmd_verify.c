@@ -456,14 +456,14 @@ static const struct cli_exit exits[] = {
      "the proof's checkpoint conflicts with the one stored in the trust file"},
     {TALLY_E_NOT_FOUND, "a file or DIR does not exist"},
     {TALLY_E_IO, "a file cannot be read"},
-    {TALLY_E_QUORUM, "the proof has fewer cosignatures than the trust file requires; the trust "
-                     "file may predate a membership change"},
+    {TALLY_E_QUORUM, "the proof has fewer cosignatures than the trust file requires"},
     {TALLY_E_MISMATCH,
      "DIR does not match the recorded artifact; the status proof was made for a different "
      "artifact, environment, model or version; or an evidence page does not match its records"},
     {TALLY_E_DENIED, "the receipt is valid, but the event was denied or is void"},
     {TALLY_E_STALE, "the trust file has expired or predates a membership change; or the status "
                     "proof is older than --max-age, or its answer of yes has expired"},
+    {TALLY_E_LOST, "the record was lost in a disaster recovery"},
     {TALLY_E_WRONG_LEDGER, "the proof belongs to a different ledger"},
     {TALLY_E_LEVEL,
      "with --base or --strict: the proof comes from a ledger below feature level 4"},

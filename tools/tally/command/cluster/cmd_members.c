@@ -50,7 +50,8 @@ static enum tally_err say(const struct change *change, const char *what,
     if (removed && !already)
         out_line(cli, "next",
                  "stop %s once all other members are running and have caught up (see 'tally "
-                 "cluster status'), then run 'tally trust update' on each trust file",
+                 "cluster status'), then destroy its keys, or run 'tally trust update' on each "
+                 "trust file",
                  member->name);
     return TALLY_OK;
 }

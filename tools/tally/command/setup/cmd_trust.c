@@ -7,6 +7,7 @@
 #include "base/os/file.h"
 #include "cli/out.h"
 #include "command/commands.h"
+#include "command/setup/former_members.h"
 #include "crypto/sign.h"
 #include "formats/receipt/trust_file.h"
 #include "log/audit.h"
@@ -16,7 +17,8 @@ struct renewal {
     struct arena *arena;
     char name[LIMIT_NAME_SIZE + 1];
     struct ledger_config config;
-    uint32_t stolen_keys; /* compromised keys to tolerate, from genesis */
+    struct past_configs past;
+    struct trust_end recovery; /* of a recovery whose Config is the next record, or zeros */
     uint32_t roots_threshold, roots_count;
     struct tally_hash roots[LIMIT_GENESIS_SIGNERS];
     const struct trust *old;          /* NULL: past members are not tracked */
@@ -53,13 +55,24 @@ static void meet(struct renewal *renewal)
     }
 }
 
-static enum tally_err take_config(struct renewal *renewal, struct bytes config)
+static enum tally_err take_config(struct renewal *renewal, const struct record *record,
+                                  struct bytes config)
 {
+    struct past_configs *past = &renewal->past;
+    const struct trust_end change = {record->index + 1, record->time_ms};
+    const bool recovered = renewal->recovery.time_ms != 0;
     const enum tally_err err =
         ledger_config_decode(config, renewal->arena, &renewal->config, NULL);
 
-    if (err == TALLY_OK) meet(renewal);
-    return err;
+    if (err != TALLY_OK) return err;
+    meet(renewal);
+    past->list = arena_grow(renewal->arena, past->list, past->count, sizeof *past->list);
+    config = arena_copy(renewal->arena, config);
+    if (past->list == NULL || config.data == NULL) return TALLY_E_NO_MEMORY;
+    past->list[past->count++] = (struct past_config){
+        config, renewal->config.version, recovered ? renewal->recovery : change, recovered};
+    renewal->recovery = (struct trust_end){0};
+    return TALLY_OK;
 }
 
 static enum tally_err take_record(void *context, const struct replay_item *item)
@@ -67,40 +80,21 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
     const struct event *event = &item->event;
     struct renewal *renewal = context;
 
-    if (item->record.kind == RECORD_CONFIG) return take_config(renewal, item->record.config);
+    if (item->record.kind == RECORD_CONFIG)
+        return take_config(renewal, &item->record, item->record.config);
     if (item->record.kind != RECORD_EVENT || !item->record.event.decision.allowed)
         return TALLY_OK;
     if (event->type == EVENT_ROOT_ROTATED)
         take_roots(renewal, event->root_rotated.threshold, event->root_rotated.keys_count,
                    event->root_rotated.keys);
+    if (event->type == EVENT_LEDGER_RECOVERED)
+        renewal->recovery = (struct trust_end){event->recovered.size, event->recovered.time_ms};
     if (event->type != EVENT_LEDGER_GENESIS) return TALLY_OK;
     (void)snprintf(renewal->name, sizeof renewal->name, "%s", event->genesis.name);
-    renewal->stolen_keys = event->genesis.stolen_keys;
+    renewal->past.stolen_keys = event->genesis.stolen_keys;
     take_roots(renewal, event->genesis.root_threshold, event->genesis.root_keys_count,
                event->genesis.root_keys);
-    return take_config(renewal, event->genesis.config);
-}
-
-/* Loads the old trust file, which identifies the ledger and may hold a saved checkpoint. */
-static enum tally_err load_old(struct cli *cli, struct source *source)
-{
-    const char *path = cli_text(cli, "old");
-    struct tally_diag diag = {""};
-    struct bytes text = {0};
-    enum tally_err err =
-        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &text, &diag);
-
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    source->trust = malloc(sizeof *source->trust);
-    if (source->trust == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = trust_parse(text.data, text.size, source->trust, &diag);
-    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
-    if (!source->trust->has_ledger)
-        return cli_failf(cli, TALLY_E_MALFORMED,
-                         "trust file '%s' has no '# tally ledger <id>' line; ask the ledger's "
-                         "operator for a new copy",
-                         path);
-    return TALLY_OK;
+    return take_config(renewal, &item->record, event->genesis.config);
 }
 
 static enum tally_err replay(struct cli *cli, struct source *source, struct renewal *renewal)
@@ -136,7 +130,7 @@ static enum tally_err make(struct cli *cli, const struct source *source,
     struct tally_diag diag = {""};
     char policy[LEDGER_PUBLICATION_SIZE];
     enum tally_err err = trust_file_policy(
-        &renewal->config, (uint32_t)cli_number(cli, "stolen-keys", renewal->stolen_keys),
+        &renewal->config, (uint32_t)cli_number(cli, "stolen-keys", renewal->past.stolen_keys),
         policy, &diag);
 
     if (err == TALLY_OK)
@@ -169,26 +163,45 @@ static enum tally_err say(struct cli *cli, const struct renewal *renewal,
     return TALLY_OK;
 }
 
+/* Writes the history, followed by the lines of the trust file. */
+static enum tally_err write_new(struct cli *cli, const struct renewal *renewal,
+                                const struct trust *trust)
+{
+    uint8_t *space = arena_alloc(renewal->arena, TRUST_TEXT_MAX + LIMIT_TRUST_FILE_SIZE);
+    struct tally_diag diag = {""};
+    struct bytes history;
+
+    if (space == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    struct bytes_writer current = bytes_writer(space, TRUST_TEXT_MAX);
+    struct bytes_writer file = bytes_writer(space + TRUST_TEXT_MAX, LIMIT_TRUST_FILE_SIZE);
+
+    trust_put(&current, trust);
+    enum tally_err err = former_members_write(&renewal->past, bytes_of(space, current.at),
+                                              renewal->arena, &history, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    bytes_put(&file, history.data, history.size);
+    bytes_put(&file, space, current.at);
+    if (current.bad || file.bad) return cli_fail(cli, TALLY_E_TOO_LARGE, NULL);
+    err = file_create(cli_text(cli, "out"), bytes_of(file.data, file.at), 0644, &diag);
+    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+}
+
 static enum tally_err renew(struct cli *cli, struct source *source)
 {
     struct renewal *renewal = arena_zalloc(source->arena, 1, sizeof *renewal);
     struct trust *trust = arena_zalloc(source->arena, 1, sizeof *trust);
-    char *text = arena_alloc(source->arena, TRUST_TEXT_MAX);
-    struct bytes_writer writer = bytes_writer(text, TRUST_TEXT_MAX);
-    struct tally_diag diag = {""};
 
-    if (renewal == NULL || trust == NULL || text == NULL)
-        return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (renewal == NULL || trust == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     renewal->arena = source->arena;
-    enum tally_err err = load_old(cli, source);
+    /* The old file identifies the ledger, and may hold a saved checkpoint. */
+    enum tally_err err = source_load_trust(cli, cli_text(cli, "old"), source);
+    /* Its signers do not matter here, but a recovery may have dropped that checkpoint. */
+    if (err == TALLY_OK && source_check_members(source, NULL) == TALLY_E_NO_MEMORY)
+        err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (err == TALLY_OK) err = replay(cli, source, renewal);
     if (err == TALLY_OK) err = make(cli, source, renewal, trust);
-    if (err != TALLY_OK) return err;
-    trust_put(&writer, trust);
-    if (writer.bad) return cli_fail(cli, TALLY_E_TOO_LARGE, NULL);
-    err = file_create(cli_text(cli, "out"), bytes_of(text, writer.at), 0644, &diag);
-    return err == TALLY_OK ? say(cli, renewal, trust, cli_text(cli, "out"))
-                           : cli_fail(cli, err, &diag);
+    if (err == TALLY_OK) err = write_new(cli, renewal, trust);
+    return err == TALLY_OK ? say(cli, renewal, trust, cli_text(cli, "out")) : err;
 }
 
 static enum tally_err run(struct cli *cli)
@@ -258,7 +271,7 @@ static enum tally_err describe(struct cli *cli, const struct renewal *renewal,
     return read_expiry(cli, renewal->old, &ret_now->expires_s);
 }
 
-/* Keeps the old file next to the new one, because older receipts are verified against it. */
+/* Keeps the old file next to the new one, for verifiers that cannot read its history. */
 static enum tally_err keep_old(struct cli *cli, const struct renewal *renewal,
                                struct bytes text, const char *path)
 {
@@ -271,10 +284,7 @@ static enum tally_err keep_old(struct cli *cli, const struct renewal *renewal,
     const enum tally_err err = file_create(kept, text, 0644, &diag);
     if (err != TALLY_OK && err != TALLY_E_CONFLICT) return cli_fail(cli, err, &diag);
     if (!cli_flag(cli, "json"))
-        out_line(cli, "before",
-                 "%s (the previous trust file; use it for receipts issued before the "
-                 "membership changed)",
-                 kept);
+        out_line(cli, "before", "%s (a copy of the previous trust file)", kept);
     return TALLY_OK;
 }
 
@@ -286,17 +296,19 @@ static enum tally_err rewrite(struct cli *cli, const struct source *source,
     const struct bytes note = source->checkpoint.note;
     uint8_t *buffer = arena_alloc(source->arena, LIMIT_TRUST_FILE_SIZE);
     struct bytes_writer writer = bytes_writer(buffer, LIMIT_TRUST_FILE_SIZE);
-    const struct trust_update update = {
+    struct trust_update update = {
         .text = text,
         .old = renewal->old,
         .now = trust,
-        .stolen_keys = (uint32_t)cli_number(cli, "stolen-keys", renewal->stolen_keys),
+        .stolen_keys = (uint32_t)cli_number(cli, "stolen-keys", renewal->past.stolen_keys),
         .stolen_keys_asked = cli_text(cli, "stolen-keys") != NULL};
     struct trust_checkpoint found;
     struct tally_diag diag = {""};
 
     if (buffer == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    enum tally_err err = trust_update(&update, &writer, &diag);
+    enum tally_err err =
+        former_members_write(&renewal->past, text, source->arena, &update.history, &diag);
+    if (err == TALLY_OK) err = trust_update(&update, &writer, &diag);
     if (err == TALLY_OK) err = trust_parse(buffer, writer.at, trust, &diag);
     if (err == TALLY_OK)
         err = trust_check_checkpoint(trust, note.data, note.size, &found, &diag);
@@ -311,17 +323,22 @@ static enum tally_err update(struct cli *cli, struct source *source)
     const char *out = cli_text(cli, "out");
     struct renewal *renewal = arena_zalloc(source->arena, 1, sizeof *renewal);
     struct trust *trust = arena_zalloc(source->arena, 1, sizeof *trust);
+    struct trust *known = arena_alloc(source->arena, sizeof *known);
     struct bytes old = {0}, new = {0};
     struct tally_diag diag = {""};
 
-    if (renewal == NULL || trust == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (renewal == NULL || trust == NULL || known == NULL)
+        return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     renewal->arena = source->arena;
-    renewal->old = source->trust;
+    renewal->old = known; /* the source's copy may have followed the members */
     enum tally_err err =
         disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, source->arena, &old, &diag);
+    if (err == TALLY_OK) err = trust_parse(old.data, old.size, known, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = replay(cli, source, renewal);
-    if (err == TALLY_OK) err = check_known(cli, renewal);
+    /* The members in the file may have joined in records that a recovery lost. */
+    if (err == TALLY_OK && !former_members_lost(&renewal->past, old))
+        err = check_known(cli, renewal);
     if (err == TALLY_OK) err = describe(cli, renewal, trust);
     if (err == TALLY_OK) err = rewrite(cli, source, renewal, old, trust, &new);
     if (err == TALLY_OK && out == NULL) err = keep_old(cli, renewal, old, path);
@@ -407,8 +424,10 @@ const struct cli_command command_trust_update = {
         "the file's existing members as the file requires. Comments, URLs, external witnesses "
         "and custom groups are preserved.\n\n"
         "The updated file stores the size and root hash of the audited tree, and any later log "
-        "must extend that tree. If the membership changed, the previous file is kept as "
-        "FILE.N, where N is its membership version, for verifying older receipts.",
+        "must extend that tree. If the membership changed, a copy of the previous file is kept "
+        "as "
+        "FILE.N, where N is its membership version. The updated file also lists the former "
+        "members, so it verifies receipts of every age.",
     .examples = "tally trust update --trust=acme.trust --from-log=acme-log\n"
                 "tally trust update --expires=400d",
     .exits = update_exits,

@@ -390,6 +390,23 @@ static enum tally_err learn(struct reader *reader, struct bytes trust)
                                         diag.text[0] == '\0' ? "" : ": ", diag.text);
 }
 
+/* Shows the judge the newest receipt, which carries the chain for all of them. Its faults are
+ * reported when it is read in order. */
+static void follow_members(struct reader *reader)
+{
+    char path[PATH_SIZE], name[PACK_PATH_SIZE];
+    struct tally_receipt *receipt = NULL;
+    enum tally_verdict verdict;
+    struct bytes file;
+
+    if (reader->count == 0) return;
+    (void)snprintf(path, sizeof path, "%s/%s", reader->directory,
+                   pack_path(reader->numbers[reader->count - 1], name));
+    if (disk_read(path, LIMIT_PROOF_FILE_SIZE, reader->file, &file, NULL) == TALLY_OK &&
+        receipt_judge(reader->judge, file, NULL, &verdict, &receipt, NULL) == TALLY_OK)
+        tally_receipt_free(receipt);
+}
+
 static void read_all(struct reader *reader, struct cli *cli)
 {
     struct progress progress = progress_begin(cli->err, !cli_flag(cli, "json"),
@@ -421,6 +438,7 @@ enum tally_err pack_read(struct cli *cli, const char *directory, struct bytes tr
     if (err == TALLY_OK) {
         list(&reader, true);
         list(&reader, false);
+        follow_members(&reader);
         read_all(&reader, cli);
         check_notes(&reader);
         if (reader.err == TALLY_OK) reader.err = learn(&reader, trust);

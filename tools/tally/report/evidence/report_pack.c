@@ -395,6 +395,11 @@ static enum tally_err write_receipts(struct pack_work *work, const char *out)
         err = write_receipt(work, out, work->records[i], NULL);
         progress_show(&progress, i + 1, work->count);
     }
+    /* All receipts have the same checkpoint, so only the newest one carries the chain. */
+    const struct links links = source_links(work->report->source);
+
+    work->extra.chain_count = proof_extra_chain_fits(links.list, links.count);
+    if (links.count > 0) work->extra.chain = links.list + links.count - work->extra.chain_count;
     if (err == TALLY_OK) err = write_receipt(work, out, size - 1, &work->extra);
     progress_end(&progress);
     return err;
