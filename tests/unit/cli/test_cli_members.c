@@ -67,6 +67,22 @@ static void add(uint32_t id)
     change(words);
 }
 
+START_TEST(a_new_member_needs_usable_urls)
+{
+    static const char *const options[] = {"--peer-url=10.0.0.4", "--client-url=tcp://a:99999"};
+    struct ledger_member member = member_run_newcomer(2);
+    char line[MEMBER_LINE_SIZE];
+
+    memcpy(member.tls_key, fixture_hash(802).bytes, SIGN_PUBLIC_BYTES);
+    member_line_put(&member, line);
+    ck_assert_int_eq(
+        cli_run("cluster add %s %s --key=admin --cluster=u --ack=committed --no-wait", line,
+                options[_i]),
+        TALLY_E_INVALID);
+    ck_assert_uint_eq(ledger_cluster.appends, 0);
+}
+END_TEST
+
 START_TEST(a_log_key_named_meanwhile_does_not_fail_a_change)
 {
     ledger_cluster.after_status = name_log_key;
@@ -227,6 +243,7 @@ static Suite *make_suite(void)
 
     tcase_add_checked_fixture(all, setup, cli_people_close);
     tcase_add_test(all, a_log_key_named_meanwhile_does_not_fail_a_change);
+    tcase_add_loop_test(all, a_new_member_needs_usable_urls, 0, 2);
     tcase_add_test(all, a_custom_policy_is_not_dropped);
     tcase_add_test(all, a_member_moves);
     tcase_add_test(all, a_move_to_an_unusable_address_is_refused);

@@ -1,6 +1,7 @@
 #include "command/cluster/change.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/os/disk.h"
@@ -8,6 +9,36 @@
 #include "formats/event/level.h"
 #include "log/cluster.h"
 #include "submit/publication.h"
+#include "wire/wire.h"
+
+enum tally_err change_check_url(struct cli *cli, const char *url)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+    struct tally_diag diag = {""};
+    char *end = NULL;
+
+    if (wire_url_check(url, &diag) != TALLY_OK) return cli_fail(cli, TALLY_E_INVALID, &diag);
+    const char *host = wire_url_address(url), *colon = strrchr(url, ':');
+    const size_t size = (size_t)(colon - host);
+    const unsigned long port = strtoul(colon + 1, &end, 10);
+    const bool six = host[0] == '[' && colon[-1] == ']' &&
+                     strspn(host + 1, "0123456789abcdefABCDEF:.") + 2 == size;
+
+    if ((!six && strspn(host, letters) != size) || *end != '\0' || port == 0 ||
+        port > UINT16_MAX)
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "the URL '%s' has an invalid host or port; a host is a name or an address "
+            "without a port, such as 10.0.0.1 or [2001:db8::1]",
+            url);
+    if (strspn(host, "[]0.:") > size)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "the URL '%s' has a wildcard address; give the address at which other "
+                         "nodes and clients reach the member",
+                         url);
+    return TALLY_OK;
+}
 
 /* Sets the publication policy of `next`: the one in --policy, else a custom policy in force,
  * else the default for the new voters. */

@@ -46,5 +46,8 @@ TALLY_NODISCARD enum tally_err change_refresh(struct change *change);
  * effect. `action` is the name of a MemberAction. */
 TALLY_NODISCARD enum tally_err change_carry_out(struct change *change, const char *action,
                                                 const struct ledger_member *member);
+/* Checks a member's URL, including its host and port, because a node cannot start if it cannot
+ * parse one. Errors: TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err change_check_url(struct cli *cli, const char *url);
 
 #endif

@@ -56,9 +56,15 @@ static enum tally_err say(const struct change *change, const char *what,
     return TALLY_OK;
 }
 
-static void take_url(const char *from, char to[LIMIT_URL_SIZE + 1])
+/* Applies an option that overrides a URL. */
+static enum tally_err take_url(struct cli *cli, const char *option,
+                               char url[LIMIT_URL_SIZE + 1])
 {
-    if (from != NULL) (void)snprintf(to, LIMIT_URL_SIZE + 1, "%s", from);
+    const char *given = cli_text(cli, option);
+    const enum tally_err err = given == NULL ? TALLY_OK : change_check_url(cli, given);
+
+    if (err == TALLY_OK && given != NULL) (void)snprintf(url, LIMIT_URL_SIZE + 1, "%s", given);
+    return err;
 }
 
 /* Reads the new node from its setup line or its key file, and applies the options. */
@@ -87,9 +93,8 @@ static enum tally_err take_node(struct cli *cli, struct ledger_member *member)
     }
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (site != NULL) (void)snprintf(member->site, sizeof member->site, "%s", site);
-    take_url(cli_text(cli, "peer-url"), member->peer_url);
-    take_url(cli_text(cli, "client-url"), member->client_url);
-    return TALLY_OK;
+    err = take_url(cli, "peer-url", member->peer_url);
+    return err == TALLY_OK ? take_url(cli, "client-url", member->client_url) : err;
 }
 
 /* Returns the entry of `next` for a member of the current Config. */

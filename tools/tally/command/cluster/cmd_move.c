@@ -1,6 +1,5 @@
 /* `tally cluster move`: changes the URLs that the ledger records for a member. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/out.h"
@@ -8,37 +7,6 @@
 #include "command/commands.h"
 #include "formats/event/level.h"
 #include "wire/wire.h"
-
-/* A node cannot start if it cannot parse a member's URL, so the host and port are checked
- * too. */
-static enum tally_err check_url(struct cli *cli, const char *url)
-{
-    static const char letters[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
-    struct tally_diag diag = {""};
-    char *end = NULL;
-
-    if (wire_url_check(url, &diag) != TALLY_OK) return cli_fail(cli, TALLY_E_INVALID, &diag);
-    const char *host = wire_url_address(url), *colon = strrchr(url, ':');
-    const size_t size = (size_t)(colon - host);
-    const unsigned long port = strtoul(colon + 1, &end, 10);
-    const bool six = host[0] == '[' && colon[-1] == ']' &&
-                     strspn(host + 1, "0123456789abcdefABCDEF:.") + 2 == size;
-
-    if ((!six && strspn(host, letters) != size) || *end != '\0' || port == 0 ||
-        port > UINT16_MAX)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "the URL '%s' has an invalid host or port; a host is a name or an address "
-            "without a port, such as 10.0.0.1 or [2001:db8::1]",
-            url);
-    if (strspn(host, "[]0.:") > size)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "the URL '%s' has a wildcard address; give the address at which other "
-                         "nodes and clients reach the member",
-                         url);
-    return TALLY_OK;
-}
 
 /* Replaces `url` with the value of `option`, or else its host with --address. */
 static enum tally_err take_url(struct cli *cli, const char *option,
@@ -59,7 +27,7 @@ static enum tally_err take_url(struct cli *cli, const char *option,
                        strrchr(url, ':'));
         given = built;
     }
-    const enum tally_err err = check_url(cli, given);
+    const enum tally_err err = change_check_url(cli, given);
     if (err == TALLY_OK) memcpy(url, given, strlen(given) + 1); /* its size is checked */
     return err;
 }
