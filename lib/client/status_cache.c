@@ -19,7 +19,6 @@
 #include "formats/receipt/receipt.h"
 
 enum {
-    COSIGNATURES_PAUSE_MS = 1280, /* the longest pause; all of them take twice as long */
     HEX_SIZE = 2 * TALLY_HASH_BYTES + 1,
     NAME_SIZE = 96,                                     /* of a file in the subdirectory */
     DIRECTORY_SIZE_MAX = DISK_PATH_MAX - 4 * NAME_SIZE, /* leaves space for the names below */
@@ -296,16 +295,14 @@ static enum tally_err take_answer(struct slot *slot, const struct tally_check_re
     return answer->answer == TALLY_OK ? err : forget(slot, err, diag);
 }
 
-/* A trust file can require more cosignatures than the nodes wait for before they publish a
- * checkpoint. The others normally follow within one round trip, so ask again for a while. */
 static enum tally_err await_cosignatures(struct status_cache_node node, struct slot *slot,
                                          struct verified **ret_verified,
                                          struct tally_diag *diag)
 {
     enum tally_err err = TALLY_E_QUORUM;
 
-    for (int pause_ms = 10; pause_ms <= COSIGNATURES_PAUSE_MS && err == TALLY_E_QUORUM;
-         pause_ms *= 2) {
+    for (int pause_ms = STATUS_PAUSE_MS_MIN;
+         pause_ms <= STATUS_PAUSE_MS_MAX && err == TALLY_E_QUORUM; pause_ms *= 2) {
         const struct tally_answer *answer = NULL;
 
         slot_unlock(slot);

@@ -22,6 +22,11 @@ enum {
     STATUS_NEW_MS = 10 * 60 * 1000,
 };
 
+/* A trust file can require more cosignatures than the nodes wait for before they publish a
+ * checkpoint. The others normally follow within one round trip, so a client asks again after
+ * pauses that double between these bounds. */
+enum { STATUS_PAUSE_MS_MIN = 10, STATUS_PAUSE_MS_MAX = 1280 };
+
 /* The client and its functions, which tests replace. */
 struct status_cache_node {
     struct tally_client *client;

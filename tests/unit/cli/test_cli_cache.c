@@ -246,6 +246,12 @@ START_TEST(late_cosignatures_are_awaited)
     early_answer = &early;
     must(0, online(&yes, ""));
     must(0, offline(""));
+    early_answer = &early;
+    node_err = TALLY_OK;
+    node_answer = &yes;
+    must(0,
+         cli_run("check --cluster=u --trust=trust --root=%s --environment=production --out=p",
+                 root));
 }
 END_TEST
 

@@ -1,4 +1,5 @@
 /* The command 'tally check', which reports whether an artifact may run in an environment. */
+#include <poll.h>
 #include <string.h>
 
 #include "base/limits.h"
@@ -118,18 +119,12 @@ static enum tally_err write_proof(struct cli *cli, struct tally_bytes proof)
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
-/* Writes the status proof. With a trust file, it first verifies the proof, whose answer then
- * replaces the node's. */
-static enum tally_err keep_proof(const struct check *check, struct tally_status **ret_status)
+static enum tally_err verify_proof(const struct check *check, struct bytes trust,
+                                   struct tally_status **ret_status, struct tally_diag *diag)
 {
-    struct cli *cli = check->cli;
     const struct tally_check_result *result = &check->reply.answer->check;
-    const struct bytes proof = bytes_of(result->proof.data, result->proof.size);
     struct tally_question asked = check->question.asked;
     struct tally_check_query *query = &asked.check;
-    struct tally_diag diag = {""};
-    struct bytes trust = {0};
-    enum tally_err err = TALLY_OK;
 
     /* The node supplies what was not named: the root of a version, and the environment and the
      * deployed model of an endpoint. */
@@ -138,20 +133,43 @@ static enum tally_err keep_proof(const struct check *check, struct tally_status 
     if (query->endpoint != NULL && query->model == NULL)
         query->model = check->reply.answer->model;
     query->endpoint = NULL;
-    if (proof.size == 0)
+    return tally_status_verify_at(trust.data, trust.size, result->proof.data,
+                                  result->proof.size, &asked, clock_wall_ms(), ret_status,
+                                  diag);
+}
+
+static bool has_no_proof(const struct tally_answer *answer)
+{
+    return answer->check.proof.size == 0;
+}
+
+/* Writes the status proof. With a trust file, it first verifies the proof, whose answer then
+ * replaces the node's. */
+static enum tally_err keep_proof(struct check *check, struct tally_status **ret_status)
+{
+    struct cli *cli = check->cli;
+    const char *path = cli_text(cli, "trust");
+    struct tally_diag diag = {""};
+    struct bytes trust = {0};
+
+    if (has_no_proof(check->reply.answer))
         return cli_failf(
             cli, TALLY_E_LEVEL,
             "the node that answered does not support status proofs; upgrade it, or omit --out");
-    if (cli_text(cli, "trust") != NULL) {
-        err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, check->arena,
-                              &trust, &diag);
-        if (err == TALLY_OK)
-            err = tally_status_verify_at(trust.data, trust.size, proof.data, proof.size, &asked,
-                                         clock_wall_ms(), ret_status, &diag);
-        if (err == TALLY_OK && answer_check_new(cli, (*ret_status)->time_ms) != TALLY_OK)
-            return TALLY_E_STALE;
+    if (path == NULL) return write_proof(cli, check->reply.answer->check.proof);
+    enum tally_err err =
+        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->arena, &trust, &diag);
+
+    if (err == TALLY_OK) err = verify_proof(check, trust, ret_status, &diag);
+    for (int pause_ms = STATUS_PAUSE_MS_MIN;
+         pause_ms <= STATUS_PAUSE_MS_MAX && err == TALLY_E_QUORUM; pause_ms *= 2) {
+        (void)poll(NULL, 0, pause_ms);
+        if (!ask_again(check, has_no_proof)) break;
+        err = verify_proof(check, trust, ret_status, &diag);
     }
-    return err == TALLY_OK ? write_proof(cli, result->proof) : cli_fail(cli, err, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (answer_check_new(cli, (*ret_status)->time_ms) != TALLY_OK) return TALLY_E_STALE;
+    return write_proof(cli, check->reply.answer->check.proof);
 }
 
 /* Print the answer, and return it as the exit status. Only an unknown folder is read a second
@@ -181,7 +199,7 @@ static enum tally_err print(const struct check *check, const struct tally_answer
     return answer->check.answer;
 }
 
-static enum tally_err tell(const struct check *check)
+static enum tally_err tell(struct check *check)
 {
     const struct tally_cache_result *verified = check->reply.verified;
     struct tally_status *status = NULL;
