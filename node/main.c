@@ -9,9 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/limits.h"
 #include "base/os/disk.h"
-#include "base/os/file.h"
 #include "base/text/text.h"
 #include "config/config.h"
 #include "config/node_config.h"
@@ -152,8 +150,6 @@ static int init_as_configured(const struct options *options)
 static int init(const struct options *options)
 {
     struct tally_diag diag = {{0}};
-    uint8_t *genesis = NULL;
-    size_t size = 0;
     enum tally_err err;
 
     if (options->member < 0) return wrong_usage("--member must be a positive number", NULL);
@@ -162,12 +158,8 @@ static int init(const struct options *options)
         return wrong_usage("init requires either --genesis, --key and --data, or --config",
                            NULL);
     }
-    err = file_read(options->genesis, LIMIT_GENESIS_SIZE, &genesis, &size, &diag);
-    if (err == TALLY_OK) {
-        err = run_init(options->data, bytes_of(genesis, size), options->key,
-                       (uint32_t)options->member, &diag);
-    }
-    free(genesis);
+    err = run_init(options->data, options->genesis, options->key, (uint32_t)options->member,
+                   &diag);
     if (err != TALLY_OK) return fail(err, &diag);
     printf("%s is ready for `tallyd run`\n", options->data);
     return 0;
@@ -365,19 +357,23 @@ static void print_checked(const struct run_checked *checked, enum tally_err err,
                    "missing blocks from its journal or from the other members\n",
                    (unsigned long long)checked->lost_to);
         }
+        if (checked->recovered > 0)
+            printf("the root keys recovered the ledger from a snapshot of %llu records\n",
+                   (unsigned long long)checked->recovered);
         if (checked->halted)
             puts("the node halted and will not start until an operator has investigated");
         if (err == TALLY_OK) puts("no damage found");
         return;
     }
     object = json_pack(
-        "{s:b, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:i, s:b}", "good",
+        "{s:b, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:i, s:b, s:I}", "good",
         err == TALLY_OK, "error", err == TALLY_OK ? "" : tally_err_text(err), "why", why,
         "blocks", (json_int_t)checked->blocks, "bytes", (json_int_t)checked->bytes, "records",
         (json_int_t)checked->records, "keys", (json_int_t)checked->keys, "signed",
         (json_int_t)checked->signed_size, "published", (json_int_t)checked->published,
         "lost_to", (json_int_t)checked->lost_to, "ballast", checked->ballast,
-        "witness_copies_damaged", (int)checked->safety_file_copies, "halted", checked->halted);
+        "witness_copies_damaged", (int)checked->safety_file_copies, "halted", checked->halted,
+        "recovered", (json_int_t)checked->recovered);
     text = object == NULL ? NULL : json_dumps(object, JSON_INDENT(2));
     if (text != NULL) puts(text);
     free(text);

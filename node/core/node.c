@@ -71,6 +71,7 @@ static bool blocks_describe(struct node *node, const struct node_message *messag
             return false;
         }
         if (header.index != raft->prev_index + 1 + i || header.term > raft->term) return false;
+        if (header.kind == BLOCK_HISTORY) return false; /* only initialisation stores these */
         *ret_why = "blocks_unchained";
         if (!hash_equal(&header.previous, &previous)) return false;
         *ret_why = "blocks_in_future";

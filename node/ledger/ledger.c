@@ -109,6 +109,12 @@ enum tally_err apply_config(struct apply *apply)
     return apply->result->config.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
+/* No leader has term 0, so only initialisation can have stored such a block. */
+static bool is_history(const struct block_header *header)
+{
+    return header->kind == BLOCK_HISTORY && header->term == 0;
+}
+
 /* Add the records of the block's body. A body that should be empty but is not, a second
  * genesis, and an unauthorised Config each become a Void record. */
 static enum tally_err apply_body(struct apply *apply)
@@ -127,6 +133,9 @@ static enum tally_err apply_body(struct apply *apply)
         break;
     case BLOCK_CONFIG:
         return apply_config(apply);
+    case BLOCK_HISTORY:
+        if (is_history(&apply->header)) return apply_history(apply);
+        break;
     }
     return ledger_add_void(apply, VOID_BLOCK_MALFORMED, apply->body);
 }
@@ -173,7 +182,8 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
     arena_reset(ledger->scratch, 0);
     block_hash(&apply.header, &apply.hash);
     apply.body = block_body(block);
-    if (apply.header.time_ms > ledger->applied.time_ms) {
+    /* The records of a snapshot have their own times. */
+    if (apply.header.time_ms > ledger->applied.time_ms && !is_history(&apply.header)) {
         ledger->applied.time_ms = apply.header.time_ms;
     }
     err = apply_body(&apply);

@@ -202,9 +202,11 @@ struct ledger_leaf {
     /* Cached inputs, reused when the next leaf is read. */
     uint64_t block; /* 0: none */
     struct bytes body;
-    struct ledger_batch *batch; /* NULL if it belongs to no batch */
-    uint32_t position;          /* the event's position in the batch */
-    uint64_t policy;            /* version that decided; 0: none */
+    struct store *history;            /* its store if `block` is a HISTORY block, else NULL */
+    struct ledger_siblings *siblings; /* the last batch that was read from such blocks */
+    struct ledger_batch *batch;       /* NULL if it belongs to no batch */
+    uint32_t position;                /* the event's position in the batch */
+    uint64_t policy;                  /* version that decided; 0: none */
     struct tally_hash policy_digest;
     struct ledger_ahead *ahead; /* prefetched locators, or NULL */
     struct ledger_nodes *nodes; /* cached path nodes, or NULL */

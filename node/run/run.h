@@ -52,13 +52,13 @@ struct run_config {
     struct rate_limits rate_limits;
 };
 
-/* Create the data directory `data` from a sealed genesis. The node's key file `key_path` is
- * moved into it, so that the key cannot be used for a second directory.
+/* Create the data directory `data` from a sealed or recovered genesis file. The node's key file
+ * `key_path` is moved into it, so that the key cannot be used for a second directory.
  *   join_as  the member id from `tally cluster add`, or 0 if the genesis lists this node
  * Errors: TALLY_E_CONFLICT (the directory exists), TALLY_E_NOT_FOUND (no such member or key
  * file), TALLY_E_MISMATCH (the member has different keys), TALLY_E_SIGNERS, TALLY_E_MALFORMED
  * (genesis), TALLY_E_IO (including too little space). */
-TALLY_NODISCARD enum tally_err run_init(const char *data, struct bytes genesis,
+TALLY_NODISCARD enum tally_err run_init(const char *data, const char *genesis_path,
                                         const char *key_path, uint32_t join_as,
                                         struct tally_diag *diag);
 
@@ -72,6 +72,7 @@ struct run_checked {
     uint64_t blocks, records, keys, bytes; /* checked; `bytes` counts blocks only */
     uint64_t signed_size;        /* records of the largest tree that this node signed */
     uint64_t published;          /* records that its checkpoint covers */
+    uint64_t recovered;          /* the size from which the newest recovery continued, or 0 */
     uint64_t lost_to;            /* the block that a short log should reach, or 0 */
     unsigned safety_file_copies; /* damaged safety file copies; the next start repairs them */
     bool halted;                 /* it halted and must not start */

@@ -89,6 +89,7 @@ class Machines:
         check(done.returncode == 0, "exit %d\n%s%s" % (done.returncode, done.stdout, done.stderr))
         if command.startswith("tallyd setup"):
             self.lines[name] = done.stdout.strip()
-        for key, value in re.findall(r" (TALLY_\w+)=(\S+)", done.stdout) if command.startswith("tally setup") else []:
+        prints_export = command.startswith(("tally setup", "tally cluster recover"))
+        for key, value in re.findall(r" (TALLY_\w+)=(\S+)", done.stdout) if prints_export else []:
             self.environment[key] = value.replace("$PWD", self.path(name))  # the `export` that it prints
         return done.stdout

@@ -1,15 +1,23 @@
 #!/usr/bin/env python3
 """Goal: the procedures in docs/operations/backup-and-recovery.md work as described. Method: the
-commands of the page, typed by machines.py, after a disk was lost, then a majority, then everything."""
+commands of the page, typed by machines.py, after a disk was lost, then a majority, then everything.
+The recovered cluster then gains a member and is recovered a second time."""
+import json
+import os
 import signal
 
 from machines import Machines, commands
-from support import check, until
+from support import SOURCE, check, until
+
+ROLES = "admin+author+approver+deployer+evaluator"
+BOTH = "--key=alice --with=bob"
+REVOKED = 21
 
 
 def type_all(machines: Machines, heading: str, page: str = "backup-and-recovery.md") -> None:
     for name, command in commands("docs/operations/" + page, heading):
-        machines.type(name, command)
+        people = "--policy=small --people=alice:%s,bob:%s" % (ROLES, ROLES)
+        machines.type(name, command.replace("--people=alice:admin+author,bob:admin", people))
 
 
 def lose(machines: Machines, name: str) -> None:
@@ -18,31 +26,110 @@ def lose(machines: Machines, name: str) -> None:
     machines.type(name, "rm -r %s.data" % name)
 
 
+def approve(machines: Machines) -> None:
+    """Version 1 may run. Version 2 was approved too, and is revoked."""
+    machines.type("n1", "tally environment register --environment=production --kind=production " + BOTH)
+    machines.type("n1", "mkdir base && echo weights >base/weights && tally base register --key=alice --base=tinyllama-1.1b base")
+    machines.type("n1", "tally model create --key=alice --model=scorer --owner=alice --risk-tier=low")
+    for version in (1, 2):
+        for command in (
+            os.path.join(SOURCE, "cluster/sample-adapter") + " v{0} {0}",
+            "tally register --key=alice --model=scorer --version={0} --base=base/tinyllama-1.1b --out=receipt-{0} v{0}",
+            "tally request --key=alice --version=scorer/{0} --environment=production",
+            "tally approve --key=bob --version=scorer/{0}",
+            "tally promote --key=alice --version=scorer/{0} --environment=production",
+        ):
+            machines.type("n1", command.format(version))
+    machines.type("n1", "tally revoke --version=scorer/2 --cause=safety " + BOTH)
+
+
+def check_answers(machines: Machines) -> None:
+    """The gate keeps the first day's trust file."""
+    for version, expected in ((1, 0), (2, REVOKED)):
+        done = machines.ask("n1", "tally check --trust=first.trust --environment=production v%d" % version)
+        check(done.returncode == expected, "version %d: exit %d\n%s" % (version, done.returncode, done.stderr))
+
+
+def check_warning(machines: Machines, expected: bool) -> None:
+    for command in ("tally status", "tally cluster status"):
+        done = machines.ask("n9", command + " --json")
+        check(("unacknowledged_recovery" in json.loads(done.stdout)) == expected, done.stdout)
+        check(("tally cluster acknowledge" in done.stderr) == expected, done.stderr)
+
+
+def lose_everything(machines: Machines) -> None:
+    type_all(machines, "Create a ledger on three machines", "setup.md")
+    machines.type("n1", "cp ledger.trust first.trust")
+    approve(machines)
+    type_all(machines, "Save snapshots")
+
+    lose(machines, "n3")
+    type_all(machines, "Replace a lost member")
+    status = machines.type("n1", "tally cluster status")
+    check("n4 " in status and "3 of 3 voters are available" in status, status)
+    check_answers(machines)
+
+    lose(machines, "n4")
+    lose(machines, "n2")
+    until(lambda: machines.ask("n1", "tally cluster status --timeout=1").returncode == 14, "no events are taken")
+    machines.type("n9", "tally snapshot save acme-snapshot")
+    lose(machines, "n1")
+    machines.type("n9", "cp ../n1/alice ../n1/bob ../n1/root ../n1/ledger.trust .")
+
+
+def recover(machines: Machines) -> None:
+    type_all(machines, "Recover the ledger")
+    check_answers(machines)
+    check_warning(machines, True)
+    type_all(machines, "Acknowledge the loss")
+    check_warning(machines, False)
+    index = json.loads(machines.type("n1", "tally verify --json receipt-1"))["index"]
+    machines.type("n9", "tally prove --index=%d --out=again && tally verify --trust=recovered/ledger.trust again" % index)
+    machines.type("n1", "tally trust update && tally verify receipt-1 && tally verify ../n9/again")
+    machines.type("n9", "tally report changes && tally report pack --subject=scorer/1 --out=pack && tally verify pack")
+
+
+def join_and_rebuild(machines: Machines) -> None:
+    machines.type("n8", "tallyd setup --name=n8 --site=rome --address=10.0.7.1")
+    added = json.loads(machines.type("n9", "tally cluster add --json %s LINE8" % BOTH))
+    machines.type("n9", "scp recovered/ledger.genesis 10.0.7.1:")
+    machines.type("n8", "tallyd run --config=n8.yaml --member=%d" % added["id"])
+    machines.type("n9", "tally cluster promote n8 " + BOTH)
+
+    machines.end("n7")
+    check("recovered the ledger" in machines.type("n7", "tallyd check --data=n7.data"), "tallyd check omits the recovery")
+    machines.type("n7", "rm -r n7.data/db ledger.genesis")
+    machines.type("n7", "tallyd run --config=n7.yaml")
+    until(lambda: "4 of 4 voters" in machines.ask("n9", "tally cluster status").stdout, "n7 has rebuilt its database")
+
+
+def recover_again(machines: Machines) -> None:
+    """The new node takes the name and address of n5, where the former members n6 and n7 find it."""
+    machines.type("n9", "tally snapshot save acme-snapshot")
+    for name in ("n5", "n6", "n7", "n8"):
+        machines.end(name, signal.SIGKILL)
+    machines.type("n5", "rm -r n5.*")
+    machines.type("n5", "tallyd setup --name=n5 --site=berlin --address=10.0.4.1")
+    machines.type("n9", "tally cluster recover --snapshot=acme-snapshot --key=root --out=second LINE5")
+    machines.type("n9", "scp second/ledger.genesis 10.0.4.1:")
+    for name in ("n5", "n6", "n7"):
+        machines.type(name, "tallyd run --config=%s.yaml" % name)
+    machines.type("n9", "tally cluster status")
+    check_answers(machines)
+    check_warning(machines, True)
+    recoveries = json.loads(machines.type("n9", "tally audit --json"))["recoveries"]
+    check([one["acknowledged"] for one in recoveries] == [True, False], recoveries)
+    for name in ("n6", "n7"):
+        check(machines.nodes[name].wait(timeout=120) != 0, "%s did not halt" % name)
+        machines.type(name, "grep -q 'recovered this ledger' %s.data/halted" % name)
+
+
 def main() -> None:
     with Machines() as machines:
-        type_all(machines, "Create a ledger on three machines", "setup.md")
-        machines.type("n1", "tally model create --key=alice --model=first --owner=alice --risk-tier=low")
-        type_all(machines, "Save snapshots")
-
-        lose(machines, "n3")
-        type_all(machines, "Replace a lost member")
-        status = machines.type("n1", "tally cluster status")
-        check("n4 " in status and "3 of 3 voters are available" in status, status)
-
-        lose(machines, "n4")
-        lose(machines, "n2")
-        until(lambda: machines.ask("n1", "tally cluster status --timeout=1").returncode == 14, "no events are taken")
-        machines.type("n9", "tally snapshot save acme-snapshot")
-        lose(machines, "n1")
-
-        # What people have kept: their keys, the trust files, the snapshot.
-        machines.type("n5", "cp -r ../n1/alice* ../n1/bob* ../n9/acme-snapshot . && cp ../n1/ledger.trust old.trust && "
-                            "cp ../n1/ledger.trust.* older.trust")
-        type_all(machines, "Start a new ledger")
-        machines.type("n5", "tally snapshot status acme-snapshot --trust=old.trust")
-        machines.type("n5", "tally verify --trust=older.trust --proof=../n1/model-first.model.created.tlog-proof")
-        kept = machines.type("n5", "sha256sum acme-snapshot/checkpoint").split()[0]
-        check(kept in machines.type("n5", "tally log --subject=ledger/acme-2 --json"), "the new ledger does not name the old one")
+        lose_everything(machines)
+        recover(machines)
+        join_and_rebuild(machines)
+        recover_again(machines)
 
 
 main()

@@ -135,6 +135,16 @@ const struct workflow workflow_rows_making[] = {
              "current threshold of the current keys, and by --threshold of the new keys. "
              "--keys lists the complete new set.",
      .example = "--ledger=acme --keys=r1.pub,r2.pub,r3.pub --threshold=2 --with=r1,r2"},
+    {.name = "cluster acknowledge",
+     .type = EVENT_RECOVERY_ACKNOWLEDGED,
+     .filled = "recovery",
+     .find = find_recovery,
+     .summary = "confirm that the records which a recovery may have lost were dealt with",
+     .text = "After 'tally cluster recover', 'tally status' and 'tally cluster status' warn "
+             "until an administrator runs this command. First record again every revocation, "
+             "quarantine and suspension that was made after the snapshot. The role admin is "
+             "enough, whatever the policy is. By default the newest recovery is acknowledged.",
+     .example = "--ledger=acme"},
     {.name = "policy publish",
      .type = EVENT_POLICY_PUBLISHED,
      .found = "version previous_digest policy",

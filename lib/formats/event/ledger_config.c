@@ -227,6 +227,15 @@ const struct ledger_member *ledger_config_named(const struct ledger_config *conf
     return NULL;
 }
 
+bool ledger_config_has_key_of(const struct ledger_config *config,
+                              const struct ledger_member *member)
+{
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (!keys_differ(&config->members[i], member)) return true;
+    }
+    return false;
+}
+
 uint32_t ledger_config_voters(const struct ledger_config *config)
 {
     uint32_t voters = 0;

@@ -88,6 +88,9 @@ const struct ledger_member *ledger_config_member(const struct ledger_config *con
                                                  uint32_t id);
 const struct ledger_member *ledger_config_named(const struct ledger_config *config,
                                                 const char *name);
+/* Does one of the Config's members have any key of `member`? */
+bool ledger_config_has_key_of(const struct ledger_config *config,
+                              const struct ledger_member *member);
 uint32_t ledger_config_voters(const struct ledger_config *config);
 
 #endif

@@ -54,7 +54,7 @@ enum tally_err block_header_decode(struct bytes block, struct block_header *ret_
     const uint8_t kind = bytes_get_u8(&reader);
     const uint8_t flags = bytes_get_u8(&reader);
 
-    if (kind < BLOCK_GENESIS || kind > BLOCK_TICK) return malformed(diag, "kind is unknown");
+    if (kind < BLOCK_GENESIS || kind > BLOCK_HISTORY) return malformed(diag, "kind is unknown");
     if (flags > FLAG_BOUNDARY || bytes_get_u8(&reader) != 0)
         return malformed(diag, "flags are unknown");
     header.kind = (enum block_kind)kind;

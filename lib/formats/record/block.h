@@ -26,6 +26,7 @@ enum block_kind {
     BLOCK_TERM_START = 3, /* no body */
     BLOCK_CONFIG = 4,     /* body: Config */
     BLOCK_TICK = 5,       /* no body */
+    BLOCK_HISTORY = 6,    /* body: records from a snapshot (recovered_genesis.h); term 0 */
 };
 
 struct block_header {

@@ -161,6 +161,9 @@ static enum tally_err change_ledger(struct govern *govern, const struct event *e
     case EVENT_LEDGER_UPGRADED:
         facts->governance.level = event->upgraded.level;
         return governance_put(&govern->entries, &facts->governance);
+    case EVENT_LEDGER_RECOVERED:
+        facts->governance.level = event->recovered.level;
+        return governance_put(&govern->entries, &facts->governance);
     case EVENT_ROOT_ROTATED:
         return roots_change(govern, event);
     case EVENT_POLICY_PUBLISHED:

@@ -46,6 +46,20 @@ TALLY_NODISCARD enum tally_err apply_config(struct apply *apply);
 /* Apply the genesis block: record 0, its principals and keys, the ledger's identity. */
 TALLY_NODISCARD enum tally_err apply_genesis(struct apply *apply);
 
+/* apply/history.c: apply the body of a HISTORY block. Errors: TALLY_E_MISMATCH or
+ * TALLY_E_MALFORMED if its records are not those of this ledger, and as apply_recovery(). */
+TALLY_NODISCARD enum tally_err apply_history(struct apply *apply);
+/* Verify a ledger.recovered event, append its leaf, raise the feature level and make its Config
+ * the pending one. `position` is the record's position in its block. Errors: TALLY_E_MISMATCH,
+ * TALLY_E_SIGNERS, TALLY_E_SIGNATURE. */
+TALLY_NODISCARD enum tally_err apply_recovery(struct apply *apply, const struct batch *batch,
+                                              uint16_t position, struct facts *facts);
+/* Find the public key of one of a recorded event's signers. A root key has no principal. */
+TALLY_NODISCARD enum tally_err apply_find_key(const struct entries *entries,
+                                              const struct event *event,
+                                              const struct tally_hash *key_id, bool *ret_found,
+                                              struct ledger_key *ret_key);
+
 /* apply/effects.c: enter the newest record's event in all its lists, and write what it changed.
  * `facts` are those of the decision. */
 TALLY_NODISCARD enum tally_err effects_put(struct ledger *ledger, const struct event *event,

@@ -8,7 +8,9 @@
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 #include "formats/record/record.h"
+#include "formats/record/recovered_genesis.h"
 #include "governance/state/governance.h"
+#include "ledger/read/history.h"
 #include "ledger/storage/entries.h"
 #include "ledger/storage/locators.h"
 
@@ -18,9 +20,9 @@ static enum tally_err lost(uint64_t index, const char *why, struct tally_diag *d
     return TALLY_E_CORRUPT;
 }
 
-/* The block's body, copied into the arena. */
+/* Copy the block's body into the arena, as the leaf's cached one. */
 static enum tally_err read_body(struct store *store, uint64_t block, struct arena *arena,
-                                struct bytes *ret_body, struct tally_diag *diag)
+                                struct ledger_leaf *leaf, struct tally_diag *diag)
 {
     struct buffer *held = NULL;
     struct block_header header;
@@ -30,8 +32,9 @@ static enum tally_err read_body(struct store *store, uint64_t block, struct aren
     if (err != TALLY_OK) return err;
     err = block_header_decode(buffer_bytes(held), &header, diag);
     if (err == TALLY_OK) {
-        *ret_body = arena_copy(arena, block_body(buffer_bytes(held)));
-        if (ret_body->data == NULL) err = TALLY_E_NO_MEMORY;
+        leaf->history = header.kind == BLOCK_HISTORY ? store : NULL;
+        leaf->body = arena_copy(arena, block_body(buffer_bytes(held)));
+        if (leaf->body.data == NULL) err = TALLY_E_NO_MEMORY;
     } else {
         err = TALLY_E_CORRUPT;
     }
@@ -77,6 +80,7 @@ enum tally_err ledger_leaf_signers(struct arena *arena, struct ledger_leaf *leaf
 {
     struct ledger_batch *batch = leaf->batch;
 
+    if (leaf->history != NULL) return history_leaf_signers(arena, leaf);
     if (batch == NULL) return TALLY_OK;
     struct merkle_proof *proof = arena_alloc(arena, sizeof *proof);
     uint8_t(*keys)[SIGN_PUBLIC_BYTES] = arena_alloc(arena, batch->signers_count * sizeof *keys);
@@ -199,14 +203,18 @@ static enum tally_err rebuild(struct store *store, const struct locator *locator
         return TALLY_OK;
     }
     if (leaf->block != locator->block) {
-        const enum tally_err err = read_body(store, locator->block, arena, &leaf->body, diag);
+        const enum tally_err err = read_body(store, locator->block, arena, leaf, diag);
 
         if (err != TALLY_OK) return err;
         leaf->block = locator->block;
         leaf->batch = NULL;
     }
     if (locator->form == LOCATOR_BODY) return rebuild_genesis(leaf->body, arena, leaf, diag);
-    return rebuild_event(store, locator, arena, leaf, diag);
+    if (leaf->history == NULL) return rebuild_event(store, locator, arena, leaf, diag);
+    struct bytes_reader records = bytes_reader(leaf->body.data, leaf->body.size);
+    for (uint32_t i = 0; i <= locator->position; i++) leaf->record = history_next(&records);
+    return leaf->record.data != NULL ? TALLY_OK
+                                     : lost(leaf->index, "it is missing from the block", diag);
 }
 
 /* The prefetched locators of one page. A missing one is looked up separately, which also
@@ -277,6 +285,8 @@ enum tally_err ledger_read_next_leaf(struct store *store, uint64_t index, struct
     struct ledger_leaf leaf = {.index = index,
                                .block = ret_leaf->block,
                                .body = ret_leaf->body,
+                               .history = ret_leaf->history,
+                               .siblings = ret_leaf->siblings,
                                .batch = ret_leaf->batch,
                                .policy = ret_leaf->policy,
                                .policy_digest = ret_leaf->policy_digest,

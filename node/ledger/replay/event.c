@@ -76,16 +76,6 @@ static enum tally_err check_signers(const struct ledger_replay *replay,
     return TALLY_OK;
 }
 
-/* A root key belongs to no principal. */
-static enum tally_err find_key(const struct entries *entries, const struct event *event,
-                               const struct tally_hash *key_id, bool *ret_found,
-                               struct ledger_key *ret_key)
-{
-    if (event->actor[0] != '\0') return key_get(entries, key_id->bytes, ret_found, ret_key);
-    *ret_key = (struct ledger_key){0};
-    return roots_find_key(entries, event, key_id, ret_found, ret_key->public_key);
-}
-
 /* The signers with the public keys that are enrolled now. */
 static enum tally_err find_keys(struct ledger_replay *replay, const struct replay_item *first,
                                 struct batch_signer *signers, struct ledger_key *keys,
@@ -99,7 +89,7 @@ static enum tally_err find_keys(struct ledger_replay *replay, const struct repla
         char key_id[65];
         bool found;
         const enum tally_err err =
-            find_key(entries, &first->event, &from->key_id, &found, &keys[i]);
+            apply_find_key(entries, &first->event, &from->key_id, &found, &keys[i]);
 
         if (err != TALLY_OK) return err;
         if (!found) {
@@ -346,6 +336,34 @@ static enum tally_err judge(struct ledger_replay *replay, const struct batch *ba
     return err;
 }
 
+/* A recovery is not decided by the rules, and the new cluster counts its terms from 1. */
+static enum tally_err judge_recovery(struct ledger_replay *replay, const struct batch *batch,
+                                     struct tally_diag *diag)
+{
+    struct apply apply = {.ledger = replay->ledger, .diag = diag};
+    enum tally_err err = apply_recovery(&apply, batch, 0, replay->facts);
+
+    replay->term = 0;
+    replay->after_recovery = RECORD_CONFIG;
+    if (err != TALLY_OK) return err;
+    if (hash_equal(&replay->ledger->leaf, &replay->pending[0]->hash))
+        return give_signatures(replay, batch);
+    tally_diag_set(diag, "the record of a recovery should be allowed and name no policy");
+    return TALLY_E_MISMATCH;
+}
+
+static enum tally_err judge_batch(struct ledger_replay *replay, const struct batch *batch,
+                                  const struct ledger_key *keys, struct tally_diag *diag)
+{
+    if (batch->events[0].type == EVENT_LEDGER_RECOVERED)
+        return judge_recovery(replay, batch, diag);
+    enum tally_err err = check_authentic(replay, batch, keys, diag);
+
+    if (err == TALLY_OK) err = check_new(replay, batch, diag);
+    if (err == TALLY_OK) err = give_signatures(replay, batch);
+    return err == TALLY_OK ? judge(replay, batch, diag) : err;
+}
+
 static enum tally_err finish(struct ledger_replay *replay, struct tally_diag *diag)
 {
     const struct record *first = &replay->pending[0]->record;
@@ -357,10 +375,7 @@ static enum tally_err finish(struct ledger_replay *replay, struct tally_diag *di
     replay->fault = first->index;
     arena_reset(replay->ledger->scratch, 0);
     if (err == TALLY_OK) err = find_keys(replay, replay->pending[0], signers, keys, diag);
-    if (err == TALLY_OK) err = check_authentic(replay, &batch, keys, diag);
-    if (err == TALLY_OK) err = check_new(replay, &batch, diag);
-    if (err == TALLY_OK) err = give_signatures(replay, &batch);
-    if (err == TALLY_OK) err = judge(replay, &batch, diag);
+    if (err == TALLY_OK) err = judge_batch(replay, &batch, keys, diag);
     replay->pending_count = 0;
     replay->pending_size = 0;
     return err;

@@ -285,6 +285,9 @@ static enum tally_err push_next(struct ledger_replay *replay, const struct repla
                        replay->pending[0]->record.index);
         return TALLY_E_MISMATCH;
     }
+    if (replay->after_recovery != 0 && item->record.kind != replay->after_recovery)
+        return differs(diag, "the Config or the StateRoot that completes the recovery");
+    replay->after_recovery = replay->after_recovery == RECORD_CONFIG ? RECORD_STATE : 0;
     err = replay_void_run(replay, item, diag);
     if (err != TALLY_OK) return err;
     if (replay->pending_count == 0) replay->ledger->applied.time_ms = item->record.time_ms;

@@ -28,6 +28,7 @@ struct ledger_replay {
     uint64_t term, fault;
     uint64_t flushed; /* records at the last flush */
     enum record_kind last;
+    uint8_t after_recovery; /* the enum record_kind that a recovery requires next; 0: any */
 };
 
 /* Make pending writes visible to readers of the store, and discard their undo data. */

@@ -51,7 +51,7 @@ void codec_key_state_tree_note(uint64_t number, struct entry_key *ret_key);
 
 /* A locator records where the contents of a record are stored. */
 enum locator_form {
-    LOCATOR_EVENT = 1,  /* an event in a block of kind EVENTS, and its decision */
+    LOCATOR_EVENT = 1,  /* an event in a block of kind EVENTS or HISTORY, and its decision */
     LOCATOR_BODY = 2,   /* the record is the body of the block: genesis */
     LOCATOR_INLINE = 3, /* in the locator; non-event records are small and rare */
 };

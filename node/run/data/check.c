@@ -19,7 +19,9 @@
 #include "formats/note/trust.h"
 #include "formats/record/block.h"
 #include "formats/record/record.h"
+#include "formats/record/recovered_genesis.h"
 #include "ledger/read/scrub.h"
+#include "run/data/recovered.h"
 #include "run/jobs/jobs.h"
 #include "run/run_internal.h"
 #include "store/safety_file.h"
@@ -211,6 +213,22 @@ static enum tally_err check_first(struct check *check, struct bytes block)
     return err == TALLY_OK ? check_genesis(check, block) : err;
 }
 
+/* No leader signed the records of a snapshot; run_recovered_check() verifies their recovery. */
+static enum tally_err check_history(struct check *check, struct bytes block)
+{
+    struct bytes_reader body = bytes_reader(block_body(block).data, block_body(block).size);
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK && !bytes_reader_done(&body)) {
+        struct record record;
+
+        err = record_decode(history_next(&body), check->arena, &record, check->diag);
+        if (err == TALLY_OK && record.kind == RECORD_CONFIG)
+            err = add_signers(check, record.config);
+    }
+    return err == TALLY_E_MALFORMED ? TALLY_E_CORRUPT : err;
+}
+
 static enum tally_err check_block(struct check *check, const struct store_block *block,
                                   struct tally_hash *previous, uint64_t *previous_term)
 {
@@ -229,6 +247,8 @@ static enum tally_err check_block(struct check *check, const struct store_block 
     *previous_term = header.term;
     block_hash(&header, previous);
     if (header.index == 1) return check_first(check, block->data);
+    if (header.kind == BLOCK_HISTORY && header.term == 0)
+        return check_history(check, block->data);
     err = verify_block(check, block->data, &header);
     if (err == TALLY_OK && header.kind == BLOCK_CONFIG) {
         err = add_signers(check, block_body(block->data));
@@ -406,6 +426,8 @@ enum tally_err run_check(const char *data, const struct run_check_config *config
     if (err == TALLY_OK) err = check_open(&check);
     if (err == TALLY_OK) err = check_blocks_and_records(&check);
     if (err == TALLY_OK) err = check_signed(&check);
+    if (err == TALLY_OK)
+        err = run_recovered_check(data, check.store, &ret_checked->recovered, diag);
     if (err == TALLY_OK && ret_checked->halted) {
         err = TALLY_E_SPLIT_VIEW;
         tally_diag_set(diag, "%s", halt.text);

@@ -8,6 +8,7 @@
 
 #include "base/os/clock.h"
 #include "formats/event/level.h"
+#include "run/data/recovered.h"
 #include "run/run_internal.h"
 
 enum { APPLY_BLOCKS = 32, LOG_EVERY_MS = 5000 };
@@ -140,6 +141,7 @@ static enum tally_err try_database(struct run *run, struct arena *arena,
     if (err == TALLY_OK && !run->read_only) {
         err = run_genesis_keep(run->config->data, run->store, diag);
     }
+    if (err == TALLY_OK) err = run_recovered_open(run, diag);
     return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
 }
 

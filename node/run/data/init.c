@@ -7,9 +7,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os/disk.h"
 #include "base/os/file.h"
 #include "crypto/secret.h"
 #include "formats/record/genesis.h"
+#include "formats/record/recovered_genesis.h"
+#include "run/data/recovered.h"
 #include "run/run_internal.h"
 
 enum { KEY_FILE_SIZE_MAX = 64 * 1024 };
@@ -52,33 +55,34 @@ const struct run_peer *run_peer_named(const struct run *run, const char *name)
     return NULL;
 }
 
-/* Before creating anything, check that the key belongs to a member of the genesis's ledger. */
-static enum tally_err check_member(struct bytes file, const struct node_keys *keys,
-                                   uint32_t join_as, struct publish_config *ret_publish,
-                                   struct tally_diag *diag)
-{
+/* The file from which a node starts. */
+struct start_file {
+    const char *path;
+    struct bytes genesis; /* its content; size 0 for a recovered genesis, which is streamed */
     struct ledger_identity identity;
+};
+
+static enum tally_err read_start_file(struct start_file *file, struct arena *arena,
+                                      struct tally_diag *diag)
+{
+    struct ledger_identity *identity = &file->identity;
     struct bytes record, block;
     struct genesis genesis;
-    struct arena *arena = NULL;
-    enum tally_err err = arena_open(0, &arena);
 
+    if (recovered_is(file->path))
+        return run_recovered_identity(file->path, arena, identity, diag);
+    enum tally_err err = disk_read(file->path, LIMIT_GENESIS_SIZE, arena, &file->genesis, diag);
+    if (err == TALLY_OK) err = genesis_decode(file->genesis, arena, &genesis, diag);
+    if (err == TALLY_OK)
+        err = genesis_seal(&genesis, arena, &record, &identity->ledger_id, &block, diag);
     if (err != TALLY_OK) return err;
-    err = genesis_decode(file, arena, &genesis, diag);
-    if (err == TALLY_OK) {
-        err = genesis_seal(&genesis, arena, &record, &identity.ledger_id, &block, diag);
-    }
-    if (err == TALLY_OK) {
-        strcpy(identity.name, genesis.event.genesis.name);
-        genesis_origin(identity.name, &identity.ledger_id, identity.origin);
-        identity.config = genesis.event.genesis.config;
-        err = publish_config_load(&identity, keys, join_as, ret_publish, diag);
-    }
-    arena_close(arena);
-    return err;
+    strcpy(identity->name, genesis.event.genesis.name);
+    genesis_origin(identity->name, &identity->ledger_id, identity->origin);
+    identity->config = genesis.event.genesis.config;
+    return TALLY_OK;
 }
 
-static enum tally_err make_store(const char *data, struct bytes genesis,
+static enum tally_err make_store(const char *data, const struct start_file *file,
                                  struct tally_diag *diag)
 {
     char path[4096];
@@ -87,7 +91,11 @@ static enum tally_err make_store(const char *data, struct bytes genesis,
 
     if (err == TALLY_OK) err = store_rocksdb_create(path, diag);
     if (err == TALLY_OK) err = store_rocksdb_open(path, &store, diag);
-    if (err == TALLY_OK) err = ledger_create(store, genesis, diag);
+    if (err == TALLY_OK)
+        err = file->genesis.size > 0
+                  ? ledger_create(store, file->genesis, diag)
+                  : run_recovered_create(data, file->path, &file->identity.ledger_id, store,
+                                         diag);
     if (err == TALLY_OK) err = run_genesis_keep(data, store, diag);
     store_close(store);
     return err;
@@ -128,16 +136,22 @@ static enum tally_err move_key(const char *data, const char *key_path, struct ta
     return file_sync_directory(key_path, diag);
 }
 
-enum tally_err run_init(const char *data, struct bytes genesis, const char *key_path,
+enum tally_err run_init(const char *data, const char *genesis_path, const char *key_path,
                         uint32_t join_as, struct tally_diag *diag)
 {
     static struct publish_config publish; /* large; one run per process */
+    struct start_file file = {.path = genesis_path};
+    struct arena *arena = NULL;
     struct node_keys keys;
     enum tally_err err = sign_init();
 
     if (err == TALLY_OK) err = keyfile_node_load(key_path, &keys, diag);
     if (err != TALLY_OK) return err;
-    err = check_member(genesis, &keys, join_as, &publish, diag);
+    err = arena_open(0, &arena);
+    if (err == TALLY_OK) err = read_start_file(&file, arena, diag);
+    /* Before creating anything, check that the key belongs to a member. */
+    if (err == TALLY_OK)
+        err = publish_config_load(&file.identity, &keys, join_as, &publish, diag);
     if (err == TALLY_OK && mkdir(data, 0700) != 0) {
         const int why = errno;
 
@@ -146,9 +160,10 @@ enum tally_err run_init(const char *data, struct bytes genesis, const char *key_
         err = why == EEXIST ? TALLY_E_CONFLICT : TALLY_E_IO;
     }
     if (err == TALLY_OK) err = run_ballast_init(data, diag);
-    if (err == TALLY_OK) err = make_store(data, genesis, diag);
+    if (err == TALLY_OK) err = make_store(data, &file, diag);
     if (err == TALLY_OK) err = make_safety_file(data, &publish, &keys, diag);
     if (err == TALLY_OK) err = move_key(data, key_path, diag);
     keyfile_node_wipe(&keys);
+    arena_close(arena);
     return err;
 }

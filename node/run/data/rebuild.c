@@ -15,6 +15,7 @@
 #include "base/os/file.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
+#include "run/data/recovered.h"
 #include "run/run_internal.h"
 
 enum {
@@ -152,6 +153,7 @@ static enum tally_err make(const char *data, const struct tally_hash *ledger_id,
         damaged = NULL;
     }
     if (err == TALLY_OK) err = begin(data, ledger_id, damaged, store, diag);
+    if (err == TALLY_OK) err = run_recovered_restore(data, store, diag);
     if (err == TALLY_OK && damaged != NULL) err = job_salvage(damaged, store, diag);
     store_close(damaged);
     if (err == TALLY_OK) *ret_last = store_last(store);

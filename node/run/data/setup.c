@@ -172,8 +172,6 @@ enum tally_err setup_data(const struct node_config *config, uint32_t member,
 {
     const char *genesis_path = config->init.genesis.text, *key = config->init.key.text;
     char path[DISK_PATH_MAX];
-    uint8_t *genesis = NULL;
-    size_t size = 0;
 
     (void)snprintf(path, sizeof path, "%s/node.key", config->data);
     if (config->init.location.line == 0 || disk_exists(path)) return TALLY_OK;
@@ -200,9 +198,5 @@ enum tally_err setup_data(const struct node_config *config, uint32_t member,
             genesis_path);
         return TALLY_E_NOT_FOUND;
     }
-    enum tally_err err = file_read(genesis_path, LIMIT_GENESIS_SIZE, &genesis, &size, diag);
-    if (err == TALLY_OK)
-        err = run_init(config->data, bytes_of(genesis, size), key, member, diag);
-    free(genesis);
-    return err;
+    return run_init(config->data, genesis_path, key, member, diag);
 }

@@ -65,7 +65,8 @@ bool job_verify(const struct tally_hash *ledger_id, const struct node_action *ve
     case BLOCK_CONFIG: /* only an authorised Config reaches verification */
         return true;
     case BLOCK_GENESIS:
-        tally_diag_set(diag, "block %llu is a genesis block, which cannot be appended",
+    case BLOCK_HISTORY:
+        tally_diag_set(diag, "block %llu belongs to a genesis, so it cannot be appended",
                        (unsigned long long)header.index);
         return false;
     case BLOCK_EVENTS:

@@ -214,12 +214,13 @@ enum tally_err job_signed_before(struct store *store,
 enum tally_err job_salvage(struct store *from, struct store *to, struct tally_diag *diag)
 {
     struct store_hard_state hard_state = store_hard_state(from);
-    const uint64_t commit = hard_state.commit;
+    const uint64_t given = store_last(to); /* the genesis, and the history of a recovery */
+    const uint64_t commit = hard_state.commit > given ? hard_state.commit : given;
     struct tally_hash previous;
-    enum tally_err err = job_block_hash(to, 1, &previous, diag);
+    enum tally_err err = job_block_hash(to, given, &previous, diag);
 
     if (err != TALLY_OK) return err;
-    for (uint64_t next = 2; next <= store_last(from);) {
+    for (uint64_t next = given + 1; next <= store_last(from);) {
         struct store_block *blocks = NULL;
         size_t count = 0, good = 0;
 

@@ -17,6 +17,7 @@
 #include "client/perform.h"
 #include "formats/event/ledger_config.h"
 #include "formats/receipt/trust_file.h"
+#include "run/data/recovered.h"
 #include "run/run_internal.h"
 #include "wire/wire.h"
 
@@ -36,12 +37,13 @@ struct follower {
         *next;               /* the newest proven Config, and a buffer for the next */
     uint64_t lacks_since_ms; /* 0: nothing is missing */
     uint64_t ask_at_ms;
-    bool answered; /* the last request got a response */
+    uint64_t recovery_at_ms; /* when to ask for a recovery; 0: every member is connected */
+    bool answered;           /* the last request got a response */
 };
 
 /* ---- stored proofs ---- */
 
-static bool proof_path(const struct run *run, uint64_t version, char ret_path[4096])
+static bool proof_path(const char *data, uint64_t version, char ret_path[4096])
 {
     char name[64];
 
@@ -50,17 +52,21 @@ static bool proof_path(const struct run *run, uint64_t version, char ret_path[40
     else
         (void)snprintf(name, sizeof name, "configs/%llu.tlog-proof",
                        (unsigned long long)version);
-    return run_path(run->config->data, name, ret_path, NULL) == TALLY_OK;
+    return run_path(data, name, ret_path, NULL) == TALLY_OK;
+}
+
+bool run_follow_keep(const char *data, uint64_t version, struct bytes proof)
+{
+    char path[4096];
+
+    return proof_path(data, 0, path) && (mkdir(path, 0700) == 0 || errno == EEXIST) &&
+           proof_path(data, version, path) && file_write(path, proof, 0644, NULL) == TALLY_OK;
 }
 
 static void keep(struct run *run, uint64_t version, struct bytes proof)
 {
-    char path[4096];
-
-    if (!proof_path(run, 0, path) || (mkdir(path, 0700) != 0 && errno != EEXIST)) return;
     /* A failure is harmless, because other members also have the proof. */
-    if (proof_path(run, version, path) && file_write(path, proof, 0644, NULL) == TALLY_OK)
-        serve_chain_changed(run, 0);
+    if (run_follow_keep(run->config->data, version, proof)) serve_chain_changed(run, 0);
 }
 
 struct bytes run_follow_proof(const struct run *run, uint64_t version, struct arena *arena)
@@ -70,7 +76,7 @@ struct bytes run_follow_proof(const struct run *run, uint64_t version, struct ar
     size_t size = 0;
     char path[4096];
 
-    if (!proof_path(run, version, path) ||
+    if (!proof_path(run->config->data, version, path) ||
         file_read(path, LIMIT_PROOF_FILE_SIZE, &data, &size, NULL) != TALLY_OK)
         return proof;
     proof = arena_copy(arena, bytes_of(data, size));
@@ -147,10 +153,13 @@ void serve_configs(struct run *run, struct served_request *request)
     struct rpc_response response = {.kind = RPC_CONFIGS, .configs.proofs = proofs};
     size_t size = 0;
 
-    for (size_t i = 0; proofs != NULL && i < PROOFS_MAX && size < ANSWER_SIZE_MAX; i++) {
-        const struct bytes proof =
-            run_follow_proof(run, request->rpc.config_version + i + 1, request->arena);
+    for (uint64_t version = request->rpc.config_version + 1;
+         proofs != NULL && response.configs.proofs_count < PROOFS_MAX && size < ANSWER_SIZE_MAX;
+         version++) {
+        const struct bytes proof = run_follow_proof(run, version, request->arena);
 
+        /* The proof of a recovery does not depend on earlier ones, which may be lost. */
+        if (proof.data == NULL && version < run->follow.recovered_version) continue;
         if (proof.data == NULL) break;
         proofs[response.configs.proofs_count++] = serve_lend(proof);
         size += proof.size;
@@ -335,6 +344,41 @@ static void look(struct follower *follower)
     if (own < follower->known->version) meet(follower);
 }
 
+static bool is_complete(struct run *run)
+{
+    bool complete = true;
+
+    pthread_mutex_lock(&run->directory.lock);
+    for (uint32_t i = 0; i < run->directory.count && complete; i++)
+        complete = peer_net_connected(run->peers, run->directory.slots[i].id);
+    pthread_mutex_unlock(&run->directory.lock);
+    return complete && is_heard(run);
+}
+
+/* A member that stays away may have been replaced by the node of a recovered cluster. Former
+ * members that reach each other must find that out too. */
+static void look_for_recovery(struct follower *follower)
+{
+    static char urls[URLS_MAX][LIMIT_URL_SIZE + 1]; /* only this thread uses it */
+    struct run *run = follower->run;
+    const uint64_t now_ms = clock_monotonic_ms();
+
+    if (is_complete(run)) {
+        follower->recovery_at_ms = 0;
+    } else if (follower->recovery_at_ms == 0) {
+        follower->recovery_at_ms = now_ms + LOOK_MS;
+    } else if (now_ms >= follower->recovery_at_ms) {
+        const uint32_t count = list_members(run, false, urls, 0);
+
+        for (uint32_t i = 0; i < run->config->peers_count && run_rest(run, 0); i++)
+            if (run->config->peers[i].client_url != NULL)
+                run_recovered_ask(run, run->config->peers[i].client_url, ASK_MS);
+        for (uint32_t i = 0; i < count && run_rest(run, 0); i++)
+            run_recovered_ask(run, urls[i], ASK_MS);
+        follower->recovery_at_ms = clock_monotonic_ms() + AGAIN_MS;
+    }
+}
+
 static void *follow_main(void *context)
 {
     struct follower follower = {.run = context,
@@ -342,10 +386,13 @@ static void *follow_main(void *context)
                                 .next = calloc(1, sizeof *follower.next)};
 
     if (follower.known != NULL && follower.next != NULL) {
-        begin_with_own(&follower, true);
+        /* The members before a recovery did not sign it. */
+        begin_with_own(&follower, run_follow_version(follower.run) !=
+                                      follower.run->follow.recovered_version);
         for (uint32_t ms = GLANCE_MS; run_rest(follower.run, GLANCE_MS); ms += GLANCE_MS) {
             if (ms < LOOK_MS && !serve_chain_pending(follower.run)) continue;
             look(&follower);
+            look_for_recovery(&follower);
             ms = 0;
         }
     }

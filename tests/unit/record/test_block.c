@@ -80,7 +80,7 @@ START_TEST(refused)
     } cases[] = {
         {"version 2", 0, 2},
         {"kind 0", 1, 0},
-        {"kind 6", 1, 6},
+        {"kind 7", 1, 7},
         {"flag 2", 2, 2},
         {"spare byte", 3, 1},
         {"body size", 35, 7},

@@ -42,7 +42,8 @@ static const struct cli_section sections[] = {
      "setup, genesis new, genesis sign, genesis seal, trust"},
     {"Operate a cluster", CLI_SECTION_OTHER,
      "cluster status, cluster watch, cluster add, cluster promote, cluster remove, "
-     "cluster move, cluster transfer, cluster upgrade, snapshot save, snapshot status, bench"},
+     "cluster move, cluster transfer, cluster upgrade, snapshot save, snapshot status, "
+     "cluster recover, cluster acknowledge, bench"},
     {"Work with raw events", CLI_SECTION_OTHER,
      "append, sign, outbox, events, events describe, schema"},
     {"Get help", CLI_SECTION_OTHER, "help, man, version"},

@@ -52,6 +52,7 @@ static const struct cli_command *const rest[] = {
     &command_bench,
     &command_cluster_add,
     &command_cluster_promote,
+    &command_cluster_recover,
     &command_cluster_remove,
     &command_cluster_move,
     &command_cluster_status,

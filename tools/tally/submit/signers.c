@@ -7,8 +7,8 @@
 #include "formats/event/draft.h"
 #include "formats/event/event.h"
 
-/* Opens one FILE or FILE:MEANING. A public key lists a signer; a secret key also signs. */
-static enum tally_err open_one(struct cli *cli, char *text, struct signer *signer)
+enum tally_err signers_load(struct cli *cli, const char *option, char *text,
+                            struct signer *signer)
 {
     char *colon = strrchr(text, ':');
     const uint8_t meaning = colon == NULL ? 0 : event_meaning_named(colon + 1);
@@ -26,7 +26,7 @@ static enum tally_err open_one(struct cli *cli, char *text, struct signer *signe
     }
     if (err == TALLY_E_MALFORMED) err = keyfile_user_load(text, &signer->key, &other);
     if (err != TALLY_OK)
-        return cli_failf(cli, err, "--with: %s",
+        return cli_failf(cli, err, "--%s: %s", option,
                          err == TALLY_E_INVALID ? other.text : diag.text);
     memcpy(signer->public_key, signer->key.key.public_key, sizeof signer->public_key);
     signer->signs_now = true;
@@ -46,7 +46,7 @@ static enum tally_err open_all(struct submit *submit, struct signers *signers)
                 submit->cli, TALLY_E_INVALID,
                 "--with lists too many keys; an event can have at most %d additional signers",
                 LIMIT_EVENT_SIGNERS - 1);
-        err = open_one(submit->cli, text, &signers->items[signers->count++]);
+        err = signers_load(submit->cli, "with", text, &signers->items[signers->count++]);
     }
     return err;
 }

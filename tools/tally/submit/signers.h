@@ -34,6 +34,11 @@ struct signer {
     uint8_t public_key[SIGN_PUBLIC_BYTES];
     struct user_key key; /* secret; wiped by signers_close() */
 };
+/* Opens one FILE or FILE:MEANING of `option` into a zeroed struct, and may shorten `text`. A
+ * public key lists a signer; a secret key also signs. Errors: those of loading key files. */
+TALLY_NODISCARD enum tally_err signers_load(struct cli *cli, const char *option, char *text,
+                                            struct signer *signer);
+
 struct signers {
     struct submit *submit;
     uint32_t count;

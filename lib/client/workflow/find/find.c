@@ -226,6 +226,21 @@ enum tally_err find_root_keys(struct workflow_run *run)
     return workflow_set_hash(run, "previous", set_by->event.hash.bytes);
 }
 
+enum tally_err find_recovery(struct workflow_run *run)
+{
+    struct history history = {0};
+
+    if (workflow_has(run, "recovery")) return TALLY_OK;
+    const enum tally_err err =
+        find_history(run, run->subject, EVENT_LEDGER_RECOVERED, &history);
+    if (err != TALLY_OK) return err;
+    const struct history_event *newest = history_newest(&history, EVENT_LEDGER_RECOVERED);
+    if (newest == NULL)
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "%s has no recovery to acknowledge; check --ledger", run->subject);
+    return workflow_set_hash(run, "recovery", newest->event.hash.bytes);
+}
+
 enum tally_err find_name(struct workflow_run *run)
 {
     if (workflow_has(run, "name")) return TALLY_OK;

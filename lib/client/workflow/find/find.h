@@ -16,6 +16,8 @@ enum tally_err find_principal_facts(struct workflow_run *run);
 enum tally_err find_own_key(struct workflow_run *run);
 /* The event that set the present root keys. */
 enum tally_err find_root_keys(struct workflow_run *run);
+/* The ledger's newest recovery. */
+enum tally_err find_recovery(struct workflow_run *run);
 /* The display name: the last segment of the subject. */
 enum tally_err find_name(struct workflow_run *run);
 /* The time of an observation or a withdrawal: the current time. */

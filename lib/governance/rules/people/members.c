@@ -182,6 +182,57 @@ enum tally_err members_carry_out(const struct entries *entries, struct bytes con
     return err == TALLY_OK ? pending_config_put(entries, (struct bytes){0}, 0) : err;
 }
 
+/* ---- recovery ---- */
+
+/* Return why `next` cannot replace `now` in a recovery at record `index`, or NULL. */
+static const char *recovery_fault(const struct ledger_config *now, struct bytes now_bytes,
+                                  const struct ledger_config *next, uint32_t next_id,
+                                  uint64_t index)
+{
+    struct tally_hash digest;
+
+    ledger_config_digest(now_bytes, &digest);
+    if (next->version != now->version + 1 || next->authorising_index != index ||
+        memcmp(&next->previous_digest, &digest, sizeof digest) != 0)
+        return "does not follow the configuration of the snapshot";
+    if (sign_key_given(next->log_key)) return "names a log key";
+    for (uint32_t i = 0; i < next->members_count; i++) {
+        if (next->members[i].id != next_id + i)
+            return "does not use the next unused member ids";
+        if (ledger_config_has_key_of(now, &next->members[i]))
+            return "has a key of a former member";
+    }
+    return NULL;
+}
+
+enum tally_err members_recover(struct govern *govern, const struct event *event)
+{
+    const struct entries *entries = &govern->entries;
+    const struct bytes encoded = event->recovered.config;
+    struct ledger_config *configs = arena_zalloc(entries->arena, 2, sizeof *configs);
+    struct identity identity;
+    uint32_t next_id = 0;
+    bool valid = false;
+    enum tally_err err =
+        configs == NULL ? TALLY_E_NO_MEMORY : find_config(entries, &identity, &configs[0]);
+
+    if (err == TALLY_OK) err = find_next(entries, &configs[0], &next_id);
+    if (err == TALLY_OK)
+        err = ledger_config_decode(encoded, entries->arena, &configs[1], entries->diag);
+    if (err == TALLY_OK) err = check_policy(govern, identity.name, &configs[1], &valid);
+    if (err != TALLY_OK) return err;
+    const char *fault =
+        recovery_fault(&configs[0], identity.config, &configs[1], next_id, govern->index);
+    if (!valid) fault = "has an invalid publication policy";
+    if (!is_this_ledger(event, identity.name)) fault = "is for a ledger of another name";
+    if (fault != NULL) {
+        tally_diag_set(entries->diag, "the cluster configuration of the recovery %s", fault);
+        return TALLY_E_MISMATCH;
+    }
+    err = pending_config_put(entries, encoded, govern->index);
+    return err == TALLY_OK ? next_member_put(entries, next_id + configs[1].members_count) : err;
+}
+
 /* ---- feature levels ---- */
 
 /* Did this member sign that its tallyd supports the level? */

@@ -36,6 +36,11 @@ TALLY_NODISCARD enum tally_err members_carry_out(const struct entries *entries,
 /* Find the id for the next new member. Ids are never reused. */
 TALLY_NODISCARD enum tally_err members_next(const struct entries *entries, uint32_t *ret_id);
 
+/* ledger.recovered: check that the event's Config succeeds the one in force with new members
+ * only, and make it the pending one. Error: TALLY_E_MISMATCH. */
+TALLY_NODISCARD enum tally_err members_recover(struct govern *govern,
+                                               const struct event *event);
+
 /* ledger.upgraded: has every voter signed that its tallyd supports the level? */
 TALLY_NODISCARD enum tally_err members_gather_support(struct govern *govern,
                                                       const struct event *event,

@@ -92,6 +92,46 @@ enum tally_err roots_authentic(const struct entries *entries, const struct event
     return TALLY_E_SIGNERS;
 }
 
+/* The event's keys are sorted, and therefore distinct. */
+static bool lists_roots(const struct event_recovery *recovered, const struct root_keys *root)
+{
+    for (uint32_t i = 0; i < recovered->keys_count; i++) {
+        struct tally_hash id;
+
+        sign_key_id(recovered->keys[i], &id);
+        if (find_key((const uint8_t(*)[SIGN_PUBLIC_BYTES])root->keys, root->count, &id) == NULL)
+            return false;
+    }
+    return recovered->keys_count == root->count && recovered->threshold == root->threshold;
+}
+
+/* The signers of the batch must be those that the event requires, which are distinct. */
+static bool has_required_signers(const struct event *event, const struct batch *batch)
+{
+    if (event->signers_count != batch->signers_count) return false;
+    for (uint32_t i = 0; i < batch->signers_count; i++)
+        if (!hash_equal(&event->signers[i].key_id, &batch->signers[i].key_id)) return false;
+    return true;
+}
+
+enum tally_err roots_authorise_recovery(const struct entries *entries,
+                                        const struct event *event, const struct batch *batch)
+{
+    struct root_keys root = {0};
+    const enum tally_err err = root_keys_get(entries, &root);
+
+    if (err != TALLY_OK) return err;
+    if (event->actor[0] == '\0' && has_required_signers(event, batch) &&
+        signed_by_roots(event, batch, &root) && lists_roots(&event->recovered, &root))
+        return TALLY_OK;
+    tally_diag_set(
+        entries->diag,
+        "a recovery must list the %u root keys that are current in the snapshot, and "
+        "be signed by %u of them and by no other key",
+        (unsigned)root.count, (unsigned)root.threshold);
+    return TALLY_E_SIGNERS;
+}
+
 /* ---- rotation ---- */
 
 enum tally_err roots_gather(const struct entries *entries, const struct batch *batch,

@@ -39,6 +39,12 @@ TALLY_NODISCARD enum tally_err roots_authentic(const struct entries *entries,
                                                const struct event *event,
                                                const struct batch *batch);
 
+/* The same for a ledger.recovered event at any feature level. The event must also list exactly
+ * the current root keys. */
+TALLY_NODISCARD enum tally_err roots_authorise_recovery(const struct entries *entries,
+                                                        const struct event *event,
+                                                        const struct batch *batch);
+
 TALLY_NODISCARD enum tally_err roots_gather(const struct entries *entries,
                                             const struct batch *batch,
                                             const struct event *event,

@@ -4,7 +4,15 @@
 
 #include "cli/out.h"
 #include "command/commands.h"
+#include "crypto/hash.h"
 #include "log/audit.h"
+
+/* The facts that the output needs in addition to the audit's result. */
+struct seen {
+    uint64_t newest_ms;
+    json_t *recoveries; /* {size, time, acknowledged} of each, oldest first */
+    struct tally_hash newest_recovery;
+};
 
 static double rate_of(const struct audit_result *result)
 {
@@ -28,7 +36,7 @@ static json_t *json_cosigners(const struct source *source)
 
 static enum tally_err print_json(struct cli *cli, const struct source *source,
                                  const struct audit_options *options,
-                                 const struct audit_result *result, uint64_t newest_ms)
+                                 const struct audit_result *result, const struct seen *seen)
 {
     const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
     json_t *object = json_pack(
@@ -44,7 +52,8 @@ static enum tally_err print_json(struct cli *cli, const struct source *source,
         "events_per_second", rate_of(result), "threads", (int)options->threads,
         "checkpoint_checked", source->trust != NULL, "cosigners", json_cosigners(source));
 
-    (void)json_object_set_new(object, "newest_ms", out_json_number(newest_ms));
+    (void)json_object_set_new(object, "newest_ms", out_json_number(seen->newest_ms));
+    (void)json_object_set(object, "recoveries", seen->recoveries);
     if (object != NULL && result->err != TALLY_OK) {
         (void)json_object_set_new(object, "error", json_string(tally_err_name(result->err)));
         (void)json_object_set_new(object, "message", json_string(result->diag.text));
@@ -74,9 +83,27 @@ static void print_signatures(struct cli *cli, const struct source *source)
     out_line(cli, "checkpoint", "its signatures satisfy the trust file");
 }
 
+static void print_recoveries(struct cli *cli, const json_t *recoveries)
+{
+    size_t i;
+    json_t *recovery;
+
+    json_array_foreach(recoveries, i, recovery)
+    {
+        out_line(
+            cli, "recovered",
+            "by the root keys at %s, from a snapshot of %lld records; later records may have "
+            "been lost (%s)",
+            json_string_value(json_object_get(recovery, "time")),
+            (long long)json_integer_value(json_object_get(recovery, "size")),
+            json_is_true(json_object_get(recovery, "acknowledged")) ? "acknowledged"
+                                                                    : "not acknowledged");
+    }
+}
+
 static void print_text(struct cli *cli, const struct source *source,
                        const struct audit_options *options, const struct audit_result *result,
-                       uint64_t newest_ms)
+                       const struct seen *seen)
 {
     const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
     char hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
@@ -87,7 +114,8 @@ static void print_text(struct cli *cli, const struct source *source,
              (unsigned long long)result->size, (unsigned long long)result->events,
              (unsigned long long)result->allowed, (unsigned long long)result->denied,
              (unsigned long long)result->voids);
-    out_line(cli, "newest", "record dated %s", out_time_ms(newest_ms, time));
+    out_line(cli, "newest", "record dated %s", out_time_ms(seen->newest_ms, time));
+    print_recoveries(cli, seen->recoveries);
     out_line(cli, "root", "%s", out_hex(result->root.bytes, hex));
     out_line(cli, "verified", "%llu signatures, and every decision by replay from genesis",
              (unsigned long long)result->signatures);
@@ -105,16 +133,34 @@ static void print_text(struct cli *cli, const struct source *source,
 
 /* ---- the command --------------------------------------------------------------------- */
 
-static enum tally_err keep_time(void *context, const struct replay_item *item)
+static enum tally_err see(void *context, const struct replay_item *item)
 {
-    *(uint64_t *)context = item->record.time_ms;
-    return TALLY_OK;
+    struct seen *seen = context;
+    const struct event *event = &item->event;
+    int failed = 0;
+
+    seen->newest_ms = item->record.time_ms;
+    if (item->record.kind != RECORD_EVENT || !item->record.event.decision.allowed)
+        return TALLY_OK;
+    if (event->type == EVENT_LEDGER_RECOVERED) {
+        seen->newest_recovery = event->hash;
+        failed = json_array_append_new(
+            seen->recoveries,
+            json_pack("{s:o, s:o, s:b}", "size", out_json_number(event->recovered.size), "time",
+                      out_json_time(event->recovered.time_ms), "acknowledged", 0));
+    }
+    if (event->type == EVENT_RECOVERY_ACKNOWLEDGED &&
+        hash_equal(&event->recovery_acknowledged.recovery, &seen->newest_recovery))
+        failed = json_object_set_new(
+            json_array_get(seen->recoveries, json_array_size(seen->recoveries) - 1),
+            "acknowledged", json_true());
+    return failed == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-static enum tally_err audit(struct cli *cli, struct source *source)
+static enum tally_err audit(struct cli *cli, struct source *source, json_t *recoveries)
 {
-    uint64_t newest_ms = 0;
-    const struct audit_sink sink = {.context = &newest_ms, .record = keep_time};
+    struct seen seen = {.recoveries = recoveries};
+    const struct audit_sink sink = {.context = &seen, .record = see};
     const struct audit_options options = {
         .cli = cli, .source = source, .threads = audit_threads(cli), .sink = &sink};
     struct audit_result result;
@@ -122,11 +168,11 @@ static enum tally_err audit(struct cli *cli, struct source *source)
 
     if (err != TALLY_OK && result.err == TALLY_OK) return cli_fail(cli, err, NULL);
     if (cli_flag(cli, "json")) {
-        const enum tally_err printed = print_json(cli, source, &options, &result, newest_ms);
+        const enum tally_err printed = print_json(cli, source, &options, &result, &seen);
 
         if (printed != TALLY_OK) return printed;
     } else if (err == TALLY_OK) {
-        print_text(cli, source, &options, &result, newest_ms);
+        print_text(cli, source, &options, &result, &seen);
     }
     if (err == TALLY_OK) return TALLY_OK;
     if (result.has_index)
@@ -143,7 +189,10 @@ static enum tally_err run(struct cli *cli)
                              ? source_open_directory(cli, cli->arguments[0], &source)
                              : source_open(cli, cli_text(cli, "from-log"), &source);
 
-    if (err == TALLY_OK) err = audit(cli, &source);
+    json_t *recoveries = json_array();
+
+    if (err == TALLY_OK) err = audit(cli, &source, recoveries);
+    json_decref(recoveries);
     source_close(&source);
     return err;
 }

@@ -464,10 +464,9 @@ const struct cli_command command_snapshot_save = {
         "checkpoint with which the members confirm that the log up to that point is complete. "
         "Running the command again, for example from a timer, downloads the new records, "
         "verifies that the earlier ones are unchanged, and resumes an interrupted run.\n\n"
-        "A snapshot is not a copy of a node's data directory, and a node cannot be restored "
-        "from it. A lost member is rebuilt from the other members. If all members are lost, "
-        "start a new ledger that refers to the snapshot, as the documentation on backup and "
-        "recovery describes.",
+        "A snapshot is not a copy of a node's data directory. A lost member is rebuilt from "
+        "the other members. If a majority is lost, 'tally cluster recover' continues the "
+        "ledger from the snapshot on new nodes.",
     .examples = "tally snapshot save acme-snapshot",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -15,6 +15,7 @@
 #include "crypto/keyfile.h"
 #include "explain/packs.h"
 #include "log/cluster.h"
+#include "log/recovery_notice.h"
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024, FILES_MAX = 1024 };
 
@@ -187,7 +188,7 @@ static json_t *count_open(struct tally_client *client, const char *me, json_t *d
 }
 
 static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *newer,
-                           json_t *open, json_t *duties)
+                           json_t *open, json_t *duties, json_t *recovery)
 {
     const json_t *first = json_array_get(rows, 0);
     enum tally_err err = TALLY_OK;
@@ -195,9 +196,10 @@ static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *ne
     json_t *duty;
 
     if (cli_flag(cli, "json"))
-        err = out_json(cli, json_pack("{s:o, s:O, s:O*, s:O*, s:O}", "live", live_of(rows),
-                                      "serving", rows, "newer_policy", newer, "open_requests",
-                                      open, "due", duties));
+        err =
+            out_json(cli, json_pack("{s:o, s:O, s:O*, s:O*, s:O, s:O*}", "live", live_of(rows),
+                                    "serving", rows, "newer_policy", newer, "open_requests",
+                                    open, "due", duties, "unacknowledged_recovery", recovery));
     else
         print(cli, rows);
     if (err != TALLY_OK) return err;
@@ -205,6 +207,7 @@ static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *ne
         cli, "%s %s: the response to %s of %s; run 'tally pending' for the command to use",
         json_is_true(json_object_get(duty, "late")) ? "overdue since" : "due by",
         text_in(duty, "due"), text_in(duty, "event"), text_in(duty, "subject"));
+    recovery_notice_print(cli, recovery);
     tell_newer(cli, newer);
     if (json_integer_value(open) > 0)
         cli_note(cli, "approval requests that %s: %lld; run 'tally pending' to list yours",
@@ -228,7 +231,7 @@ static enum tally_err run(struct cli *cli)
     struct tally_client *client = NULL;
     struct tally_hash weights;
     json_t *bad = json_array(), *good = json_array(), *newer = NULL, *open = NULL;
-    json_t *duties = json_array();
+    json_t *duties = json_array(), *recovery = NULL;
     enum tally_err err = find_me(cli, me);
 
     if (err == TALLY_OK && text != NULL) {
@@ -243,19 +246,21 @@ static enum tally_err run(struct cli *cli)
         err = serving_each(cli, client, query, add_row, &(struct rows){bad, good});
         if (err == TALLY_OK) newer = find_newer(cli, client);
         if (err == TALLY_OK) open = count_open(client, me, duties);
+        if (err == TALLY_OK) recovery = recovery_notice_find(cluster_of(client));
         cluster_calls->close(client);
     }
     if (err == TALLY_OK) {
         const size_t count = json_array_size(bad);
 
         (void)json_array_extend(bad, good);
-        err = tell(cli, bad, count, newer, open, duties);
+        err = tell(cli, bad, count, newer, open, duties, recovery);
     }
     json_decref(bad);
     json_decref(good);
     json_decref(newer);
     json_decref(open);
     json_decref(duties);
+    json_decref(recovery);
     return err;
 }
 
@@ -308,7 +313,8 @@ const struct cli_command command_status = {
         "the same facts for any point in time.\n\n"
         "The command also reports the number of open approval requests, the emergencies that "
         "must be reviewed and the erasures that are due. If a newer edition of the policy in "
-        "force is installed with this program, it lists the differences.",
+        "force is installed with this program, it lists the differences. It warns about a "
+        "disaster recovery until an administrator has acknowledged it.",
     .examples = "tally status --environment=production",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -10,6 +10,9 @@
 #include "command/cluster/nodes.h"
 #include "command/cluster/watch.h"
 #include "command/commands.h"
+#include "formats/event/level.h"
+#include "log/cluster.h"
+#include "log/recovery_notice.h"
 
 enum { TIMEOUT_S = 5, WATCH_TIMEOUT_S = 1, ASK_AGAIN_MS = 100 };
 
@@ -81,7 +84,7 @@ static json_t *json_node(const struct node *node)
 }
 
 static enum tally_err print_json(struct cli *cli, const struct nodes *nodes,
-                                 const struct health *health)
+                                 const struct health *health, json_t *recovery)
 {
     const struct tally_status_result *any = nodes_first(nodes), *best = nodes_newest(nodes);
     json_t *list = json_array();
@@ -90,11 +93,11 @@ static enum tally_err print_json(struct cli *cli, const struct nodes *nodes,
         (void)json_array_append_new(list, json_node(&nodes->list[i]));
     return out_json(
         cli,
-        json_pack("{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:o*}", "takes_events",
+        json_pack("{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:O*, s:o*}", "takes_events",
                   health->err == TALLY_OK, "why", health->why, "do", health->todo, "ledger",
                   any->ledger, "ledger_id", out_json_hex(any->ledger_id, 32), "origin",
                   any->origin, "leader", best == NULL ? "" : nodes_name(best, best->leader_id),
-                  "nodes", list, "receipts",
+                  "nodes", list, "unacknowledged_recovery", recovery, "receipts",
                   health->margin.voters == 0 ? NULL : publication_json(&health->margin)));
 }
 
@@ -172,6 +175,27 @@ static void print_text(struct cli *cli, const struct nodes *nodes, const struct 
     if (leader != NULL && strcmp(leader->role, "leader") == 0) print_members(cli, leader);
 }
 
+/* Asks the node with the most records, which is the first to have an acknowledgement. */
+static json_t *find_recovery(struct cli *cli, const struct nodes *nodes)
+{
+    const struct node *best = NULL;
+    struct tally_client *client = NULL;
+
+    for (size_t i = 0; i < nodes->count; i++) {
+        const struct tally_status_result *status = nodes->list[i].status;
+
+        if (status != NULL && status->feature_level >= LEVEL_ELIGIBILITY &&
+            (best == NULL || status->records > best->status->records))
+            best = &nodes->list[i];
+    }
+    if (best == NULL || cluster_open_one(cli, best->url, best->url_size, best->timeout_ms,
+                                         &client, NULL) != TALLY_OK)
+        return NULL;
+    json_t *recovery = recovery_notice_find(cluster_of(client));
+    tally_client_close(client);
+    return recovery;
+}
+
 static enum tally_err run(struct cli *cli)
 {
     const uint32_t timeout_ms = (uint32_t)cli_number(cli, "timeout", TIMEOUT_S) * 1000;
@@ -181,10 +205,13 @@ static enum tally_err run(struct cli *cli)
 
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
     health_of(&nodes, &health);
+    json_t *recovery = find_recovery(cli, &nodes);
     if (!cli_flag(cli, "json"))
         print_text(cli, &nodes, &health);
     else if (nodes_first(&nodes) != NULL)
-        err = print_json(cli, &nodes, &health);
+        err = print_json(cli, &nodes, &health, recovery);
+    recovery_notice_print(cli, recovery);
+    json_decref(recovery);
     if (err == TALLY_OK) err = health.err;
     if (nodes_first(&nodes) == NULL)
         (void)cli_fail(cli, err, &nodes.list[0].diag);

@@ -4,6 +4,7 @@
 #include "cli/pending.h"
 #include "command/commands.h"
 #include "crypto/keyfile.h"
+#include "submit/recovery_build.h"
 #include "submit/submit.h"
 
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024 };
@@ -24,8 +25,10 @@ static void print_text(struct cli *cli, const struct pending *pending, bool adde
              out_actor(event->actor));
     out_line(cli, "signed", "%s", added ? "yes" : "this key had already signed");
     if (pending->signers_count == event->signers_count)
-        out_line(cli, "missing",
-                 "none; repeat the original command, or send the event with 'tally append'");
+        out_line(cli, "missing", "none; repeat the original command%s",
+                 event->type == EVENT_LEDGER_RECOVERED
+                     ? ""
+                     : ", or send the event with 'tally append'");
     submit_print_missing(cli, pending);
 }
 
@@ -41,6 +44,8 @@ static enum tally_err sign(struct cli *cli, const struct user_key *key, struct a
     if (err == TALLY_OK && added) err = pending_write(path, &pending, arena, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json")) return print_json(cli, &pending, added);
+    if (pending.event.type == EVENT_LEDGER_RECOVERED)
+        recovery_print(cli, &pending.event, arena);
     print_text(cli, &pending, added);
     return TALLY_OK;
 }

@@ -1,0 +1,157 @@
+#include "run/jobs/recovery.h"
+
+#include <string.h>
+
+#include "formats/note/checkpoint.h"
+#include "formats/receipt/receipt.h"
+#include "ledger/read/history.h"
+
+enum {
+    HISTORY_MAX = 256,
+    FRAMING_SIZE = 4,     /* of one entry */
+    RESERVED_SIZE = 1024, /* for the keys of the recovery's signers */
+};
+
+/* The records that set the root keys, oldest first. */
+struct root_history {
+    uint32_t count;
+    size_t size; /* of the encoded entries */
+    struct bytes entries[HISTORY_MAX];
+    struct event_rotation keys[HISTORY_MAX];
+};
+
+static void set_roots(struct trust *trust, uint32_t threshold, uint32_t count,
+                      const uint8_t (*keys)[SIGN_PUBLIC_BYTES])
+{
+    trust->roots_threshold = threshold;
+    trust->roots_count = count;
+    for (uint32_t i = 0; i < count; i++) sign_key_id(keys[i], &trust->roots[i]);
+}
+
+enum tally_err job_recovery_trust(struct store *store, struct arena *arena,
+                                  struct trust *ret_trust, struct tally_diag *diag)
+{
+    struct ledger_identity identity;
+    struct root_keys roots;
+    enum tally_err err = ledger_read_identity(store, arena, &identity, diag);
+
+    if (err == TALLY_OK) err = ledger_read_roots(store, arena, &roots, diag);
+    if (err != TALLY_OK) return err;
+    ret_trust->has_ledger = true;
+    ret_trust->ledger_id = identity.ledger_id;
+    set_roots(ret_trust, roots.threshold, roots.count,
+              (const uint8_t(*)[SIGN_PUBLIC_BYTES])roots.keys);
+    return TALLY_OK;
+}
+
+static enum tally_err read_extra(struct store *store, uint64_t index, struct arena *arena,
+                                 struct proof_extra *ret_extra, struct tally_diag *diag)
+{
+    struct ledger_leaf leaf = {.block = 0};
+    enum tally_err err = ledger_read_leaf(store, index, arena, &leaf, diag);
+
+    if (err == TALLY_OK) err = ledger_leaf_signers(arena, &leaf);
+    *ret_extra = (struct proof_extra){.record = leaf.record,
+                                      .public_keys = leaf.public_keys,
+                                      .public_keys_count = leaf.public_keys_count,
+                                      .batch_path = leaf.batch_path,
+                                      .batch_path_count = leaf.batch_path_count};
+    return err;
+}
+
+/* Append an entry, and drop the oldest ones until the history has at most `size_max` bytes. */
+static void add(struct root_history *history, struct bytes entry, const struct event *event,
+                size_t size_max)
+{
+    const struct event_genesis *genesis = &event->genesis;
+
+    history->entries[history->count] = entry;
+    history->keys[history->count++] =
+        event->type == EVENT_ROOT_ROTATED
+            ? event->root_rotated
+            : (struct event_rotation){.keys_count = genesis->root_keys_count,
+                                      .threshold = genesis->root_threshold,
+                                      .keys = genesis->root_keys};
+    history->size += entry.size + FRAMING_SIZE;
+    while (history->count > 1 && (history->size > size_max || history->count == HISTORY_MAX)) {
+        history->size -= history->entries[0].size + FRAMING_SIZE;
+        history->count--;
+        memmove(history->entries, history->entries + 1, history->count * sizeof entry);
+        memmove(history->keys, history->keys + 1, history->count * sizeof history->keys[0]);
+    }
+}
+
+static enum tally_err read_history(struct store *store, uint64_t before, size_t size_max,
+                                   struct arena *arena, struct root_history *history,
+                                   struct tally_diag *diag)
+{
+    for (uint64_t index = 0;; index++) {
+        const enum event_type type = index == 0 ? EVENT_LEDGER_GENESIS : EVENT_ROOT_ROTATED;
+        struct proof_extra extra;
+        struct event event;
+        enum tally_err err = ledger_read_allowed(store, type, &index, arena, &event, diag);
+
+        if (err == TALLY_E_NOT_FOUND || (err == TALLY_OK && index > before))
+            return history->count > 0 ? TALLY_OK : TALLY_E_CORRUPT;
+        if (err == TALLY_OK) err = read_extra(store, index, arena, &extra, diag);
+        if (err != TALLY_OK) return err;
+        const struct bytes entry = proof_extra_encode(&extra, arena);
+        if (entry.data == NULL) return TALLY_E_NO_MEMORY;
+        add(history, entry, &event, size_max);
+    }
+}
+
+/* The checkpoint has no signatures, so that the proof exists before the new members have
+ * published anything, and is the same on all of them. */
+static enum tally_err format(struct store *store, struct receipt_parts parts,
+                             struct arena *arena, struct bytes *ret_proof,
+                             struct tally_diag *diag)
+{
+    struct checkpoint checkpoint = {.size = parts.index + RECOVERY_RECORDS};
+    struct tally_hash path[LIMIT_PROOF_HASHES];
+    uint8_t text[CHECKPOINT_TEXT_MAX + 1];
+    struct bytes_writer writer = bytes_writer(text, sizeof text);
+    struct ledger_identity identity;
+    enum tally_err err = ledger_read_identity(store, arena, &identity, diag);
+
+    if (err == TALLY_OK) err = ledger_read_root(store, checkpoint.size, &checkpoint.root, diag);
+    if (err == TALLY_OK)
+        err = ledger_read_inclusion(store, parts.index, checkpoint.size, NULL, path,
+                                    &parts.path_count, diag);
+    if (err != TALLY_OK) return err;
+    checkpoint.origin = bytes_of(identity.origin, strlen(identity.origin));
+    checkpoint_put(&writer, &checkpoint);
+    parts.path = path;
+    parts.checkpoint = bytes_of(text, writer.at);
+    return receipt_format(&parts, arena, ret_proof);
+}
+
+enum tally_err job_recovery_next(struct store *store, uint64_t *index, struct arena *arena,
+                                 struct recovery *ret_recovery, struct bytes *ret_proof,
+                                 struct tally_diag *diag)
+{
+    struct event event;
+    enum tally_err err =
+        ledger_read_allowed(store, EVENT_LEDGER_RECOVERED, index, arena, &event, diag);
+
+    if (err != TALLY_OK) return err;
+    struct root_history *history = arena_zalloc(arena, 1, sizeof *history);
+    struct trust *known = arena_zalloc(arena, 1, sizeof *known);
+    struct receipt_parts parts = {.index = *index};
+
+    if (history == NULL || known == NULL) return TALLY_E_NO_MEMORY;
+    err = read_extra(store, *index, arena, &parts.extra, diag);
+    if (err == TALLY_OK)
+        err = read_history(store, *index,
+                           PROOF_EXTRA_SIZE_MAX - RESERVED_SIZE - parts.extra.record.size,
+                           arena, history, diag);
+    if (err == TALLY_OK) err = job_recovery_trust(store, arena, known, diag);
+    if (err != TALLY_OK) return err;
+    set_roots(known, history->keys[0].threshold, history->keys[0].keys_count,
+              history->keys[0].keys);
+    parts.extra.root_history = history->entries;
+    parts.extra.root_history_count = history->count > 1 ? history->count : 0;
+    err = format(store, parts, arena, ret_proof, diag);
+    return err == TALLY_OK ? recovery_proof_check(known, *ret_proof, arena, ret_recovery, diag)
+                           : err;
+}

@@ -1,0 +1,319 @@
+/* `tally cluster recover`: audits a snapshot, has the root keys sign its recovery, and writes
+ * the files from which a new cluster continues the ledger. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "base/text/text.h"
+#include "cli/out.h"
+#include "command/commands.h"
+#include "formats/event/member_line.h"
+#include "log/audit.h"
+#include "submit/recovery_build.h"
+#include "submit/signers.h"
+
+struct recover {
+    struct cli *cli;
+    const char *directory;
+    char genesis_path[DISK_PATH_MAX], trust_path[DISK_PATH_MAX], pending_path[DISK_PATH_MAX];
+    uint32_t signers_count;
+    struct signer signers[LIMIT_EVENT_SIGNERS];
+    struct source source;
+    struct recovery_build build;
+    struct pending pending;
+};
+
+/* ---- the input ------------------------------------------------------------------------- */
+
+static enum tally_err take_paths(struct recover *recover)
+{
+    const char *out = cli_text(recover->cli, "out");
+    struct tally_diag diag = {""};
+
+    recover->directory = out == NULL ? "recovered" : out;
+    (void)snprintf(recover->genesis_path, DISK_PATH_MAX, "%s/ledger.genesis",
+                   recover->directory);
+    (void)snprintf(recover->trust_path, DISK_PATH_MAX, "%s/ledger.trust", recover->directory);
+    (void)snprintf(recover->pending_path, DISK_PATH_MAX, "%s/recovery.pending",
+                   recover->directory);
+    if (disk_exists(recover->genesis_path) || disk_exists(recover->trust_path))
+        return cli_failf(
+            recover->cli, TALLY_E_CONFLICT,
+            "'%s' already contains ledger.genesis or ledger.trust; start the nodes "
+            "from it, or give another directory in --out",
+            recover->directory);
+    const enum tally_err err = export_dir_make(recover->directory, &diag);
+    return err == TALLY_OK ? err : cli_fail(recover->cli, err, &diag);
+}
+
+static enum tally_err take_members(struct recover *recover)
+{
+    struct ledger_config *config = &recover->build.config;
+    struct tally_diag diag = {""};
+
+    for (uint32_t i = 0; i < recover->cli->arguments_count; i++) {
+        struct ledger_member member;
+
+        if (member_line_take(recover->cli->arguments[i], &member, &diag) != TALLY_OK)
+            return cli_fail(recover->cli, TALLY_E_INVALID, &diag);
+        if (ledger_config_named(config, member.name) != NULL ||
+            ledger_config_has_key_of(config, &member))
+            return cli_failf(recover->cli, TALLY_E_INVALID,
+                             "the node '%s' has the name or a key of another LINE; list each "
+                             "node once",
+                             member.name);
+        member.voter = true;
+        config->members[config->members_count++] = member;
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err take_signers(struct recover *recover, const char *option)
+{
+    const char *list = cli_text(recover->cli, option);
+    enum tally_err err = TALLY_OK;
+    char path[DISK_PATH_MAX];
+
+    while (err == TALLY_OK && text_part(&list, path, sizeof path)) {
+        if (recover->signers_count == LIMIT_EVENT_SIGNERS)
+            return cli_failf(recover->cli, TALLY_E_INVALID,
+                             "--%s lists too many keys; at most %d can sign a recovery", option,
+                             LIMIT_EVENT_SIGNERS);
+        err = signers_load(recover->cli, option, path,
+                           &recover->signers[recover->signers_count++]);
+    }
+    return err;
+}
+
+/* ---- the event ------------------------------------------------------------------------- */
+
+/* A repeated command continues with the event of the first run, which it must reproduce. */
+static enum tally_err resume(struct recover *recover, struct tally_diag *diag)
+{
+    const struct event *event = &recover->pending.event;
+    struct arena *arena = recover->source.arena;
+    struct tally_hash ids[LIMIT_EVENT_SIGNERS];
+    struct bytes again = {0};
+    enum tally_err err = pending_read(recover->pending_path, arena, &recover->pending, diag);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < event->signers_count; i++) ids[i] = event->signers[i].key_id;
+    if (event->claimed_time_ms > recover->build.newest_ms)
+        err = recovery_build_event(&recover->build, event->claimed_time_ms, ids,
+                                   event->signers_count, &again, diag);
+    if (err != TALLY_OK || bytes_equal(again, event->bytes)) return err;
+    tally_diag_set(diag,
+                   "'%.100s' was made for another snapshot or other nodes; repeat the first "
+                   "command exactly, or remove the file to start again",
+                   recover->pending_path);
+    return TALLY_E_CONFLICT;
+}
+
+static enum tally_err begin(struct recover *recover, struct tally_diag *diag)
+{
+    const uint64_t now_ms = clock_wall_ms(), newest_ms = recover->build.newest_ms;
+    struct tally_hash ids[LIMIT_EVENT_SIGNERS];
+    struct bytes event;
+
+    for (uint32_t i = 0; i < recover->signers_count; i++)
+        sign_key_id(recover->signers[i].public_key, &ids[i]);
+    const enum tally_err err =
+        recovery_build_event(&recover->build, now_ms > newest_ms ? now_ms : newest_ms + 1, ids,
+                             recover->signers_count, &event, diag);
+    return err == TALLY_OK ? pending_new(event, recover->source.arena, &recover->pending, diag)
+                           : err;
+}
+
+static enum tally_err sign(struct recover *recover, struct tally_diag *diag)
+{
+    enum tally_err err =
+        disk_exists(recover->pending_path) ? resume(recover, diag) : begin(recover, diag);
+
+    for (uint32_t i = 0; i < recover->signers_count && err == TALLY_OK; i++) {
+        bool added;
+
+        if (recover->signers[i].signs_now)
+            err = pending_sign(&recover->pending, &recover->signers[i].key.key, &added, diag);
+    }
+    return err;
+}
+
+/* ---- the output ------------------------------------------------------------------------ */
+
+static enum tally_err print_json(struct recover *recover, bool complete, const char *urls)
+{
+    const struct recovery_build *build = &recover->build;
+    json_t *members = json_array();
+
+    for (uint32_t i = 0; i < build->config.members_count; i++)
+        (void)json_array_append_new(members, json_pack("{s:i, s:s}", "id",
+                                                       (int)build->config.members[i].id, "name",
+                                                       build->config.members[i].name));
+    return out_json(
+        recover->cli,
+        json_pack("{s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:s*, s:s*, s:s*, s:o}",
+                  "complete", complete, "name", build->name, "ledger_id",
+                  out_json_hex(build->ledger_id.bytes, TALLY_HASH_BYTES), "size",
+                  out_json_number(build->size), "root",
+                  out_json_hex(build->root.bytes, TALLY_HASH_BYTES), "newest_ms",
+                  out_json_number(build->newest_ms), "config",
+                  out_json_number(build->config.version), "members", members, "cluster", urls,
+                  "genesis", complete ? recover->genesis_path : NULL, "trust",
+                  complete ? recover->trust_path : NULL, "pending",
+                  complete ? NULL : recover->pending_path, "missing",
+                  submit_json_missing(&recover->pending)));
+}
+
+static enum tally_err print(struct recover *recover, bool complete)
+{
+    const struct ledger_config *config = &recover->build.config;
+    struct cli *cli = recover->cli;
+    char urls[LIMIT_VOTERS * (LIMIT_URL_SIZE + 1)], time[OUT_TIME_SIZE];
+    struct text url = text_begin(urls, sizeof urls);
+
+    for (uint32_t i = 0; i < config->members_count; i++)
+        text_put(&url, "%s%s", i == 0 ? "" : ",", config->members[i].client_url);
+    if (cli_flag(cli, "json")) return print_json(recover, complete, urls);
+    recovery_print(cli, &recover->pending.event, recover->source.arena);
+    out_line(cli, "lost", "all records after %s", out_time_ms(recover->build.newest_ms, time));
+    submit_print_missing(cli, &recover->pending);
+    if (!complete) return TALLY_OK;
+    out_line(cli, "genesis", "%s (the ledger's history, for the new nodes)",
+             recover->genesis_path);
+    out_line(cli, "trust", "%s (a trust file for the new members)", recover->trust_path);
+    (void)fputs(
+        "\nCopy the genesis next to each node's configuration file, and start the node:\n",
+        cli->out);
+    for (uint32_t i = 0; i < config->members_count; i++)
+        out_line(cli, NULL, "    tallyd run --config=%s.yaml", config->members[i].name);
+    (void)fputs("Then record any lost revocations again, and acknowledge the recovery:\n",
+                cli->out);
+    out_line(cli, NULL, "    export TALLY_CLUSTER=%s", urls);
+    out_line(cli, NULL, "    tally cluster acknowledge --ledger=%s --key=ADMIN",
+             recover->build.name);
+    return TALLY_OK;
+}
+
+static enum tally_err finish(struct recover *recover)
+{
+    struct cli *cli = recover->cli;
+    struct tally_diag diag = {""};
+    struct bytes trust = {0};
+    enum tally_err err = sign(recover, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (recover->pending.signers_count < recover->pending.event.signers_count) {
+        err = pending_write(recover->pending_path, &recover->pending, recover->source.arena,
+                            &diag);
+        if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+        err = print(recover, false);
+        if (err != TALLY_OK) return err;
+        return cli_failf(cli, TALLY_E_SIGNERS,
+                         "signatures are missing; each holder of a root key runs 'tally sign "
+                         "--key=FILE %s', and you then repeat this command",
+                         recover->pending_path);
+    }
+    err = recovery_build_end(&recover->build, &recover->pending, &trust, &diag);
+    if (err == TALLY_OK) err = file_create(recover->trust_path, trust, 0644, &diag);
+    if (err == TALLY_OK) err = disk_remove(recover->pending_path, &diag);
+    return err == TALLY_OK ? print(recover, true) : cli_fail(cli, err, &diag);
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    struct recover *recover = calloc(1, sizeof *recover);
+    enum tally_err err = recover == NULL ? TALLY_E_NO_MEMORY : sign_init();
+
+    if (err != TALLY_OK) {
+        free(recover);
+        return cli_fail(cli, err, NULL);
+    }
+    recover->cli = cli;
+    err = take_members(recover);
+    if (err == TALLY_OK) err = take_signers(recover, "key");
+    if (err == TALLY_OK) err = take_signers(recover, "with");
+    if (err == TALLY_OK)
+        err = source_open_directory(cli, cli_text(cli, "snapshot"), &recover->source);
+    if (err == TALLY_OK) err = take_paths(recover);
+    if (err == TALLY_OK)
+        err =
+            recovery_build_audit(&recover->build, cli, &recover->source, recover->genesis_path);
+    if (err == TALLY_OK) err = finish(recover);
+    recovery_build_close(&recover->build);
+    source_close(&recover->source);
+    for (uint32_t i = 0; i < recover->signers_count; i++)
+        keyfile_user_wipe(&recover->signers[i].key);
+    free(recover);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    {.name = "snapshot",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "DIR",
+     .text = "directory written by 'tally snapshot save' or 'tally export'"},
+    {.name = "trust",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "trust file that the snapshot's checkpoint must satisfy",
+     .variable = "TALLY_TRUST"},
+    {.name = "key",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text =
+         "a root key: a secret key signs immediately, and the owner of a FILE.pub signs later"},
+    {.name = "with",
+     .type = CLI_TEXT,
+     .argument = "FILE[,FILE]",
+     .text = "further root keys, as for --key, up to the threshold"},
+    {.name = "out",
+     .type = CLI_TEXT,
+     .argument = "DIR",
+     .text = "directory for the new files (default: recovered)"},
+    AUDIT_JOBS,
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID, "a LINE is invalid or has a key of a former member, or there are too few "
+                      "nodes for the number of compromised keys that the ledger tolerates"},
+    {TALLY_E_NOT_FOUND, "a file does not exist"},
+    {TALLY_E_CONFLICT, "an output file exists, or the pending file is for another recovery"},
+    {TALLY_E_SIGNERS, "the keys are not the threshold of the snapshot's root keys, or "
+                      "signatures are still missing"},
+    {TALLY_E_QUORUM, "the snapshot's checkpoint does not satisfy the trust file"},
+    {TALLY_E_STALE, "the snapshot is older than the checkpoint saved in the trust file"},
+};
+const struct cli_command command_cluster_recover = {
+    .name = "cluster recover",
+    .arguments = "LINE...",
+    .arguments_min = 1,
+    .arguments_max = LIMIT_VOTERS,
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "continue the ledger on new nodes from a snapshot, after losing a majority",
+    .description =
+        "Each LINE is what 'tallyd setup' printed on a new node. The command needs no running "
+        "node. It audits the snapshot, and fails as 'tally audit' does if the snapshot is "
+        "invalid. The threshold of the root keys that are current in the snapshot then signs a "
+        "ledger.recovered event, which names the snapshot and the new members.\n\n"
+        "If signatures are missing, the command writes recovery.pending for 'tally sign', and "
+        "you repeat it when all have signed. It then writes ledger.genesis, from which the new "
+        "nodes start, and a trust file for them. The ledger keeps its id and its history, and "
+        "is raised to the newest feature level.\n\n"
+        "Records after the snapshot are lost, including revocations. Every client that sees "
+        "the "
+        "signed event stops trusting the former members, so never use the real root keys for a "
+        "drill.",
+    .examples = "tally cluster recover --snapshot=acme-snapshot --key=root $(cat lines)\n"
+                "tally cluster recover --snapshot=acme-snapshot --key=r1 --with=r2.pub "
+                "$(cat lines)",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};

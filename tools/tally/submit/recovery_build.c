@@ -1,0 +1,301 @@
+#include "submit/recovery_build.h"
+
+#include <string.h>
+
+#include "cli/out.h"
+#include "crypto/hash.h"
+#include "formats/event/member_line.h"
+#include "formats/note/trust_history.h"
+#include "formats/receipt/config_proof.h"
+#include "formats/receipt/trust_file.h"
+#include "formats/record/genesis.h"
+#include "formats/record/recovery_event.h"
+#include "log/audit.h"
+#include "submit/publication.h"
+
+/* ---- reading the snapshot -------------------------------------------------------------- */
+
+static void take_roots(struct recovery_build *build, uint32_t threshold, uint32_t count,
+                       const uint8_t (*keys)[EVENT_KEY_BYTES])
+{
+    build->roots_threshold = threshold;
+    build->roots_count = count;
+    memcpy(build->roots, keys, count * sizeof build->roots[0]);
+}
+
+/* Ids are never reused, even that of a member whose addition was authorised but not
+ * completed. */
+static void use_id(struct recovery_build *build, uint32_t id)
+{
+    if (id >= build->next_id) build->next_id = id + 1;
+}
+
+static enum tally_err take_config(struct recovery_build *build, struct bytes encoded)
+{
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK)
+        err = ledger_config_decode(encoded, arena, &build->former, &build->diag);
+    arena_close(arena);
+    if (err != TALLY_OK) return err;
+    ledger_config_digest(encoded, &build->config.previous_digest);
+    use_id(build, build->former.members[build->former.members_count - 1].id);
+    for (uint32_t i = 0; i < build->config.members_count; i++) {
+        if (!ledger_config_has_key_of(&build->former, &build->config.members[i])) continue;
+        tally_diag_set(&build->diag,
+                       "the node '%s' has a key of a former member; create a new node with "
+                       "'tallyd setup' in an empty directory",
+                       build->config.members[i].name);
+        return TALLY_E_INVALID;
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err take_genesis(struct recovery_build *build, const struct replay_item *item)
+{
+    const struct event_genesis *facts = &item->event.genesis;
+    struct arena *arena = build->source->arena;
+    struct genesis *genesis = arena_alloc(arena, sizeof *genesis);
+    const struct bytes file = genesis_unseal(&item->record, &item->event, arena);
+    struct bytes record, block;
+
+    if (genesis == NULL || file.data == NULL) return TALLY_E_NO_MEMORY;
+    (void)snprintf(build->name, sizeof build->name, "%s", facts->name);
+    build->stolen_keys = facts->stolen_keys;
+    take_roots(build, facts->root_threshold, facts->root_keys_count, facts->root_keys);
+    enum tally_err err = take_config(build, facts->config);
+    if (err == TALLY_OK) err = genesis_decode(file, arena, genesis, &build->diag);
+    if (err == TALLY_OK)
+        err = genesis_seal(genesis, arena, &record, &build->ledger_id, &block, &build->diag);
+    return err == TALLY_OK
+               ? recovered_write_begin(build->path, block, &build->writer, &build->diag)
+               : err;
+}
+
+static enum tally_err take_record(void *context, const struct replay_item *item)
+{
+    struct recovery_build *build = context;
+    const struct record *record = &item->record;
+    const struct event *event = &item->event;
+    const bool allowed = record->kind == RECORD_EVENT && record->event.decision.allowed;
+
+    build->newest_ms = record->time_ms;
+    if (record->index == 0) return take_genesis(build, item);
+    if (allowed && event->type == EVENT_ROOT_ROTATED)
+        take_roots(build, event->root_rotated.threshold, event->root_rotated.keys_count,
+                   event->root_rotated.keys);
+    if (allowed && event->type == EVENT_LEDGER_MEMBER_CHANGED)
+        use_id(build, event->member_changed->member.id);
+    const enum tally_err err =
+        record->kind == RECORD_CONFIG ? take_config(build, record->config) : TALLY_OK;
+    return err == TALLY_OK ? recovered_write_record(build->writer, item->leaf, record->time_ms,
+                                                    &build->diag)
+                           : err;
+}
+
+static enum tally_err complete_config(struct recovery_build *build, struct tally_diag *diag)
+{
+    struct ledger_config *config = &build->config;
+
+    config->version = build->former.version + 1;
+    config->has_previous = true;
+    config->authorising_index = build->size;
+    for (uint32_t i = 0; i < config->members_count; i++)
+        config->members[i].id = build->next_id + i;
+    /* This fails if there are too few voters. */
+    const enum tally_err err =
+        trust_file_policy(config, build->stolen_keys, config->publication, diag);
+    if (err == TALLY_OK) publication_default(config, build->stolen_keys, config->publication);
+    return err;
+}
+
+enum tally_err recovery_build_audit(struct recovery_build *build, struct cli *cli,
+                                    struct source *source, const char *path)
+{
+    const struct audit_sink sink = {.context = build, .record = take_record};
+    const struct audit_options options = {
+        .cli = cli, .source = source, .threads = audit_threads(cli), .sink = &sink};
+    struct audit_result result;
+
+    build->source = source;
+    build->path = path;
+    enum tally_err err = audit_run(&options, &result);
+    if (err != TALLY_OK && result.has_index)
+        return cli_failf(cli, err, "record %llu of the snapshot: %s",
+                         (unsigned long long)result.index, result.diag.text);
+    if (result.err != TALLY_OK) return cli_fail(cli, err, &result.diag);
+    build->size = result.size;
+    build->root = result.root;
+    if (err == TALLY_OK) err = complete_config(build, &build->diag);
+    return err == TALLY_OK ? err : cli_fail(cli, err, &build->diag);
+}
+
+/* ---- the event ------------------------------------------------------------------------- */
+
+/* Counts the root keys among the signers, each once. */
+static uint32_t count_roots(const struct recovery_build *build,
+                            const struct tally_hash *signers, uint32_t signers_count)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < build->roots_count; i++) {
+        struct tally_hash id;
+        bool signs = false;
+
+        sign_key_id(build->roots[i], &id);
+        for (uint32_t k = 0; k < signers_count; k++)
+            signs = signs || hash_equal(&id, &signers[k]);
+        if (signs) count++;
+    }
+    return count;
+}
+
+enum tally_err recovery_build_event(const struct recovery_build *build, uint64_t time_ms,
+                                    const struct tally_hash *signers, uint32_t signers_count,
+                                    struct bytes *ret_event, struct tally_diag *diag)
+{
+    const uint32_t count = count_roots(build, signers, signers_count);
+    const struct recovery_spec spec = {.ledger_id = build->ledger_id,
+                                       .name = build->name,
+                                       .size = build->size,
+                                       .time_ms = time_ms,
+                                       .root = build->root,
+                                       .config = &build->config,
+                                       .roots_threshold = build->roots_threshold,
+                                       .roots_count = build->roots_count,
+                                       .roots = build->roots,
+                                       .signers_count = signers_count,
+                                       .signers = signers};
+
+    if (count < build->roots_threshold || count != signers_count) {
+        tally_diag_set(
+            diag,
+            "a recovery needs %u of the %u root keys that are current in the snapshot "
+            "and no other key, but %u of the %u given keys are distinct root keys; "
+            "name them in --key and --with",
+            build->roots_threshold, build->roots_count, count, signers_count);
+        return TALLY_E_SIGNERS;
+    }
+    *ret_event = recovery_event_encode(&spec, build->source->arena);
+    return ret_event->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+void recovery_print(struct cli *cli, const struct event *event, struct arena *arena)
+{
+    const struct event_recovery *recovered = &event->recovered;
+    struct ledger_config config;
+    char hex[OUT_HEX_SIZE];
+
+    out_line(cli, "recovery", "%s continues from a snapshot of %llu records", event->subject,
+             (unsigned long long)recovered->size);
+    out_line(cli, "root", "%s", out_hex(recovered->root.bytes, hex));
+    if (ledger_config_decode(recovered->config, arena, &config, NULL) != TALLY_OK) return;
+    for (uint32_t i = 0; i < config.members_count; i++) {
+        char line[MEMBER_LINE_SIZE];
+
+        member_line_put(&config.members[i], line);
+        out_line(cli, "member", "%u: %s", config.members[i].id, line);
+    }
+}
+
+/* ---- the files ------------------------------------------------------------------------- */
+
+/* Copies the proofs of earlier Configs that the snapshot has. Their readers verify them. The
+ * nodes derive the proofs of earlier recoveries from the records. */
+static enum tally_err put_proofs(struct recovery_build *build, struct tally_diag *diag)
+{
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err != TALLY_OK) return err;
+    const struct links links = export_chain_read(build->source->directory, arena);
+    struct config_proof *proof = arena_alloc(arena, sizeof *proof);
+
+    if (proof == NULL) err = TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < links.count && err == TALLY_OK; i++) {
+        if (config_proof_read(links.list[i], arena, proof, NULL) == TALLY_OK &&
+            proof->index < build->size && proof->config.version < build->config.version)
+            err = recovered_write_proof(build->writer, proof->config.version, links.list[i],
+                                        diag);
+    }
+    arena_close(arena);
+    return err;
+}
+
+static enum tally_err put_record(struct recovery_build *build, const struct record *record,
+                                 struct tally_diag *diag)
+{
+    const struct bytes leaf = record_encode(record, build->source->arena);
+
+    return leaf.data == NULL
+               ? TALLY_E_NO_MEMORY
+               : recovered_write_record(build->writer, leaf, record->time_ms, diag);
+}
+
+static enum tally_err put_recovery(struct recovery_build *build, const struct pending *pending,
+                                   struct tally_diag *diag)
+{
+    const struct event *event = &pending->event;
+    const uint64_t time_ms = event->recovered.time_ms;
+    struct record record = {.index = build->size, .time_ms = time_ms, .kind = RECORD_EVENT};
+    const struct record config = {.index = build->size + 1,
+                                  .time_ms = time_ms,
+                                  .kind = RECORD_CONFIG,
+                                  .config = event->recovered.config};
+
+    record.event.event = event->bytes;
+    record.event.decision.allowed = true;
+    record.event.signers_count = event->signers_count;
+    for (uint32_t i = 0; i < event->signers_count; i++) {
+        struct record_signer *to = &record.event.signers[i];
+
+        *to = (struct record_signer){
+            .key_id = event->signers[i].key_id, .meaning = MEANING_AUTHOR, .batch_size = 1};
+        for (uint32_t k = 0; k < pending->signers_count; k++)
+            if (hash_equal(&pending->signers[k].key_id, &to->key_id))
+                memcpy(to->signature, pending->signers[k].signature, SIGN_SIGNATURE_BYTES);
+    }
+    const enum tally_err err = put_record(build, &record, diag);
+    return err == TALLY_OK ? put_record(build, &config, diag) : err;
+}
+
+static enum tally_err make_trust(const struct recovery_build *build, uint64_t time_ms,
+                                 struct bytes *ret_text, struct tally_diag *diag)
+{
+    struct trust *trust = arena_zalloc(build->source->arena, 1, sizeof *trust);
+    char *text = arena_alloc(build->source->arena, TRUST_TEXT_MAX);
+    struct bytes_writer writer = bytes_writer(text, TRUST_TEXT_MAX);
+    char policy[LEDGER_PUBLICATION_SIZE];
+
+    if (trust == NULL || text == NULL) return TALLY_E_NO_MEMORY;
+    enum tally_err err = trust_file_policy(&build->config, build->stolen_keys, policy, diag);
+    if (err == TALLY_OK)
+        err = trust_file_make(build->name, &build->ledger_id, &build->config, policy, trust,
+                              diag);
+    if (err != TALLY_OK) return err;
+    trust->roots_threshold = build->roots_threshold;
+    trust->roots_count = build->roots_count;
+    for (uint32_t i = 0; i < build->roots_count; i++)
+        sign_key_id(build->roots[i], &trust->roots[i]);
+    /* Without this line, the file would follow the proof of an earlier recovery. */
+    trust_history_put_recovery(&writer, (struct trust_end){build->size, time_ms});
+    trust_put(&writer, trust);
+    *ret_text = bytes_of(text, writer.at);
+    return writer.bad ? TALLY_E_TOO_LARGE : TALLY_OK;
+}
+
+enum tally_err recovery_build_end(struct recovery_build *build, const struct pending *pending,
+                                  struct bytes *ret_trust, struct tally_diag *diag)
+{
+    enum tally_err err = make_trust(build, pending->event.recovered.time_ms, ret_trust, diag);
+
+    if (err == TALLY_OK) err = put_proofs(build, diag);
+    if (err == TALLY_OK) err = put_recovery(build, pending, diag);
+    return err == TALLY_OK ? recovered_write_end(build->writer, diag) : err;
+}
+
+void recovery_build_close(struct recovery_build *build)
+{
+    recovered_write_close(build->writer);
+}

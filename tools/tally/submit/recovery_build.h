@@ -1,0 +1,58 @@
+/* recovery_build - Builds the event and the files of a disaster recovery from a snapshot.
+ *
+ * Call recovery_build_audit(), recovery_build_event() and recovery_build_end() in this order.
+ * Results live in the source's arena. A struct belongs to one thread at a time. */
+#ifndef SUBMIT_RECOVERY_BUILD_H
+#define SUBMIT_RECOVERY_BUILD_H
+
+#include "cli/cli.h"
+#include "cli/pending.h"
+#include "formats/record/recovered_genesis.h"
+#include "log/source.h"
+
+struct recovery_build {
+    /* The caller zeroes the struct and lists the new members here. The audit adds the rest. */
+    struct ledger_config config;
+
+    /* The snapshot. */
+    char name[LIMIT_NAME_SIZE + 1];
+    struct tally_hash ledger_id, root;
+    uint64_t size, newest_ms;
+    uint32_t stolen_keys; /* compromised node keys that the genesis tolerates */
+    uint32_t roots_threshold, roots_count;
+    uint8_t roots[LIMIT_GENESIS_SIGNERS][SIGN_PUBLIC_BYTES];
+
+    /* Internal. */
+    struct source *source;
+    const char *path;
+    struct recovered_writer *writer;
+    struct ledger_config former; /* the newest Config that was replayed */
+    uint32_t next_id;
+    struct tally_diag diag; /* of an error in a callback of the audit */
+};
+
+/* Audits the snapshot, copies its records to a temporary file beside `path`, and completes
+ * build->config. Errors, reported through cli_fail: those of audit_run(), TALLY_E_INVALID (the
+ * new members are unsuitable), TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err recovery_build_audit(struct recovery_build *build,
+                                                    struct cli *cli, struct source *source,
+                                                    const char *path);
+/* Encodes the event for up to LIMIT_EVENT_SIGNERS signers, given by key id. `time_ms` must be
+ * after build->newest_ms. Errors: TALLY_E_SIGNERS (they are not the threshold of the root
+ * keys), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err recovery_build_event(
+    const struct recovery_build *build, uint64_t time_ms, const struct tally_hash *signers,
+    uint32_t signers_count, struct bytes *ret_event, struct tally_diag *diag);
+/* Completes the file at `path` with the fully signed event, and returns the text of a trust
+ * file for the new members. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err recovery_build_end(struct recovery_build *build,
+                                                  const struct pending *pending,
+                                                  struct bytes *ret_trust,
+                                                  struct tally_diag *diag);
+/* Removes an unfinished file. It accepts a zeroed struct. */
+void recovery_build_close(struct recovery_build *build);
+
+/* Prints what a ledger.recovered event authorises, for the people who sign it. */
+void recovery_print(struct cli *cli, const struct event *event, struct arena *arena);
+
+#endif
