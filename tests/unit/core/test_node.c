@@ -226,6 +226,21 @@ START_TEST(bad_committed_block_is_checked_by_apply)
 }
 END_TEST
 
+/* Apply does not verify the signatures in such a block, so a leader must not be able to send
+ * one, even as committed. */
+START_TEST(history_block_is_dropped)
+{
+    lone_node_open(&lone, 0);
+    const struct fixture_chain before = lone.chain;
+
+    hear_block(
+        lone.chain.leader, 2, &before,
+        fixture_block(&lone.fixture, &lone.chain, BLOCK_HISTORY, true, (struct bytes){0}));
+    ck_assert_uint_eq(raft_last_index(node_raft(lone.node)), 1);
+    lone_node_close(&lone);
+}
+END_TEST
+
 /* A block is truncated while it is written; the one in its place is not on the disk yet. */
 START_TEST(truncated_block_is_not_durable)
 {
@@ -451,6 +466,7 @@ static Suite *make_suite(void)
     tcase_add_test(tcase, applied_when_committed);
     tcase_add_test(tcase, news_of_a_commit_is_not_answered);
     tcase_add_test(tcase, bad_committed_block_is_checked_by_apply);
+    tcase_add_test(tcase, history_block_is_dropped);
     tcase_add_test(tcase, truncated_block_is_not_durable);
     tcase_add_loop_test(tcase, clocks_are_put_back, 0, 2);
     tcase_add_loop_test(tcase, block_from_the_future, 0, sizeof clocks / sizeof clocks[0]);

@@ -244,6 +244,11 @@ static enum tally_err nothing_decided(const struct explain *explain)
         return cli_failf(explain->cli, TALLY_E_NOT_FOUND,
                          "record 0 is the genesis event, which the root keys signed; no rule "
                          "was applied to it");
+    if (explain->kind == RECORD_EVENT)
+        return cli_failf(explain->cli, TALLY_E_NOT_FOUND,
+                         "record %llu is a recovery, which the root keys signed; no rule was "
+                         "applied to it",
+                         (unsigned long long)explain->asked);
     return cli_failf(explain->cli, TALLY_E_NOT_FOUND,
                      "record %llu is not an event but a record that the ledger wrote itself "
                      "(%s), so there is no decision to explain",
