@@ -11,7 +11,8 @@ from support import SOURCE, check, until
 
 ROLES = "admin+author+approver+deployer+evaluator"
 BOTH = "--key=alice --with=bob"
-REVOKED = 21
+CACHED = "tally check --trust=first.trust --cache=cache --max-age=1h --environment=production v1"
+REVOKED, LOST = 21, 31
 
 
 def type_all(machines: Machines, heading: str, page: str = "backup-and-recovery.md") -> None:
@@ -103,9 +104,28 @@ def join_and_rebuild(machines: Machines) -> None:
     until(lambda: "4 of 4 voters" in machines.ask("n9", "tally cluster status").stdout, "n7 has rebuilt its database")
 
 
+def record_lost_tail(machines: Machines) -> None:
+    """After the snapshot come an event and a membership change. A cache and a trust file see both."""
+    machines.type("n1", "tally model create --key=alice --model=late --owner=alice --risk-tier=low --out=lost")
+    machines.type("n1", "tally cluster remove n8 " + BOTH)
+    machines.type("n1", "tally trust update && " + CACHED)
+
+
+def check_lost_tail(machines: Machines) -> None:
+    """The recovered ledger has fewer records than the lost one, but its no replaces the cached yes."""
+    machines.type("n1", "tally revoke --version=scorer/1 --cause=safety " + BOTH)
+    for options in ("", " --timeout=1 --cluster=tls+tcp://10.0.0.1:7500"):
+        done = machines.ask("n1", CACHED + options)
+        check(done.returncode == REVOKED, "the cached gate: exit %d\n%s" % (done.returncode, done.stderr))
+    machines.type("n1", "tally trust update && tally verify receipt-1 && tally verify ../n9/again")
+    done = machines.ask("n1", "tally verify lost")
+    check(done.returncode == LOST, "a lost receipt: exit %d\n%s" % (done.returncode, done.stderr))
+
+
 def recover_again(machines: Machines) -> None:
     """The new node takes the name and address of n5, where the former members n6 and n7 find it."""
     machines.type("n9", "tally snapshot save acme-snapshot")
+    record_lost_tail(machines)
     for name in ("n5", "n6", "n7", "n8"):
         machines.end(name, signal.SIGKILL)
     machines.type("n5", "rm -r n5.*")
@@ -117,6 +137,7 @@ def recover_again(machines: Machines) -> None:
     machines.type("n9", "tally cluster status")
     check_answers(machines)
     check_warning(machines, True)
+    check_lost_tail(machines)
     recoveries = json.loads(machines.type("n9", "tally audit --json"))["recoveries"]
     check([one["acknowledged"] for one in recoveries] == [True, False], recoveries)
     for name in ("n6", "n7"):

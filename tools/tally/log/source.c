@@ -42,7 +42,15 @@ static bool has_expired(const struct trust *trust)
 static enum tally_err check_signed(struct source *source, struct tally_diag *diag)
 {
     const struct bytes note = source->checkpoint.note;
+    struct trust_signed by;
 
+    if (source->asked == SOURCE_EARLIER) {
+        const enum tally_err err = trust_chain_check(source->chain, note, &by, diag);
+
+        return err == TALLY_OK
+                   ? trust_chain_covers(source->chain, by.found->checkpoint.size - 1, 0, diag)
+                   : err;
+    }
     return source->asked == SOURCE_TRUSTED && !source->followed
                ? trust_check_checkpoint(source->trust, note.data, note.size, &source->found,
                                         diag)
@@ -87,7 +95,9 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
                        "the trust file has expired; ask the ledger's operator for a new copy");
         return TALLY_E_STALE;
     }
-    if (!trust->has_checkpoint || trust->checkpoint_size <= checkpoint->size) return TALLY_OK;
+    if (source->asked == SOURCE_EARLIER || !trust->has_checkpoint ||
+        trust->checkpoint_size <= checkpoint->size)
+        return TALLY_OK;
     tally_diag_set(
         diag,
         "the log has %llu records, but the checkpoint saved in the trust file covers %llu",

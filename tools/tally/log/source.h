@@ -33,6 +33,7 @@
 enum source_trust {
     SOURCE_TRUSTED, /* it must pass trust_check_checkpoint() */
     SOURCE_LATER,   /* it must pass trust_check_later() */
+    SOURCE_EARLIER, /* as SOURCE_TRUSTED, but it may also predate the trust file */
     SOURCE_ANY,     /* it must be of the same log, and not smaller than the saved one */
 };
 

@@ -463,10 +463,10 @@ static const struct cli_exit exits[] = {
     {TALLY_E_DENIED, "the receipt is valid, but the event was denied or is void"},
     {TALLY_E_STALE, "the trust file has expired or predates a membership change; or the status "
                     "proof is older than --max-age, or its answer of yes has expired"},
-    {TALLY_E_LOST, "the record was lost in a disaster recovery"},
     {TALLY_E_WRONG_LEDGER, "the proof belongs to a different ledger"},
     {TALLY_E_LEVEL,
      "with --base or --strict: the proof comes from a ledger below feature level 4"},
+    {TALLY_E_LOST, "the record was lost in a disaster recovery"},
 };
 const struct cli_command command_verify = {
     .name = "verify",

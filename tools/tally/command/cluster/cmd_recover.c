@@ -222,6 +222,18 @@ static enum tally_err finish(struct recover *recover)
     return err == TALLY_OK ? print(recover, true) : cli_fail(cli, err, &diag);
 }
 
+static void warn_of_newer(const struct recover *recover)
+{
+    const struct trust *trust = recover->source.trust;
+
+    if (trust->has_checkpoint && trust->checkpoint_size > recover->build.size)
+        cli_note(recover->cli,
+                 "the trust file has seen %llu records, but the snapshot has only %llu; if a "
+                 "newer snapshot or export exists, recover from that one",
+                 (unsigned long long)trust->checkpoint_size,
+                 (unsigned long long)recover->build.size);
+}
+
 static enum tally_err run(struct cli *cli)
 {
     struct recover *recover = calloc(1, sizeof *recover);
@@ -232,6 +244,7 @@ static enum tally_err run(struct cli *cli)
         return cli_fail(cli, err, NULL);
     }
     recover->cli = cli;
+    recover->source.asked = SOURCE_EARLIER;
     err = take_members(recover);
     if (err == TALLY_OK) err = take_signers(recover, "key");
     if (err == TALLY_OK) err = take_signers(recover, "with");
@@ -241,6 +254,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK)
         err =
             recovery_build_audit(&recover->build, cli, &recover->source, recover->genesis_path);
+    if (err == TALLY_OK) warn_of_newer(recover);
     if (err == TALLY_OK) err = finish(recover);
     recovery_build_close(&recover->build);
     source_close(&recover->source);
@@ -284,10 +298,10 @@ static const struct cli_exit exits[] = {
                       "nodes for the number of compromised keys that the ledger tolerates"},
     {TALLY_E_NOT_FOUND, "a file does not exist"},
     {TALLY_E_CONFLICT, "an output file exists, or the pending file is for another recovery"},
+    {TALLY_E_QUORUM, "the snapshot's checkpoint does not satisfy the trust file"},
+    {TALLY_E_STALE, "the trust file has expired"},
     {TALLY_E_SIGNERS, "the keys are not the threshold of the snapshot's root keys, or "
                       "signatures are still missing"},
-    {TALLY_E_QUORUM, "the snapshot's checkpoint does not satisfy the trust file"},
-    {TALLY_E_STALE, "the snapshot is older than the checkpoint saved in the trust file"},
 };
 const struct cli_command command_cluster_recover = {
     .name = "cluster recover",
