@@ -7,10 +7,10 @@
 #include "base/os/file.h"
 #include "cli/out.h"
 #include "command/commands.h"
-#include "command/setup/former_members.h"
 #include "crypto/sign.h"
 #include "formats/receipt/trust_file.h"
 #include "log/audit.h"
+#include "log/former_members.h"
 
 /* The members and root keys as of the most recently replayed record. */
 struct renewal {

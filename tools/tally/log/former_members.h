@@ -3,8 +3,8 @@
  *
  * With them, one file verifies the receipts of all earlier members
  * (formats/note/trust_history.h). Not thread-safe. */
-#ifndef SETUP_FORMER_MEMBERS_H
-#define SETUP_FORMER_MEMBERS_H
+#ifndef LOG_FORMER_MEMBERS_H
+#define LOG_FORMER_MEMBERS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "command/setup/former_members.h"
+#include "log/former_members.h"
 
 #include <string.h>
 
