@@ -34,11 +34,16 @@ static const char *trust_file(const struct cli *cli)
     return path[0] == '\0' ? NULL : path;
 }
 
+void cluster_default_ca(struct cli *cli, const char *urls)
+{
+    if (strstr(urls, "tls+") != NULL && cli_text(cli, "ca") == NULL)
+        cli_default(cli, "ca", trust_file(cli));
+}
+
 enum tally_err cluster_check_ca(struct cli *cli, const char *urls, struct tally_diag *diag)
 {
-    if (strstr(urls, "tls+") == NULL) return TALLY_OK;
-    cli_default(cli, "ca", trust_file(cli));
-    if (cli_text(cli, "ca") != NULL) return TALLY_OK;
+    cluster_default_ca(cli, urls);
+    if (strstr(urls, "tls+") == NULL || cli_text(cli, "ca") != NULL) return TALLY_OK;
     tally_diag_set(
         diag,
         "a tls+tcp:// URL requires the nodes' certificates; pass --ca=FILE or set $TALLY_CA");

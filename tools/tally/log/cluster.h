@@ -33,8 +33,10 @@ TALLY_NODISCARD enum tally_err cluster_open_one(struct cli *cli, const char *url
  * returns false. Use it for facts that only a particular node, such as the leader, has. */
 typedef bool cluster_ask(void *context, struct tally_client *client);
 void cluster_each(struct cli *cli, uint32_t timeout_ms, cluster_ask *ask, void *context);
-/* Checks, before a client is opened, that TLS URLs have a --ca value. If the option was not
- * given, it defaults to the trust file, which lists the nodes' keys. The check is made here
+/* For TLS URLs, makes --ca default to the trust file, which lists the nodes' keys. The value
+ * lives as long as the calling thread, so call this before other threads open clients. */
+void cluster_default_ca(struct cli *cli, const char *urls);
+/* Applies that default, and checks that TLS URLs have a --ca value. The check is made here
  * because the client's own errors cannot name command-line options. Error: TALLY_E_INVALID
  * (--ca is missing). */
 TALLY_NODISCARD enum tally_err cluster_check_ca(struct cli *cli, const char *urls,

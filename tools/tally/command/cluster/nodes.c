@@ -10,6 +10,7 @@ struct nodes nodes_named(struct cli *cli, uint32_t timeout_ms)
 {
     struct nodes nodes = {.count = 0};
 
+    cluster_default_ca(cli, cli_text(cli, "cluster"));
     for (const char *url = cli_text(cli, "cluster"); nodes.count < NODES_MAX;) {
         const size_t size = strcspn(url, ",");
 
