@@ -255,7 +255,8 @@ static enum tally_err check_not_reversed(const struct slot *slot, struct tally_d
     tally_cache_result_free((struct tally_cache_result *)newer);
     if (!reversed) return TALLY_OK;
     tally_diag_set(diag, "the node answered yes, but the cache has a newer status proof whose "
-                         "answer is no; the node is lagging or withholding newer records");
+                         "answer is no; the node is lagging, is withholding newer records, or "
+                         "was replaced in a recovery");
     return TALLY_E_STALE;
 }
 

@@ -118,8 +118,11 @@ def check_lost_tail(machines: Machines) -> None:
         done = machines.ask("n1", CACHED + options)
         check(done.returncode == REVOKED, "the cached gate: exit %d\n%s" % (done.returncode, done.stderr))
     machines.type("n1", "tally trust update && tally verify receipt-1 && tally verify ../n9/again")
-    done = machines.ask("n1", "tally verify lost")
-    check(done.returncode == LOST, "a lost receipt: exit %d\n%s" % (done.returncode, done.stderr))
+    machines.type("n1", "tally trust --old=first.trust --out=new.trust")
+    for trust in ("ledger.trust", "new.trust", "../n9/second/ledger.trust"):
+        machines.type("n1", "tally verify receipt-1 --trust=" + trust)
+        done = machines.ask("n1", "tally verify lost --trust=" + trust)
+        check(done.returncode == LOST, "a lost receipt with %s: exit %d\n%s" % (trust, done.returncode, done.stderr))
 
 
 def recover_again(machines: Machines) -> None:

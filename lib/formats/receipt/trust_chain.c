@@ -321,10 +321,8 @@ enum tally_err trust_chain_covers(const struct trust_chain *chain, uint64_t inde
     if (!chain->by_former || (index < end->records && time_ms <= end->time_ms)) return TALLY_OK;
     if (chain->former.recovered && index >= end->records) {
         tally_diag_set(
-            diag,
-            "former members signed record %llu, but the ledger was recovered from a "
-            "snapshot of %llu records; record the event again, or create a new proof",
-            (unsigned long long)index, (unsigned long long)end->records);
+            diag, "the proof is for record %llu, but the recovery kept only records 0 to %llu",
+            (unsigned long long)index, (unsigned long long)end->records - 1);
         return TALLY_E_LOST;
     }
     tally_diag_set(diag,

@@ -14,6 +14,32 @@ struct deriving {
     uint8_t history[LIMIT_TRUST_FILE_SIZE];
 };
 
+enum tally_err former_members_take(struct past_configs *past, const struct record *record,
+                                   const struct event *event, struct arena *arena)
+{
+    const bool allowed = record->kind == RECORD_EVENT && record->event.decision.allowed;
+    const bool genesis = allowed && event->type == EVENT_LEDGER_GENESIS;
+    struct past_config next = {.replaced = {record->index + 1, record->time_ms},
+                               .recovered = past->recovery.time_ms != 0};
+    struct ledger_config config;
+
+    if (allowed && event->type == EVENT_LEDGER_RECOVERED)
+        past->recovery = (struct trust_end){event->recovered.size, event->recovered.time_ms};
+    if (!genesis && record->kind != RECORD_CONFIG) return TALLY_OK;
+    if (genesis) past->stolen_keys = event->genesis.stolen_keys;
+    next.encoded = arena_copy(arena, genesis ? event->genesis.config : record->config);
+    past->list = arena_grow(arena, past->list, past->count, sizeof *past->list);
+    if (past->list == NULL || next.encoded.data == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = ledger_config_decode(next.encoded, arena, &config, NULL);
+
+    if (err != TALLY_OK) return err;
+    next.version = config.version;
+    if (next.recovered) next.replaced = past->recovery;
+    past->recovery = (struct trust_end){0};
+    past->list[past->count++] = next;
+    return TALLY_OK;
+}
+
 static uint64_t recovered_ms(struct bytes file)
 {
     struct bytes_writer unused = bytes_writer(NULL, 0);
@@ -82,8 +108,9 @@ static void put_changes(struct deriving *deriving, struct bytes before, uint32_t
     }
 }
 
-enum tally_err former_members_write(const struct past_configs *past, struct bytes file,
-                                    struct arena *arena, struct bytes *ret_history,
+/* `is_new` means that the file describes the last Config, though it has no history yet. */
+static enum tally_err write_history(const struct past_configs *past, struct bytes file,
+                                    bool is_new, struct arena *arena, struct bytes *ret_history,
                                     struct tally_diag *diag)
 {
     struct deriving *deriving = arena_alloc(arena, sizeof *deriving);
@@ -98,7 +125,7 @@ enum tally_err former_members_write(const struct past_configs *past, struct byte
 
     if (err == TALLY_OK) err = trust_history_read(file, &writer, &recovery, diag);
     if (err != TALLY_OK) return err;
-    const uint32_t unknown = first_unknown(deriving);
+    const uint32_t unknown = is_new ? past->count : first_unknown(deriving);
 
     if (!trust_history_has_members(bytes_of(writer.data, writer.at))) {
         writer.at = 0;
@@ -112,4 +139,32 @@ enum tally_err former_members_write(const struct past_configs *past, struct byte
                    "its oldest '# tally-former' lines",
                    LIMIT_TRUST_FILE_SIZE);
     return TALLY_E_TOO_LARGE;
+}
+
+enum tally_err former_members_write(const struct past_configs *past, struct bytes file,
+                                    struct arena *arena, struct bytes *ret_history,
+                                    struct tally_diag *diag)
+{
+    return write_history(past, file, false, arena, ret_history, diag);
+}
+
+enum tally_err former_members_new_file(const struct past_configs *past,
+                                       const struct trust *trust, struct arena *arena,
+                                       struct bytes *ret_file, struct tally_diag *diag)
+{
+    uint8_t *space = arena_alloc(arena, TRUST_TEXT_MAX + LIMIT_TRUST_FILE_SIZE);
+    struct bytes history;
+
+    if (space == NULL) return TALLY_E_NO_MEMORY;
+    struct bytes_writer current = bytes_writer(space, TRUST_TEXT_MAX);
+    struct bytes_writer file = bytes_writer(space + TRUST_TEXT_MAX, LIMIT_TRUST_FILE_SIZE);
+
+    trust_put(&current, trust);
+    const enum tally_err err =
+        write_history(past, bytes_of(space, current.at), true, arena, &history, diag);
+    if (err != TALLY_OK) return err;
+    bytes_put(&file, history.data, history.size);
+    bytes_put(&file, space, current.at);
+    *ret_file = bytes_of(file.data, file.at);
+    return file.bad ? TALLY_E_TOO_LARGE : TALLY_OK;
 }

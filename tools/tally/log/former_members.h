@@ -13,6 +13,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "formats/note/trust_history.h"
+#include "formats/record/record.h"
 
 /* A Config in the log. */
 struct past_config {
@@ -22,11 +23,20 @@ struct past_config {
     bool recovered;            /* a recovery introduced this one */
 };
 
+/* Start with a zeroed struct. */
 struct past_configs {
     struct past_config *list; /* oldest first, starting with that of the genesis */
     uint32_t count;
-    uint32_t stolen_keys; /* compromised keys to tolerate, from the genesis */
+    uint32_t stolen_keys;      /* compromised keys to tolerate, from the genesis */
+    struct trust_end recovery; /* of a recovery whose Config is the next record, or zeros */
 };
+
+/* Note one record of the log; pass all of them in order. The list lives in the arena. Errors:
+ * TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err former_members_take(struct past_configs *past,
+                                                   const struct record *record,
+                                                   const struct event *event,
+                                                   struct arena *arena);
 
 /* Does the log contain a recovery that is later than all in the trust file? */
 bool former_members_lost(const struct past_configs *past, struct bytes file);
@@ -39,5 +49,12 @@ TALLY_NODISCARD enum tally_err former_members_write(const struct past_configs *p
                                                     struct bytes file, struct arena *arena,
                                                     struct bytes *ret_history,
                                                     struct tally_diag *diag);
+/* Write a new trust file into the arena: the whole history, and then `trust`, which describes
+ * the last Config. Errors: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err former_members_new_file(const struct past_configs *past,
+                                                       const struct trust *trust,
+                                                       struct arena *arena,
+                                                       struct bytes *ret_file,
+                                                       struct tally_diag *diag);
 
 #endif

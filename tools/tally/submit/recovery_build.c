@@ -5,7 +5,6 @@
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/event/member_line.h"
-#include "formats/note/trust_history.h"
 #include "formats/receipt/config_proof.h"
 #include "formats/receipt/trust_file.h"
 #include "formats/record/genesis.h"
@@ -79,7 +78,9 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
     const struct record *record = &item->record;
     const struct event *event = &item->event;
     const bool allowed = record->kind == RECORD_EVENT && record->event.decision.allowed;
+    enum tally_err err = former_members_take(&build->past, record, event, build->source->arena);
 
+    if (err != TALLY_OK) return err;
     build->newest_ms = record->time_ms;
     if (record->index == 0) return take_genesis(build, item);
     if (allowed && event->type == EVENT_ROOT_ROTATED)
@@ -87,8 +88,7 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
                    event->root_rotated.keys);
     if (allowed && event->type == EVENT_LEDGER_MEMBER_CHANGED)
         use_id(build, event->member_changed->member.id);
-    const enum tally_err err =
-        record->kind == RECORD_CONFIG ? take_config(build, record->config) : TALLY_OK;
+    if (record->kind == RECORD_CONFIG) err = take_config(build, record->config);
     return err == TALLY_OK ? recovered_write_record(build->writer, item->leaf, record->time_ms,
                                                     &build->diag)
                            : err;
@@ -256,19 +256,21 @@ static enum tally_err put_recovery(struct recovery_build *build, const struct pe
             if (hash_equal(&pending->signers[k].key_id, &to->key_id))
                 memcpy(to->signature, pending->signers[k].signature, SIGN_SIGNATURE_BYTES);
     }
-    const enum tally_err err = put_record(build, &record, diag);
+    struct arena *arena = build->source->arena;
+    enum tally_err err = former_members_take(&build->past, &record, event, arena);
+
+    if (err == TALLY_OK) err = former_members_take(&build->past, &config, NULL, arena);
+    if (err == TALLY_OK) err = put_record(build, &record, diag);
     return err == TALLY_OK ? put_record(build, &config, diag) : err;
 }
 
-static enum tally_err make_trust(const struct recovery_build *build, uint64_t time_ms,
-                                 struct bytes *ret_text, struct tally_diag *diag)
+static enum tally_err make_trust(const struct recovery_build *build, struct bytes *ret_text,
+                                 struct tally_diag *diag)
 {
     struct trust *trust = arena_zalloc(build->source->arena, 1, sizeof *trust);
-    char *text = arena_alloc(build->source->arena, TRUST_TEXT_MAX);
-    struct bytes_writer writer = bytes_writer(text, TRUST_TEXT_MAX);
     char policy[LEDGER_PUBLICATION_SIZE];
 
-    if (trust == NULL || text == NULL) return TALLY_E_NO_MEMORY;
+    if (trust == NULL) return TALLY_E_NO_MEMORY;
     enum tally_err err = trust_file_policy(&build->config, build->stolen_keys, policy, diag);
     if (err == TALLY_OK)
         err = trust_file_make(build->name, &build->ledger_id, &build->config, policy, trust,
@@ -278,20 +280,16 @@ static enum tally_err make_trust(const struct recovery_build *build, uint64_t ti
     trust->roots_count = build->roots_count;
     for (uint32_t i = 0; i < build->roots_count; i++)
         sign_key_id(build->roots[i], &trust->roots[i]);
-    /* Without this line, the file would follow the proof of an earlier recovery. */
-    trust_history_put_recovery(&writer, (struct trust_end){build->size, time_ms});
-    trust_put(&writer, trust);
-    *ret_text = bytes_of(text, writer.at);
-    return writer.bad ? TALLY_E_TOO_LARGE : TALLY_OK;
+    return former_members_new_file(&build->past, trust, build->source->arena, ret_text, diag);
 }
 
 enum tally_err recovery_build_end(struct recovery_build *build, const struct pending *pending,
                                   struct bytes *ret_trust, struct tally_diag *diag)
 {
-    enum tally_err err = make_trust(build, pending->event.recovered.time_ms, ret_trust, diag);
+    enum tally_err err = put_proofs(build, diag);
 
-    if (err == TALLY_OK) err = put_proofs(build, diag);
     if (err == TALLY_OK) err = put_recovery(build, pending, diag);
+    if (err == TALLY_OK) err = make_trust(build, ret_trust, diag);
     return err == TALLY_OK ? recovered_write_end(build->writer, diag) : err;
 }
 

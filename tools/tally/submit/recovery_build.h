@@ -8,6 +8,7 @@
 #include "cli/cli.h"
 #include "cli/pending.h"
 #include "formats/record/recovered_genesis.h"
+#include "log/former_members.h"
 #include "log/source.h"
 
 struct recovery_build {
@@ -27,6 +28,7 @@ struct recovery_build {
     const char *path;
     struct recovered_writer *writer;
     struct ledger_config former; /* the newest Config that was replayed */
+    struct past_configs past;
     uint32_t next_id;
     struct tally_diag diag; /* of an error in a callback of the audit */
 };

@@ -466,7 +466,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_WRONG_LEDGER, "the proof belongs to a different ledger"},
     {TALLY_E_LEVEL,
      "with --base or --strict: the proof comes from a ledger below feature level 4"},
-    {TALLY_E_LOST, "the record was lost in a disaster recovery"},
+    {TALLY_E_LOST, "a disaster recovery lost the record; record it again, or make a new proof"},
 };
 const struct cli_command command_verify = {
     .name = "verify",

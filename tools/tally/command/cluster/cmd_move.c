@@ -130,11 +130,11 @@ static const struct cli_option options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a URL is invalid, or belongs to another member"},
     {TALLY_E_NOT_FOUND, "the ledger has no member with this name"},
-    {TALLY_E_LEVEL, "the ledger is below feature level 4"},
     {TALLY_E_TIMEOUT, "no node responded, or the change has not taken effect yet"},
     SUBMIT_DENIED,
     {TALLY_E_UNKNOWN_KEY, "the key is not enrolled"},
     {TALLY_E_SIGNERS, "the key does not belong to an administrator"},
+    {TALLY_E_LEVEL, "the ledger is below feature level 4"},
 };
 const struct cli_command command_cluster_move = {
     .name = "cluster move",

@@ -183,7 +183,8 @@ static enum tally_err print(struct recover *recover, bool complete)
     if (!complete) return TALLY_OK;
     out_line(cli, "genesis", "%s (the ledger's history, for the new nodes)",
              recover->genesis_path);
-    out_line(cli, "trust", "%s (a trust file for the new members)", recover->trust_path);
+    out_line(cli, "trust", "%s (a trust file for the new and the former members)",
+             recover->trust_path);
     (void)fputs(
         "\nCopy the genesis next to each node's configuration file, and start the node:\n",
         cli->out);
@@ -194,6 +195,10 @@ static enum tally_err print(struct recover *recover, bool complete)
     out_line(cli, NULL, "    export TALLY_CLUSTER=%s", urls);
     out_line(cli, NULL, "    tally cluster acknowledge --ledger=%s --key=ADMIN",
              recover->build.name);
+    (void)fputs("Keep the former nodes off, and replace or update every trust file, because an "
+                "older\nfile still accepts them:\n",
+                cli->out);
+    out_line(cli, NULL, "    tally trust update --trust=FILE");
     return TALLY_OK;
 }
 

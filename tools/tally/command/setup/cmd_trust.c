@@ -18,7 +18,6 @@ struct renewal {
     char name[LIMIT_NAME_SIZE + 1];
     struct ledger_config config;
     struct past_configs past;
-    struct trust_end recovery; /* of a recovery whose Config is the next record, or zeros */
     uint32_t roots_threshold, roots_count;
     struct tally_hash roots[LIMIT_GENESIS_SIGNERS];
     const struct trust *old;          /* NULL: past members are not tracked */
@@ -55,46 +54,34 @@ static void meet(struct renewal *renewal)
     }
 }
 
-static enum tally_err take_config(struct renewal *renewal, const struct record *record,
-                                  struct bytes config)
+static enum tally_err take_config(struct renewal *renewal, struct bytes config)
 {
-    struct past_configs *past = &renewal->past;
-    const struct trust_end change = {record->index + 1, record->time_ms};
-    const bool recovered = renewal->recovery.time_ms != 0;
     const enum tally_err err =
         ledger_config_decode(config, renewal->arena, &renewal->config, NULL);
 
-    if (err != TALLY_OK) return err;
-    meet(renewal);
-    past->list = arena_grow(renewal->arena, past->list, past->count, sizeof *past->list);
-    config = arena_copy(renewal->arena, config);
-    if (past->list == NULL || config.data == NULL) return TALLY_E_NO_MEMORY;
-    past->list[past->count++] = (struct past_config){
-        config, renewal->config.version, recovered ? renewal->recovery : change, recovered};
-    renewal->recovery = (struct trust_end){0};
-    return TALLY_OK;
+    if (err == TALLY_OK) meet(renewal);
+    return err;
 }
 
 static enum tally_err take_record(void *context, const struct replay_item *item)
 {
     const struct event *event = &item->event;
     struct renewal *renewal = context;
+    const enum tally_err err =
+        former_members_take(&renewal->past, &item->record, event, renewal->arena);
 
-    if (item->record.kind == RECORD_CONFIG)
-        return take_config(renewal, &item->record, item->record.config);
+    if (err != TALLY_OK) return err;
+    if (item->record.kind == RECORD_CONFIG) return take_config(renewal, item->record.config);
     if (item->record.kind != RECORD_EVENT || !item->record.event.decision.allowed)
         return TALLY_OK;
     if (event->type == EVENT_ROOT_ROTATED)
         take_roots(renewal, event->root_rotated.threshold, event->root_rotated.keys_count,
                    event->root_rotated.keys);
-    if (event->type == EVENT_LEDGER_RECOVERED)
-        renewal->recovery = (struct trust_end){event->recovered.size, event->recovered.time_ms};
     if (event->type != EVENT_LEDGER_GENESIS) return TALLY_OK;
     (void)snprintf(renewal->name, sizeof renewal->name, "%s", event->genesis.name);
-    renewal->past.stolen_keys = event->genesis.stolen_keys;
     take_roots(renewal, event->genesis.root_threshold, event->genesis.root_keys_count,
                event->genesis.root_keys);
-    return take_config(renewal, &item->record, event->genesis.config);
+    return take_config(renewal, event->genesis.config);
 }
 
 static enum tally_err replay(struct cli *cli, struct source *source, struct renewal *renewal)
@@ -163,26 +150,15 @@ static enum tally_err say(struct cli *cli, const struct renewal *renewal,
     return TALLY_OK;
 }
 
-/* Writes the history, followed by the lines of the trust file. */
 static enum tally_err write_new(struct cli *cli, const struct renewal *renewal,
                                 const struct trust *trust)
 {
-    uint8_t *space = arena_alloc(renewal->arena, TRUST_TEXT_MAX + LIMIT_TRUST_FILE_SIZE);
     struct tally_diag diag = {""};
-    struct bytes history;
+    struct bytes file;
+    enum tally_err err =
+        former_members_new_file(&renewal->past, trust, renewal->arena, &file, &diag);
 
-    if (space == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    struct bytes_writer current = bytes_writer(space, TRUST_TEXT_MAX);
-    struct bytes_writer file = bytes_writer(space + TRUST_TEXT_MAX, LIMIT_TRUST_FILE_SIZE);
-
-    trust_put(&current, trust);
-    enum tally_err err = former_members_write(&renewal->past, bytes_of(space, current.at),
-                                              renewal->arena, &history, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    bytes_put(&file, history.data, history.size);
-    bytes_put(&file, space, current.at);
-    if (current.bad || file.bad) return cli_fail(cli, TALLY_E_TOO_LARGE, NULL);
-    err = file_create(cli_text(cli, "out"), bytes_of(file.data, file.at), 0644, &diag);
+    if (err == TALLY_OK) err = file_create(cli_text(cli, "out"), file, 0644, &diag);
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
