@@ -122,6 +122,7 @@ static enum tally_err judge(struct inquiry *inquiry,
             "not approved for this environment as %s; the artifact is registered as %s",
             question->version != NULL ? question->version : question->model, version);
     if (candidate->reason != REASON_NONE) return TALLY_OK;
+    warnings_of_recovery(inquiry, &candidate->warnings);
     warnings_of_findings(inquiry, verdict, &candidate->warnings);
     err = warnings_of_history(inquiry, verdict, &candidate->warnings);
     if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);

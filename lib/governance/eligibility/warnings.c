@@ -36,6 +36,20 @@ static bool binds(const struct concerns *concerns, const struct finding *finding
     return false;
 }
 
+void warnings_of_recovery(struct inquiry *inquiry, struct warnings *warnings)
+{
+    const unsigned long long index = inquiry->governance.recovery.index;
+
+    if (index == 0) return;
+    warnings_add(
+        inquiry, warnings, "unacknowledged_recovery", index,
+        inquiry_text(inquiry,
+                     "the ledger was recovered in record %llu from a snapshot of %llu "
+                     "records, so later revocations may be lost; an administrator must "
+                     "record them again, then run 'tally cluster acknowledge'",
+                     index, index));
+}
+
 void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict,
                           struct warnings *warnings)
 {

@@ -18,6 +18,8 @@ struct warnings {
  */
 void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
                   uint64_t index, const char *text);
+/* Add unacknowledged_recovery, which applies to every version of the ledger. */
+void warnings_of_recovery(struct inquiry *inquiry, struct warnings *warnings);
 /* Add the findings that do not end the approval: outside_finding and data_withdrawal. */
 void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict,
                           struct warnings *warnings);

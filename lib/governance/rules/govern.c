@@ -1,5 +1,6 @@
 #include "governance/rules/govern.h"
 
+#include "crypto/hash.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/authorisation.h"
@@ -115,6 +116,10 @@ static enum tally_err gather_modules(struct govern *govern, const struct batch *
         err = members_gather_support(govern, event, &facts->facts.root.supported);
     if (err == TALLY_OK && event->type == EVENT_ROOT_ROTATED)
         err = roots_gather(entries, batch, event, &facts->facts.root);
+    if (event->type == EVENT_RECOVERY_ACKNOWLEDGED)
+        facts->facts.root.recovery_open = facts->governance.recovery.index != 0 &&
+                                          hash_equal(&facts->governance.recovery.event,
+                                                     &event->recovery_acknowledged.recovery);
     if (err == TALLY_OK) err = votes_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = policies_gather(govern, batch, event, facts);
     return err == TALLY_OK ? findings_gather(govern, batch, event, facts) : err;
@@ -151,7 +156,8 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
 
 /* ---- state changes ---- */
 
-/* Apply the events that change the ledger's members, feature level, root keys or policy. */
+/* Apply the events that change the ledger's members, feature level, root keys, policy or
+ * unacknowledged recovery. */
 static enum tally_err change_ledger(struct govern *govern, const struct event *event,
                                     struct facts *facts)
 {
@@ -163,6 +169,11 @@ static enum tally_err change_ledger(struct govern *govern, const struct event *e
         return governance_put(&govern->entries, &facts->governance);
     case EVENT_LEDGER_RECOVERED:
         facts->governance.level = event->recovered.level;
+        facts->governance.recovery.index = govern->index;
+        facts->governance.recovery.event = event->hash;
+        return governance_put(&govern->entries, &facts->governance);
+    case EVENT_RECOVERY_ACKNOWLEDGED:
+        memset(&facts->governance.recovery, 0, sizeof facts->governance.recovery);
         return governance_put(&govern->entries, &facts->governance);
     case EVENT_ROOT_ROTATED:
         return roots_change(govern, event);

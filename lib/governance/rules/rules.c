@@ -364,6 +364,11 @@ static const struct rule_info rules[] = {
     {RULE_ENDPOINT_LIMIT, "endpoint_limit", PRECONDITION,
      .text = "the endpoint already has 1,024 live versions, or 1,024 observations",
      .remedy = "remove one first with 'tally deploy retire'", .since = LEVEL_ELIGIBILITY},
+    {RULE_RECOVERY_ABSENT, "recovery_absent", PRECONDITION,
+     .text = "there is nothing to acknowledge: the recovery is already acknowledged, or the "
+             "event does not name the ledger's newest recovery",
+     .remedy = "run 'tally status', which warns if a recovery is unacknowledged",
+     .since = LEVEL_ELIGIBILITY},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
      .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
      .remedy = "ask the policy administrators to publish a policy that permits the event"},

@@ -123,6 +123,7 @@ enum rule {
     RULE_APPROVAL_EXPIRED = 122,
     RULE_FAILURE_NOT_YOURS = 123,
     RULE_ENDPOINT_LIMIT = 124,
+    RULE_RECOVERY_ABSENT = 125,
 };
 enum {
     RULES_MAX = 128, /* an upper bound on the count and on the numbers of built-in rules */

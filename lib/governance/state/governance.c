@@ -3,7 +3,11 @@
 #include "base/assert.h"
 #include "formats/event/level.h"
 
-enum { NOTE_SIZE = 8 + 32 + 8 };
+enum {
+    GOVERNANCE_SIZE = 1 + 10 * 4 + 5 * 8 + 2 * 32,
+    RECOVERY_SIZE = 8 + 32, /* follows only while a recovery is unacknowledged */
+    NOTE_SIZE = 8 + 32 + 8,
+};
 
 /* Every status proof contains this entry. A verifier that does not know the ledger's level must
  * fail to decode it, or it would answer by the entries of an older level. */
@@ -31,6 +35,13 @@ static bool decode_governance(struct bytes value, void *ret)
     governance->members = bytes_get_u64(&reader);
     bytes_get_copy(&reader, governance->digest.bytes, 32);
     bytes_get_copy(&reader, governance->previous.bytes, 32);
+    memset(&governance->recovery, 0, sizeof governance->recovery);
+    if (value.size > GOVERNANCE_SIZE) {
+        governance->recovery.index = bytes_get_u64(&reader);
+        bytes_get_copy(&reader, governance->recovery.event.bytes, 32);
+        if (governance->recovery.index == 0 || governance->level < LEVEL_ELIGIBILITY)
+            return false;
+    }
     return bytes_reader_done(&reader) && version == version_at(governance->level);
 }
 
@@ -50,7 +61,7 @@ enum tally_err governance_get(const struct entries *entries, struct governance *
 enum tally_err governance_put(const struct entries *entries,
                               const struct governance *governance)
 {
-    uint8_t value[1 + 10 * 4 + 5 * 8 + 2 * 32];
+    uint8_t value[GOVERNANCE_SIZE + RECOVERY_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct entry_key key;
 
@@ -68,9 +79,13 @@ enum tally_err governance_put(const struct entries *entries,
     bytes_put_u64(&writer, governance->members);
     bytes_put(&writer, governance->digest.bytes, 32);
     bytes_put(&writer, governance->previous.bytes, 32);
-    ASSERT(!writer.bad && writer.at == sizeof value);
+    ASSERT(!writer.bad && writer.at == GOVERNANCE_SIZE);
+    if (governance->recovery.index != 0) {
+        bytes_put_u64(&writer, governance->recovery.index);
+        bytes_put(&writer, governance->recovery.event.bytes, 32);
+    }
     entry_key_make('g', NULL, 0, &key);
-    return entry_put(entries, &key, bytes_of(value, sizeof value));
+    return entry_put(entries, &key, bytes_of(value, writer.at));
 }
 
 /* ---- policies ---- */

@@ -24,6 +24,10 @@ struct governance {
     uint64_t config;       /* version of the Config in force */
     uint64_t members;      /* version of the Config that last changed the members */
     struct tally_hash digest, previous; /* of the newest and of the one before; zeros: none */
+    struct {
+        uint64_t index; /* its record, and thus the size of its snapshot; 0: there is none */
+        struct tally_hash event;
+    } recovery; /* the newest ledger.recovered event, until it is acknowledged */
 };
 /* A missing value is TALLY_E_CORRUPT, because genesis stores it. */
 TALLY_NODISCARD enum tally_err governance_get(const struct entries *entries,

@@ -8,7 +8,9 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
+#include "formats/record/recovered_genesis.h"
 #include "formats/record/recovery_event.h"
+#include "governance/rules/rules.h"
 #include "run/data/recovered.h"
 #include "run/jobs/recovery.h"
 #include "support/check_main.h"
@@ -17,6 +19,8 @@
 #include "support/ledger/log_dir.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/random_history.h"
+#include "support/ledger/stage_run.h"
+#include "support/ledger/status_run.h"
 
 #define RECOVER "cluster recover --snapshot=log --trust=trust --jobs=1 "
 
@@ -336,6 +340,140 @@ START_TEST(a_running_ledger_never_records_it)
 }
 END_TEST
 
+static enum tally_err follow_block(void *chain, const struct recovered_item *item,
+                                   struct tally_diag *why)
+{
+    struct fixture_chain *end = chain;
+    struct block_header header;
+
+    if (item->version > 0) return TALLY_OK;
+    ck_assert_int_eq(block_header_decode(item->data, &header, why), TALLY_OK);
+    end->index = header.index;
+    end->time_ms = header.time_ms;
+    block_hash(&header, &end->hash);
+    return TALLY_OK;
+}
+
+/* Recover onto the node with the keys of fixture member `node`, and let `lost` continue there.
+ * Returns the record of the recovery. */
+static uint64_t continue_on(struct ledger_run *lost, uint32_t node)
+{
+    struct fixture *fixture = &lost->fixture;
+    struct ledger_member member;
+    struct log_dir log;
+
+    ledger_run_batches(lost, NULL, 0, true);
+    ck_assert_int_eq(ledger_flush(lost->ledger, NULL), TALLY_OK);
+    const uint64_t size = ledger_size(lost->ledger);
+    cli_run_close(); /* start in an empty folder */
+    cli_run_open();
+    save(fixture, lost->store);
+    ck_assert_msg(cli_run(RECOVER "--key=root %s", line_of(node)) == 0, "%s", cli_run_err);
+    ck_assert_msg(import(fixture) == TALLY_OK, "%s", diag.text);
+    ck_assert_int_eq(
+        recovered_read("recovered/ledger.genesis", follow_block, &lost->chain, NULL), TALLY_OK);
+    ledger_close(lost->ledger);
+    store_close(lost->store);
+    lost->store = recovered;
+    recovered = NULL;
+    ck_assert_int_eq(ledger_open(lost->store, &lost->ledger, NULL), TALLY_OK);
+    log_dir_take(fixture, lost->store, &log);
+    ck_assert_int_eq(ledger_config_decode(log_dir_record(&log, size + 1).config, fixture->arena,
+                                          &fixture->config, NULL),
+                     TALLY_OK);
+    lost->chain.leader = fixture->config.members[0].id;
+    fixture_member(node, &member, &fixture->members[0]);
+    fixture->members[lost->chain.leader - 1] = fixture->members[0];
+    return size;
+}
+
+/* The node and an offline verifier must agree. `recovery` is the record that the warning names;
+ * 0: there is no warning. */
+static void expect_warning(struct ledger_run *ledger, uint64_t recovery)
+{
+    const struct tally_hash root = fixture_hash(1);
+    struct tally_question question = {
+        .check = {.manifest_root = root.bytes, .environment = "production"}};
+    const struct tally_bytes proof = status_run_answer(ledger, &question).check.proof;
+    const struct bytes trust = paper_trust_of(&ledger->fixture, 0);
+
+    for (int strict = 0; strict < 2; strict++) {
+        struct tally_status *status = NULL;
+        struct tally_answer online;
+
+        question.strict = strict == 1;
+        ck_assert_int_eq(
+            ledger_check(ledger->store, ledger->fixture.arena, &question, 0, &online, NULL),
+            TALLY_OK);
+        ck_assert_msg(tally_status_verify_at(trust.data, trust.size, proof.data, proof.size,
+                                             &question, ledger->result.time_ms, &status,
+                                             &diag) == TALLY_OK,
+                      "%s", diag.text);
+        for (int offline = 0; offline < 2; offline++) {
+            const struct tally_answer *answer = offline == 1 ? status->details : &online;
+
+            ck_assert_int_eq(answer->check.answer,
+                             question.strict && recovery != 0 ? TALLY_E_WARNING : TALLY_OK);
+            ck_assert_uint_eq(answer->warnings_count, recovery != 0 ? 1 : 0);
+            if (recovery == 0) continue;
+            ck_assert_str_eq(answer->warnings[0].type, "unacknowledged_recovery");
+            ck_assert_uint_eq(answer->warnings[0].index, recovery);
+            ck_assert_ptr_nonnull(strstr(answer->check.warning, "tally cluster acknowledge"));
+        }
+        tally_status_free(status);
+    }
+}
+
+/* Returns the first rule that denies the acknowledgement of this record's event, or 0. */
+static uint16_t acknowledge(struct stage_run *stage, enum fixture_who who, uint64_t index)
+{
+    struct log_dir log;
+
+    ck_assert_int_eq(ledger_flush(stage->run.ledger, NULL), TALLY_OK);
+    log_dir_take(&stage->run.fixture, stage->run.store, &log);
+    const struct tally_hash hash = log_dir_event(&log, index).hash;
+    return stage_run_append(stage, EVENT_RECOVERY_ACKNOWLEDGED, who,
+                            "ledger/" FIXTURE_LEDGER_NAME, NULL,
+                            "{\"recovery_acknowledged\": {\"recovery\": \"%H\"}}", &hash);
+}
+
+START_TEST(every_yes_warns_until_the_acknowledgement)
+{
+    static struct stage_run stage;
+    const struct tally_hash root = fixture_hash(1);
+
+    stage_run_open_level(&stage, (uint32_t)_i);
+    const struct tally_hash transition = stage_run_reach(&stage, (struct stage_step){0});
+    if (_i == LEVEL_NEWEST) {
+        ck_assert_uint_eq(acknowledge(&stage, FIXTURE_ADMIN, 0), RULE_RECOVERY_ABSENT);
+        expect_warning(&stage.run, 0);
+    }
+    const uint64_t first = continue_on(&stage.run, 7);
+    expect_warning(&stage.run, first);
+    ck_assert_uint_eq(
+        stage_run_append(&stage, EVENT_DEPLOYMENT_STARTED, FIXTURE_EVERYONE, "endpoint/e", NULL,
+                         "{\"deployment_started\": {\"deployment\": \"d\", \"version\": "
+                         "\"model/m/version/1\", \"manifest_root\": \"%H\", "
+                         "\"transition\": \"%H\"}}",
+                         &root, &transition),
+        0);
+    ck_assert_uint_eq(acknowledge(&stage, FIXTURE_AUTHOR, first), RULE_ROLE_MISSING);
+    expect_warning(&stage.run, first);
+    ck_assert_uint_eq(acknowledge(&stage, FIXTURE_ADMIN, first), 0);
+    expect_warning(&stage.run, 0);
+    ck_assert_uint_eq(acknowledge(&stage, FIXTURE_ADMIN, first), RULE_RECOVERY_ABSENT);
+    ck_assert_int_eq(rule_info(RULE_RECOVERY_ABSENT)->kind, PRECONDITION);
+
+    const uint64_t second = continue_on(&stage.run, 6);
+    ck_assert_uint_eq(acknowledge(&stage, FIXTURE_ADMIN, first), RULE_RECOVERY_ABSENT);
+    expect_warning(&stage.run, second);
+    ck_assert_uint_eq(acknowledge(&stage, FIXTURE_ADMIN, second), 0);
+    expect_warning(&stage.run, 0);
+    ledger_run_audit(&stage.run);
+    stage_run_close(&stage);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli recover");
@@ -349,6 +487,7 @@ int main(void)
     tcase_add_test(all, unsuitable_input);
     tcase_add_test(all, audit_refuses_a_forged_recovery);
     tcase_add_test(all, a_running_ledger_never_records_it);
+    tcase_add_loop_test(all, every_yes_warns_until_the_acknowledgement, 1, LEVEL_NEWEST + 1);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

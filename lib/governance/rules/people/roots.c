@@ -167,6 +167,8 @@ void roots_decide(const struct decide_root *root, const struct event *event,
         fail_if(failures, event->upgraded.level != root->level + 1, RULE_LEVEL_OTHER);
         fail_if(failures, !root->supported, RULE_LEVEL_SUPPORT);
     }
+    if (event->type == EVENT_RECOVERY_ACKNOWLEDGED)
+        fail_if(failures, !root->recovery_open, RULE_RECOVERY_ABSENT);
 }
 
 enum tally_err roots_change(struct govern *govern, const struct event *event)

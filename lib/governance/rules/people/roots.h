@@ -26,6 +26,7 @@ struct decide_root {
     bool previous_is;   /* root.rotated: it names the event that set the current keys */
     bool signed_by_new; /* root.rotated: enough of the new keys also signed it */
     bool supported;     /* ledger.upgraded: every voter supports the level */
+    bool recovery_open; /* recovery.acknowledged: it names the unacknowledged recovery */
 };
 
 /* Find the public key for a signature on an event without an actor. */
@@ -52,7 +53,7 @@ TALLY_NODISCARD enum tally_err roots_gather(const struct entries *entries,
 /* The root keys may do what an admin may do, and may rotate themselves. Neither roles nor the
  * policy are consulted. */
 void roots_decide_may(const struct event *event, struct failures *failures);
-/* The rules of root.rotated and ledger.upgraded. */
+/* The rules of root.rotated, ledger.upgraded and recovery.acknowledged. */
 void roots_decide(const struct decide_root *root, const struct event *event,
                   struct failures *failures);
 TALLY_NODISCARD enum tally_err roots_change(struct govern *govern, const struct event *event);
