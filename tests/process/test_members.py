@@ -195,7 +195,10 @@ def main():
             check(refused.status not in (0, 10), "an author hands leadership on: %s" % refused.text)
             cluster.local("kill", "--node=n3")
             node, url = add_node(cluster)
+            urls = cluster.env["TALLY_CLUSTER"]
+            cluster.env["TALLY_CLUSTER"] = cluster.urls[int(follower[1]) - 1]  # any one node is enough
             promoted = change(cluster, "promote", "n4")
+            cluster.env["TALLY_CLUSTER"] = urls
             check(promoted["is"] == "a voter", "promote: %s" % promoted)
             check(change(cluster, "promote", "n4")["already"], "promote again")
             ask_who_was_away(cluster, node)

@@ -9,8 +9,10 @@
 
 enum {
     PAUSE_MS = 200,
-    ONE_MS = 2000,     /* timeout for one node */
-    UNHEARD_MS = 5000, /* warn after this long without contact with a learner */
+    ONE_MS = 2000,       /* timeout for one node */
+    UNHEARD_MS = 5000,   /* warn after this long without contact with a learner */
+    ELSEWHERE_MS = 5000, /* how long members_changed_elsewhere() polls */
+    DIRECT_SKIPS = 25,   /* polls between attempts to dial members that were unreachable */
 };
 
 #define WHY_UNHEARD                                                                            \
@@ -94,6 +96,68 @@ static uint64_t patience_s(const struct submit *submit)
     return cli_number(submit->cli, "timeout", MEMBERS_PATIENCE_S);
 }
 
+/* Asks a member at the client URL that the ledger records for it, if there is one. */
+static void ask_member(struct cli *cli, const struct ledger_config *config, uint32_t id,
+                       cluster_ask *ask, void *context)
+{
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        const char *url = config->members[i].client_url;
+        struct tally_client *client = NULL;
+
+        if (config->members[i].id != id || url[0] == '\0' ||
+            cluster_open_one(cli, url, strlen(url), ONE_MS, &client, NULL) != TALLY_OK)
+            continue;
+        (void)ask(context, client);
+        tally_client_close(client);
+    }
+}
+
+/* A search for a node that has the successor of a Config. */
+struct successor {
+    const struct members *before;
+    struct arena *arena;
+    bool responded, found;
+};
+
+static bool ask_successor(void *context, struct tally_client *client)
+{
+    struct successor *successor = context;
+    const struct members *before = successor->before;
+    const struct tally_status_result *status = NULL;
+    struct ledger_config config;
+
+    if (tally_client_status(client, &status, NULL) != TALLY_OK) return true;
+    successor->responded = true;
+    successor->found =
+        memcmp(status->ledger_id, before->status->ledger_id, sizeof status->ledger_id) == 0 &&
+        ledger_config_decode(bytes_of(status->config.data, status->config.size),
+                             successor->arena, &config, NULL) == TALLY_OK &&
+        config.version > before->config.version;
+    tally_client_result_free(status);
+    return !successor->found;
+}
+
+bool members_changed_elsewhere(struct submit *submit, const struct members *before)
+{
+    const struct tally_status_result *status = before->status;
+    const uint64_t until = cluster_now_ms() + ELSEWHERE_MS;
+    struct successor successor = {.before = before, .arena = submit->arena};
+
+    if (cli_flag(submit->cli, "no-wait")) return false;
+    do {
+        members_pause();
+        successor.responded = false;
+        for (uint32_t i = 0; i < before->config.members_count && !successor.found; i++) {
+            const uint32_t id = before->config.members[i].id;
+
+            if (id != status->node_id &&
+                (id == status->leader_id || status->leader_id == status->node_id))
+                ask_member(submit->cli, &before->config, id, ask_successor, &successor);
+        }
+    } while (!successor.found && successor.responded && cluster_now_ms() < until);
+    return successor.found;
+}
+
 /* Wait until the Config of `version` is in force. */
 enum tally_err members_wait_config(struct submit *submit, uint64_t version)
 {
@@ -107,7 +171,15 @@ enum tally_err members_wait_config(struct submit *submit, uint64_t version)
         const bool done = err == TALLY_OK && now.config.version >= version;
 
         if (err == TALLY_OK) members_free(&now);
-        if (err != TALLY_OK) return err;
+        if (err != TALLY_OK) {
+            cli_note(submit->cli,
+                     "the membership change was recorded as record %llu, but no node confirmed "
+                     "that it has taken effect; a moved member has no leader until it listens "
+                     "on its new URLs, and a removed one never has, so run 'tally cluster "
+                     "status' with another member's URL in --cluster",
+                     (unsigned long long)submit->index);
+            return err;
+        }
         if (done) return TALLY_OK;
         members_pause();
     }
@@ -133,51 +205,101 @@ static uint64_t behind(const struct tally_status_result *status, uint32_t id)
     return UINT64_MAX;
 }
 
+/* One attempt to measure a learner's lag. */
 struct lag {
+    const struct members *now;
     uint32_t id;
-    uint64_t blocks;
+    bool known;      /* the leader or the learner responded */
+    uint64_t blocks; /* UINT64_MAX: unknown, or the learner has no contact with the leader */
 };
 
+/* The leader tracks every member's progress, and the learner knows its own. Other nodes know
+ * neither. Returns whether another node must be asked. */
 static bool ask_lag(void *context, struct tally_client *client)
 {
     const struct tally_status_result *status = NULL;
     struct lag *lag = context;
+    const struct tally_status_result *other = lag->now->status;
 
     if (tally_client_status(client, &status, NULL) != TALLY_OK) return true;
-    lag->blocks = behind(status, lag->id);
+    const bool same = memcmp(status->ledger_id, other->ledger_id, sizeof other->ledger_id) == 0;
+    if (same && strcmp(status->role, "leader") == 0) {
+        lag->known = true;
+        lag->blocks = behind(status, lag->id);
+    } else if (same && status->node_id == lag->id && other->node_id != lag->id &&
+               other->leader_id != 0 && status->leader_id != 0 && status->blocks_last > 1) {
+        lag->known = true;
+        lag->blocks = other->blocks_committed > status->blocks_last
+                          ? other->blocks_committed - status->blocks_last
+                          : 0;
+    }
     tally_client_result_free(status);
-    return lag->blocks == UINT64_MAX; /* only the leader tracks the members' progress */
+    return lag->blocks == UINT64_MAX;
+}
+
+/* Dials the URLs of --cluster again, so that a load balancer can select another node. If they
+ * lead only to followers, it asks the leader and the learner directly. After such a direct
+ * attempt has failed, *skips counts the calls that omit it. */
+static enum tally_err measure_lag(struct submit *submit, uint32_t *skips, struct lag *lag)
+{
+    struct members now;
+    const enum tally_err err = members_ask(submit, &now);
+
+    if (err != TALLY_OK) return err;
+    lag->now = &now;
+    cluster_each(submit->cli, ONE_MS, ask_lag, lag);
+    if (*skips > 0) {
+        --*skips;
+    } else {
+        if (!lag->known)
+            ask_member(submit->cli, &now.config, now.status->leader_id, ask_lag, lag);
+        if (!lag->known) ask_member(submit->cli, &now.config, lag->id, ask_lag, lag);
+        if (!lag->known) *skips = DIRECT_SKIPS;
+    }
+    lag->now = NULL;
+    members_free(&now);
+    return TALLY_OK;
 }
 
 enum tally_err members_wait_learner(struct submit *submit, const struct ledger_member *member)
 {
     const uint64_t begin = cluster_now_ms(), until = begin + patience_s(submit) * 1000;
-    struct tally_diag diag = {""};
     uint64_t told = UINT64_MAX;
-    bool wondered = false;
+    uint32_t skips = 0;
+    bool wondered = false, known = false;
 
     while (cluster_now_ms() < until) {
         struct lag lag = {.id = member->id, .blocks = UINT64_MAX};
-
-        cluster_each(submit->cli, ONE_MS, ask_lag, &lag);
+        const enum tally_err err = measure_lag(submit, &skips, &lag);
         const uint64_t blocks = lag.blocks;
-        if (blocks <= MEMBERS_BEHIND_MAX) return TALLY_OK;
-        if (blocks != told && blocks != UINT64_MAX) {
+
+        if (err != TALLY_OK || blocks <= MEMBERS_BEHIND_MAX) return err;
+        known |= lag.known;
+        if (blocks != UINT64_MAX && blocks != told) {
             fprintf(stderr, "%s is %llu blocks behind\n", member->name,
                     (unsigned long long)blocks);
+            told = blocks;
         }
-        if (blocks == UINT64_MAX && !wondered && cluster_now_ms() >= begin + UNHEARD_MS) {
+        if (lag.known && blocks == UINT64_MAX && !wondered &&
+            cluster_now_ms() >= begin + UNHEARD_MS) {
             fprintf(stderr, "the leader has had no contact with %s yet; %s\n", member->name,
                     WHY_UNHEARD);
             wondered = true;
         }
-        told = blocks;
+        if (!known && skips == 0)
+            fprintf(stderr, "neither the leader nor %s has reported its progress yet\n",
+                    member->name);
         if (cli_flag(submit->cli, "no-wait")) break;
         members_pause();
     }
-    tally_diag_set(&diag,
-                   "%s has not caught up and was not promoted, because a lagging voter would "
-                   "delay commits; %s",
-                   member->name, WHY_UNHEARD);
-    return cli_fail(submit->cli, TALLY_E_TIMEOUT, &diag);
+    if (!known)
+        return cli_failf(submit->cli, TALLY_E_TIMEOUT,
+                         "%s was not promoted, because neither it nor the leader reported its "
+                         "progress; check that it is running, and add the leader's URL to "
+                         "--cluster",
+                         member->name);
+    return cli_failf(submit->cli, TALLY_E_TIMEOUT,
+                     "%s has not caught up and was not promoted, because a lagging voter would "
+                     "delay commits; %s",
+                     member->name, WHY_UNHEARD);
 }

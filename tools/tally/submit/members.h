@@ -40,6 +40,10 @@ void members_pause(void);
 /* Waits until the Config of `version` takes effect, or returns at once with --no-wait. Error:
  * TALLY_E_TIMEOUT, after --timeout. */
 TALLY_NODISCARD enum tally_err members_wait_config(struct submit *submit, uint64_t version);
+/* Returns whether another member soon has a newer Config than `before`. Use it if the change
+ * may disconnect the node that provided `before`. It dials the client URLs in the ledger, and
+ * reports no errors. */
+bool members_changed_elsewhere(struct submit *submit, const struct members *before);
 /* Waits until a learner has caught up, and prints its progress on stderr. With --no-wait,
  * checks only once. Error: TALLY_E_TIMEOUT, after --timeout. */
 TALLY_NODISCARD enum tally_err members_wait_learner(struct submit *submit,

@@ -121,7 +121,14 @@ enum tally_err change_carry_out(struct change *change, const char *action,
                                   "new_log_key", json_true());
     err = signers_append(submit, EVENT_LEDGER_MEMBER_CHANGED, draft);
     json_decref(draft);
-    return err == TALLY_OK ? members_wait_config(submit, now->config.version + 1) : err;
+    if (err != TALLY_OK) return err;
+    /* A removed leader is an exception, because the command should wait for its successor. */
+    const bool disconnects =
+        member->id == now->status->node_id &&
+        (strcmp(action, "MEMBER_ACTION_MOVE") == 0 ||
+         (strcmp(action, "MEMBER_ACTION_REMOVE") == 0 && member->id != now->status->leader_id));
+    if (disconnects && members_changed_elsewhere(submit, now)) return TALLY_OK;
+    return members_wait_config(submit, now->config.version + 1);
 }
 
 enum tally_err change_refresh(struct change *change)

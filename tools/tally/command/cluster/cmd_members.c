@@ -20,6 +20,13 @@ static enum tally_err say(const struct change *change, const char *what,
     struct publication_margin margin;
 
     publication_margin(&change->next, change->stolen_keys, &margin);
+    if (margin.warning[0] == '\0' && !already &&
+        (margin.voters == 2 || margin.voters < ledger_config_voters(&change->now.config)) &&
+        margin.failures == 0)
+        (void)snprintf(margin.warning, sizeof margin.warning,
+                       "one failed voter stops commits and receipts, because the cluster has "
+                       "only %u %s; use at least 3 voters",
+                       margin.voters, margin.voters == 1 ? "voter" : "voters");
     if (cli_flag(cli, "json")) {
         json_t *json = json_pack("{s:s, s:i, s:s, s:b, s:o}", "member", member->name, "id",
                                  (int)member->id, "is", what, "already", already, "receipts",
