@@ -83,7 +83,9 @@ static int fail(enum tally_err err, const struct tally_diag *diag)
 {
     char line[sizeof diag->text + 256];
 
-    snprintf(line, sizeof line, "tallyd: %s: %s\n", tally_err_text(err), diag->text);
+    /* A contradiction is not the only cause of a halt, so `diag` names the cause. */
+    snprintf(line, sizeof line, "tallyd: %s: %s\n",
+             err == TALLY_E_SPLIT_VIEW ? "cannot run" : tally_err_text(err), diag->text);
     print_error(line);
     return (int)err;
 }

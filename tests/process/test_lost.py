@@ -109,6 +109,7 @@ def record_lost_tail(machines: Machines) -> None:
     machines.type("n1", "tally model create --key=alice --model=late --owner=alice --risk-tier=low --out=lost")
     machines.type("n1", "tally cluster remove n8 " + BOTH)
     machines.type("n1", "tally trust update && " + CACHED)
+    machines.type("n1", "tally export with-tail")
 
 
 def check_lost_tail(machines: Machines) -> None:
@@ -123,6 +124,8 @@ def check_lost_tail(machines: Machines) -> None:
         machines.type("n1", "tally verify receipt-1 --trust=" + trust)
         done = machines.ask("n1", "tally verify lost --trust=" + trust)
         check(done.returncode == LOST, "a lost receipt with %s: exit %d\n%s" % (trust, done.returncode, done.stderr))
+    done = machines.ask("n1", "tally export with-tail")
+    check(done.returncode == LOST, "a lost export: exit %d\n%s" % (done.returncode, done.stderr))
 
 
 def recover_again(machines: Machines) -> None:

@@ -2,6 +2,7 @@
  * an operator must remove it. */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -25,6 +26,21 @@ enum tally_err run_halt_keep(const char *data, const char *why, const char *evid
     return file_write(path, bytes_of(text, (size_t)size), 0644, diag);
 }
 
+/* Only data/recovered.c writes this key into the evidence. */
+static bool is_by_recovery(const char *path)
+{
+    static const char key[] = "\nrecovery_size=";
+    uint8_t *text = NULL;
+    size_t size = 0;
+    bool found = false;
+
+    if (file_read(path, HALT_FILE_MAX, &text, &size, NULL) != TALLY_OK) return false;
+    for (size_t at = 0; !found && at + strlen(key) <= size; at++)
+        found = memcmp(text + at, key, strlen(key)) == 0;
+    free(text);
+    return found;
+}
+
 enum tally_err run_halt_check(const char *data, struct tally_diag *diag)
 {
     struct stat status;
@@ -33,8 +49,16 @@ enum tally_err run_halt_check(const char *data, struct tally_diag *diag)
 
     if (err != TALLY_OK) return err;
     if (lstat(path, &status) == 0) {
+        if (is_by_recovery(path)) {
+            tally_diag_set(diag,
+                           "the root keys recovered the ledger without this node; "
+                           "see \"Former members\" in "
+                           "docs/operations/backup-and-recovery.md; the details are in %s",
+                           path);
+            return TALLY_E_SPLIT_VIEW;
+        }
         tally_diag_set(diag,
-                       "this node halted and must not run until an operator has followed "
+                       "this node halted on contradictory signatures; follow "
                        "\"When a node halts\" in docs/operations/troubleshooting.md; the "
                        "evidence is in %s",
                        path);

@@ -119,6 +119,9 @@ START_TEST(halt_survives_the_process)
 
     ck_assert_ptr_nonnull(mkdtemp(data));
     ck_assert_int_eq(run_halt_check(data, &diag), TALLY_OK);
+    ck_assert_int_eq(run_halt_keep(data, "a recovery", "recovery_size=9\n", &diag), TALLY_OK);
+    ck_assert_int_eq(run_halt_check(data, &diag), TALLY_E_SPLIT_VIEW);
+    ck_assert_ptr_nonnull(strstr(diag.text, "Former members"));
     ck_assert_int_eq(run_halt_keep(data, "a reason", "a=1\n", &diag), TALLY_OK);
     ck_assert_int_eq(run_halt_check(data, &diag), TALLY_E_SPLIT_VIEW);
     (void)snprintf(path, sizeof path, "%s/halted", data);

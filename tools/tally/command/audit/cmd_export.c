@@ -12,6 +12,7 @@
 #include "crypto/hash.h"
 #include "log/cluster.h"
 #include "log/export_dir.h"
+#include "log/export_lost.h"
 #include "log/source.h"
 
 struct exporter {
@@ -398,6 +399,10 @@ static enum tally_err run(struct cli *cli)
         err = prepare(exporter);
         if (err == TALLY_OK) err = download(exporter);
         if (err == TALLY_OK) err = finish(exporter);
+        if ((err == TALLY_E_SPLIT_VIEW || err == TALLY_E_STALE) &&
+            export_is_lost(&exporter->source, exporter->directory, exporter->resumed,
+                           &exporter->diag))
+            err = TALLY_E_LOST;
         if (err != TALLY_OK)
             (void)cli_fail(cli, err, &exporter->diag);
         else
@@ -426,6 +431,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_QUORUM, "the cosignatures that the trust file requires did not arrive in time"},
     {TALLY_E_STALE, "the node's checkpoint is older than the one in DIR or in the trust file"},
     {TALLY_E_WRONG_LEDGER, "DIR contains the log of another ledger"},
+    {TALLY_E_LOST, "DIR has records that a recovery dropped; keep it, and use a new directory"},
 };
 const struct cli_command command_export = {
     .name = "export",
