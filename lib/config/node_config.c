@@ -150,6 +150,7 @@ static const struct config_field node_fields[] = {
      .offset = offsetof(struct node_file, future_ms)},
     {.key = "memory_mib",
      .type = CONFIG_NUMBER,
+     .min = NODE_MEMORY_MIB_MIN,
      .max = MEMORY_MIB_MAX,
      .offset = offsetof(struct node_file, memory_mib)},
     {.key = "log",
@@ -217,12 +218,6 @@ static void check_file(struct config *config, const struct node_file *file)
                      "'%.80s' is not of the form address:port, such as 127.0.0.1:7600",
                      file->watch.text);
     node_config_rates_check(config, &file->rate_limits);
-    if (file->memory_mib.location.line != 0 && file->memory_mib.value < NODE_MEMORY_MIB_MIN)
-        config_fault(config, file->memory_mib.location,
-                     "a memory budget of %u MiB is too small for a node's caches and buffers; "
-                     "set 'memory_mib' to at least %d, or remove it to use %d",
-                     (unsigned)file->memory_mib.value, NODE_MEMORY_MIB_MIN,
-                     NODE_MEMORY_MIB_DEFAULT);
     check_url(config, &file->listen.peers);
     check_url(config, &file->listen.clients);
     check_url(config, &file->advertise);

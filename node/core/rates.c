@@ -31,9 +31,10 @@ struct rate_charge rates_charge_of(const struct rate_limits *limits, const struc
     batch_root(batch, &root);
     memcpy(&charge.batch_id, root.bytes, sizeof charge.batch_id);
     tally_diag_set(diag,
-                   "%.64s is over its limit of %u events a second (burst %u); send fewer, or "
+                   "%.64s is over its limit of %u %s a second (burst %u); send fewer, or "
                    "ask an operator to raise 'rate_limits'",
                    actor, (unsigned)charge.limit.events_per_second,
+                   charge.limit.events_per_second == 1 ? "event" : "events",
                    (unsigned)charge.limit.burst);
     return charge;
 }

@@ -87,6 +87,11 @@ static void log_line(struct run *run, const struct node_action *action)
     const unsigned long long a = action->log.a, b = action->log.b;
     uint64_t left_out = 0;
 
+    /* A refused client retries several times a second. */
+    if (action->log.actor[0] != '\0' &&
+        log_limit_repeats(&run->log_limit, action->log.name, action->log.actor,
+                          clock_monotonic_ms()))
+        return;
     if (!log_limit_pass(&run->log_limit, action->log.name, clock_monotonic_ms(), &left_out)) {
         return;
     }

@@ -70,7 +70,7 @@ def main() -> None:
             """One batch leaves a debt of half an hour. A slow node may cause a timeout instead."""
             result = cluster.tally("bench", "--key=" + cluster.key("author"), "--clients=1", "--batch=2000",
                                    "--size=400", "--seconds=1", "--timeout=1")
-            return "principal/author is over its limit of 1 events a second" in result.text
+            return "principal/author is over its limit of 1 event a second" in result.text
 
         until(refused, "the rate limit refuses a batch")
         until(lambda: "rate_limited actor=principal/author" in log.read_text(encoding="utf-8"), "the refusal is logged")

@@ -1,6 +1,7 @@
 #include "run/monitor/log_limit.h"
 
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 bool log_limit_pass(struct log_limit *limit, const char *name, uint64_t now_ms,
@@ -25,4 +26,17 @@ bool log_limit_pass(struct log_limit *limit, const char *name, uint64_t now_ms,
     *ret_left_out = limit->names[at].left_out;
     limit->names[at].left_out = 0;
     return true;
+}
+
+bool log_limit_repeats(struct log_limit *limit, const char *name, const char *actor,
+                       uint64_t now_ms)
+{
+    if (limit->last.name != NULL && strcmp(limit->last.name, name) == 0 &&
+        strncmp(limit->last.actor, actor, sizeof limit->last.actor - 1) == 0 &&
+        now_ms < limit->last.ms + LOG_LIMIT_MS)
+        return true;
+    limit->last.name = name;
+    (void)snprintf(limit->last.actor, sizeof limit->last.actor, "%s", actor);
+    limit->last.ms = now_ms;
+    return false;
 }

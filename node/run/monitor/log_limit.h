@@ -18,6 +18,11 @@ struct log_limit {
         uint64_t since_ms;
         uint64_t lines, left_out;
     } names[LOG_LIMIT_NAMES];
+    struct {
+        const char *name; /* NULL: none yet */
+        char actor[128];  /* longer names are compared by their start */
+        uint64_t ms;
+    } last; /* for log_limit_repeats() */
 };
 
 /* Return true if a line with this name (a static string) should be written at the monotonic
@@ -25,5 +30,9 @@ struct log_limit {
  * beyond LOG_LIMIT_NAMES share the last slot. */
 bool log_limit_pass(struct log_limit *limit, const char *name, uint64_t now_ms,
                     uint64_t *ret_left_out);
+/* Return true if the last line about an actor had this name (a static string) and this actor,
+ * less than LOG_LIMIT_MS ago. Otherwise this line becomes the last one. */
+bool log_limit_repeats(struct log_limit *limit, const char *name, const char *actor,
+                       uint64_t now_ms);
 
 #endif

@@ -179,8 +179,9 @@ static const struct row node_rows[] = {
      "etc/n1.yaml:8:11: 'model/a' is not the name of a principal, such as ci or "
      "principal/ci\n"},
     {PLAIN "memory_mib: 255\n",
-     "etc/n1.yaml:4:13: a memory budget of 255 MiB is too small for a node's caches and "
-     "buffers; set 'memory_mib' to at least 256, or remove it to use 512\n"},
+     "etc/n1.yaml:4:13: 'memory_mib' must be between 256 and 1048576, not 255\n"},
+    {PLAIN "memory_mib: 99999999999\n",
+     "etc/n1.yaml:4:13: 'memory_mib' must be between 256 and 1048576, not 99999999999\n"},
     {PLAIN "data: e\n", "etc/n1.yaml:4:1: key 'data' appears twice\n"},
     {PLAIN "log: loud\n",
      "etc/n1.yaml:4:6: 'log' must be one of debug, info, warning, error, not 'loud'\n"},

@@ -66,6 +66,16 @@ START_TEST(names_beyond_the_table_share_one_position)
 }
 END_TEST
 
+START_TEST(retries_of_one_actor_are_logged_once)
+{
+    ck_assert(!log_limit_repeats(&limit, "a", "ci", 5));
+    ck_assert(log_limit_repeats(&limit, "a", "ci", 4 + LOG_LIMIT_MS));
+    ck_assert(!log_limit_repeats(&limit, "a", "ci", 5 + LOG_LIMIT_MS));
+    ck_assert(!log_limit_repeats(&limit, "b", "ci", 5 + LOG_LIMIT_MS));
+    ck_assert(!log_limit_repeats(&limit, "b", "bob", 5 + LOG_LIMIT_MS));
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("log_limit");
@@ -76,6 +86,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, a_flood_is_counted);
     tcase_add_test(tc, names_do_not_share);
     tcase_add_test(tc, names_beyond_the_table_share_one_position);
+    tcase_add_test(tc, retries_of_one_actor_are_logged_once);
     suite_add_tcase(suite, tc);
     return suite;
 }

@@ -85,12 +85,12 @@ static enum tally_err print_json(struct cli *cli, const struct tally_receipt *re
 
 static void print_cosigners(struct cli *cli, const struct tally_receipt *receipt)
 {
+    const uint32_t keys = receipt->tolerated;
     char time[OUT_TIME_SIZE];
-
     for (size_t i = 0; i < receipt->cosigners_count; i++)
         out_line(cli, i == 0 ? "cosigned" : "", "%s at %s", receipt->cosigners[i].name,
                  out_time_s(receipt->cosigners[i].time_s, time));
-    out_line(cli, "tolerates", "%u compromised node keys", receipt->tolerated);
+    out_line(cli, "tolerates", "%u compromised node key%s", keys, keys == 1 ? "" : "s");
 }
 
 /* Is the receipt for an allowed event that registers or approves a version? */

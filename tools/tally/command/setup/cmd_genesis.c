@@ -63,8 +63,9 @@ static void print_genesis(struct cli *cli, const struct genesis *genesis)
         out_line(cli, "principal", "%s, %u keys, %u roles", facts->principals[i].id,
                  facts->principals[i].keys_count, facts->principals[i].roles_count);
     out_line(cli, "roots",
-             "%u keys, threshold %u; verification tolerates %u compromised node keys",
-             facts->root_keys_count, facts->root_threshold, facts->stolen_keys);
+             "%u keys, threshold %u; verification tolerates %u compromised node %s",
+             facts->root_keys_count, facts->root_threshold, facts->stolen_keys,
+             facts->stolen_keys == 1 ? "key" : "keys");
 }
 
 /* `policy` names the policy that defines the principals' roles, or is NULL. */
@@ -292,8 +293,8 @@ static enum tally_err print_sealed(struct cli *cli, const struct genesis *genesi
     out_line(cli, "ledger id", "%s", out_hex(ledger_id->bytes, hex));
     out_line(cli, "genesis", "%s (pass it to 'tallyd init' on every node)", out);
     out_line(cli, "trust",
-             "%s (give it to every verifier; it tolerates %u compromised node keys)",
-             trust_path, trust_tolerates(trust));
+             "%s (give it to every verifier; it tolerates %u compromised node %s)", trust_path,
+             trust_tolerates(trust), trust_tolerates(trust) == 1 ? "key" : "keys");
     return TALLY_OK;
 }
 

@@ -145,8 +145,8 @@ static enum tally_err say(struct cli *cli, const struct renewal *renewal,
             out_line(cli, "voter", "%s at %s", renewal->config.members[i].name,
                      renewal->config.members[i].site);
     out_line(cli, "trust",
-             "%s (give it to every verifier; it tolerates %u compromised node keys)", out,
-             trust_tolerates(trust));
+             "%s (give it to every verifier; it tolerates %u compromised node %s)", out,
+             trust_tolerates(trust), trust_tolerates(trust) == 1 ? "key" : "keys");
     return TALLY_OK;
 }
 
