@@ -1,5 +1,7 @@
 """Training runs, as the Trainer of transformers tells them; without that package, as it would."""
 
+import json
+import shutil
 import sys
 import types
 from types import SimpleNamespace
@@ -13,6 +15,7 @@ except ImportError:
     stand_in.TrainerCallback = object
     sys.modules["transformers"] = stand_in
 
+from tally_ledger.errors import InvalidError, MismatchError
 from tally_ledger.transformers import Run
 
 
@@ -54,3 +57,92 @@ def test_other_processes_of_a_run_record_nothing(ledger, adapter, tmp_path):
         run.on_train_begin(args, SimpleNamespace(is_world_process_zero=False), None)
         assert run.complete(adapter.folder) is None
     assert list(ledger.follow(subject="model/scorer/run/other", wait=False)) == []
+
+
+class Job:
+    """One process of a job: it begins like a Trainer, and stores its state in checkpoints."""
+
+    def __init__(self, run, folder, checkpoint=None, model=None, **settings):
+        fresh = {"is_world_process_zero": True, "total_flos": 0, "stateful_callbacks": {}}
+        self.state = SimpleNamespace(**(json.loads(checkpoint) if checkpoint else fresh))
+        text = json.dumps({"logging_dir": f"runs/{id(self)}", **settings})
+        args = SimpleNamespace(output_dir=folder, seed=0, to_json_string=lambda: text)
+        run.on_train_begin(args, self.state, None, model=model)
+
+    def train(self, flop):
+        self.state.total_flos += flop
+        return json.dumps(vars(self.state))
+
+
+def lora(ledger, name, **more):
+    return Run(ledger, f"scorer/{name}", base="tiny-llama", method="lora", **more)
+
+
+def flop(receipt):
+    number = receipt.record["event"]["event"]["run_completed"]["effort"]["compute_flop"]
+    return number["value"] * 10 ** number.get("exponent", 0)
+
+
+def test_a_killed_job_continues_its_run(adapter, ledger, tmp_path):
+    Job(lora(ledger, "killed"), tmp_path)  # killed before its first checkpoint
+    checkpoint = Job(lora(ledger, "killed"), tmp_path).train(30)
+    with lora(ledger, "killed") as run:
+        Job(run, tmp_path, checkpoint).train(70)
+        receipt = run.complete(adapter.folder)
+    assert (receipt.subject, flop(receipt)) == ("model/scorer/run/killed", 100)
+
+
+def test_compute_of_an_ended_attempt_is_not_counted_again(adapter, ledger, tmp_path):
+    with pytest.raises(SystemExit), lora(ledger, "ended") as run:
+        checkpoint = Job(run, tmp_path).train(30)
+        sys.exit(143)  # as a handler of SIGTERM does
+    checkpoint = Job(lora(ledger, "ended"), tmp_path, checkpoint).train(20)  # then killed
+    with lora(ledger, "ended") as run:
+        Job(run, tmp_path, checkpoint).train(50)
+        receipt = run.complete(adapter.folder)
+    assert (run.name, flop(receipt)) == ("scorer/ended.attempt-2", 70)
+
+
+def test_other_settings_are_another_attempt(adapter, ledger, tmp_path):
+    checkpoint = Job(lora(ledger, "tuned"), tmp_path, learning_rate=1).train(30)
+    with lora(ledger, "tuned") as run:
+        Job(run, tmp_path, checkpoint, learning_rate=2).train(70)
+        assert flop(run.complete(adapter.folder)) == 100  # the open run has counted nothing
+    assert run.name == "scorer/tuned.attempt-2"
+
+
+def test_a_cell_can_run_again_and_its_output_be_registered(adapter, ledger, tmp_path):
+    output = shutil.copytree(adapter.folder, tmp_path / "output")
+    run = lora(ledger, "cell")
+    for text in ("first", "second"):
+        with run:
+            Job(run, tmp_path).train(10)
+            Job(run, tmp_path).train(5)  # train() is called twice
+            (output / "README.md").write_text(text)
+            assert flop(run.complete(output)) == 15
+    receipt = ledger.register(output, model="scorer", version="cell", base="tiny-llama", run="cell")
+    assert receipt.record["event"]["event"]["version_registered"]["run"] == "cell.attempt-2"
+
+
+def test_a_checkpoint_cannot_shed_its_data(adapter, ledger, tmp_path):
+    ledger.command("dataset register", adapter.receipt.event_hash, dataset="shed")
+    checkpoint = Job(lora(ledger, "shed", trained_on=["shed"]), tmp_path).train(1)
+    with pytest.raises(InvalidError, match="does not name"):
+        Job(lora(ledger, "shed"), tmp_path, checkpoint)
+
+
+def test_the_loaded_model_is_described_and_compared(adapter, ledger, tmp_path):
+    base = shutil.copytree(adapter.folder.parent / "base", tmp_path / "base")
+    peft = SimpleNamespace(to_dict=lambda: {"r": 4, "target_modules": {"v", "q"}})
+    config = SimpleNamespace(_name_or_path=str(base))
+    model = SimpleNamespace(config=config, peft_config={"default": peft})
+    Job(lora(ledger, "loaded"), tmp_path, model=model)
+    settings = json.loads((tmp_path / "hyper-parameters.json").read_text())
+    assert settings == {"peft_config": {"default": {"r": 4, "target_modules": ["q", "v"]}}}
+    (base / "README.md").write_text("the same weights")
+    Job(lora(ledger, "loaded"), tmp_path, model=model)
+    (base / "weights").write_text("other weights")
+    with pytest.raises(MismatchError, match="names the base tiny-llama"):
+        Job(lora(ledger, "mistaken"), tmp_path, model=model)
+    assert list(ledger.follow(subject="model/scorer/run/mistaken", wait=False)) == []
+    Job(lora(ledger, "mistaken", check_base=False), tmp_path, model=model)

@@ -14,9 +14,10 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._calls import call, chars, closing, enter_network, setting, text, waits
-from ._folder import Manifest, Progress, manifests
+from ._folder import Manifest, Progress, manifest_root, manifests
 from ._present import Answer, Cache, Question, answer_of, is_root, refusal
 from ._receipt import Receipt, denied, failed, moment, record_of, trusted, verify
+from ._runs import producer
 from ._service import Event, Posted, Service, Waiting
 from ._signers import Key, Meant, Signer, Signers
 from ._tally import ffi, lib
@@ -309,8 +310,11 @@ class Ledger:
                 their findings and inputs.
             quantises: The version that was quantised, as "MODEL/VERSION". The new version inherits
                 its findings and inputs.
-            run: The training run that produced the artifact.
+            run: The training run that produced the artifact. If the run was repeated, the version
+                names the attempt whose output is `folder`.
         """
+        if run is not None:
+            run = producer(self._history, model, run, lambda: manifest_root(folder))
         return self.command(
             "register",
             folder,
@@ -477,6 +481,19 @@ class Ledger:
 
     # ---- internal ----
 
+    @waits
+    def _history(self, subject: str) -> list[dict[str, Any]]:
+        """Return the allowed events of exactly this subject, from a linearizable read."""
+        pages, events = Pages(self, 0, subject, wait=False, fresh=True), []
+        while (page := pages.read()) is not None:
+            events += [record["event"] for record in page if "event" in record]
+        return [
+            one["event"]
+            for one in events
+            if one["decision"]["verdict"] == "VERDICT_ALLOW"
+            and one.get("event", {}).get("subject") == subject
+        ]
+
     def _service(self) -> Service:
         with self._lock:
             if self._opened is None:
@@ -539,8 +556,10 @@ class Ledger:
 class Pages:
     """Reads the log one page at a time."""
 
-    def __init__(self, ledger: Ledger, start: int, subject: str, *, wait: bool) -> None:
-        self._client = ledger.open_client(fresh=False)
+    def __init__(
+        self, ledger: Ledger, start: int, subject: str, *, wait: bool, fresh: bool = False
+    ) -> None:
+        self._client = ledger.open_client(fresh=fresh)
         self._keep: list[Any] = []
         self._query = ffi.new("struct tally_log_query *")
         self._query.subject = chars(subject, self._keep)

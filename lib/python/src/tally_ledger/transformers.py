@@ -11,6 +11,8 @@ Example:
 
 from __future__ import annotations
 
+import hashlib
+import json
 import logging
 import time
 from pathlib import Path
@@ -18,7 +20,8 @@ from typing import TYPE_CHECKING, Any
 
 from transformers import TrainerCallback
 
-from .errors import TallyError
+from . import _loaded, _runs
+from .errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
     import os
@@ -31,44 +34,117 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
+# The key of the run's progress in TrainerState.stateful_callbacks, which every checkpoint stores.
+PROGRESS = "tally_ledger"
+# These arguments change when the same job restarts, and do not affect the result.
+VOLATILE = ("local_rank", "logging_dir", "resume_from_checkpoint", "run_name")
+
 
 class Run(TrainerCallback):  # type: ignore[misc]
     """A Trainer callback and context manager that records one training run.
 
-    When training begins, it records `tally run start` with the Trainer's arguments and seed. If the
-    `with` block ends before `complete()` is called, it records the run as failed: as crashed after
-    an exception, and as cancelled after Ctrl-C or a normal exit.
+    When training begins, it compares the loaded model with `base`, and records `tally run start`
+    with the Trainer's arguments, the PEFT configuration and the seed. If the `with` block ends
+    before `complete()` is called, it records the run as failed: as crashed after an exception, and
+    as cancelled after Ctrl-C or a normal exit.
+
+    A job may be repeated under the same name. If its run is still open and has the same actor,
+    inputs and settings, the job continues that run. Otherwise, it records a further attempt, named
+    "RUN.attempt-2" and so on. Compute that the ledger has already counted is not recorded again.
 
     Args:
         ledger: The ledger in which to record the run.
         name: The name of the run, as "MODEL/RUN".
         base: The registered base model.
         method: The training method, such as "lora".
+        check_base: If False, record `base` without comparing it with the loaded model.
         more: Further options of `tally run start`, such as `code`, `image` and `accelerator`.
+
+    Attributes:
+        name: The name of the current attempt, as "MODEL/RUN". It is set when training begins.
     """
 
     def __init__(
-        self, ledger: Ledger, name: str, /, *, base: str, method: str, **more: Option
+        self,
+        ledger: Ledger,
+        name: str,
+        /,
+        *,
+        base: str,
+        method: str,
+        check_base: bool = True,
+        **more: Option,
     ) -> None:
-        self._ledger, self._name = ledger, name
+        self._ledger, self._first, self.name = ledger, name, name
+        self._base, self._check_base = base, check_base
         self._start: dict[str, Option] = {"base": base, "method": method, **more}
-        self._began = 0.0  # 0 before the start is recorded, and after the end
-        self._state: Any = None
+        self._state: Any = None  # None before the start is recorded, and after the end
+        self._began = 0.0
+        # "run" is the attempt's subject, "counted" the part of the Trainer's total_flos that
+        # belongs to other runs, and "seconds" the attempt's duration so far.
+        self._progress: dict[str, Any] = {}
 
-    def on_train_begin(self, args: Any, state: Any, _control: Any, **_: Any) -> None:
-        if not state.is_world_process_zero or self._began:
+    def on_train_begin(
+        self, args: Any, state: Any, _control: Any, model: Any = None, **_: Any
+    ) -> None:
+        if not state.is_world_process_zero:
             return
-        settings = Path(args.output_dir, "hyper-parameters.json")
-        settings.parent.mkdir(parents=True, exist_ok=True)
-        settings.write_text(args.to_json_string())
-        self._ledger.command(
-            "run start",
-            run=self._name,
-            hyper_parameters=settings,
-            seed=args.seed,
-            **self._start,
-        )
-        self._began, self._state = time.monotonic(), state
+        stored = getattr(state, "stateful_callbacks", {})
+        if self._state is None:
+            self._progress = self._begin(args, state, model, stored.get(PROGRESS))
+            self._began = time.monotonic() - self._progress["seconds"]
+        else:  # A further train() in the same run has its own TrainerState.
+            self._progress["counted"] = state.total_flos - self._flop()
+        self._state, stored[PROGRESS] = state, self._progress
+
+    def on_step_end(self, *_: Any, **__: Any) -> None:
+        self._progress["seconds"] = time.monotonic() - self._began
+
+    def _begin(
+        self, args: Any, state: Any, model: Any, resumed: dict[str, Any] | None
+    ) -> dict[str, Any]:
+        """Continue the open attempt or record a new one, and return its progress."""
+        ledger, settings = self._ledger, _settings(args, model)
+        digest = hashlib.sha256(settings).hexdigest()
+        options: dict[str, Option] = {"hyper_parameters": digest, "seed": args.seed, **self._start}
+        start = ledger.draft("run start", run=self._first, **{**options, "record_denial": None})
+        if self._check_base:
+            _loaded.check_base(ledger, self._base, model)
+        progress = self._inherit(start, state, resumed)
+        found = _runs.attempts(ledger._history, start["subject"])
+        continues = bool(found) and _continues(found[-1], start, ledger.signers[0])
+        number = len(found) + (0 if continues else 1)
+        subject = _runs.subject_of(start["subject"], number)
+        self.name = "/".join(subject.split("/")[1::2])
+        path = Path(args.output_dir, f"hyper-parameters{_runs.suffix(number)}.json")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(settings)
+        if not continues:
+            ledger.command("run start", run=self.name, **options)
+        if found:
+            log.warning("%s run %s", "continuing" if continues else "recording the new", self.name)
+        return {**progress, "run": subject}
+
+    def _inherit(
+        self, start: dict[str, Any], state: Any, resumed: dict[str, Any] | None
+    ) -> dict[str, Any]:
+        """Return the progress that the checkpoint contributes, if training resumes from one."""
+        earlier = _runs.attempt(self._ledger._history, resumed["run"]) if resumed else None
+        if not resumed or earlier is None:
+            return {"counted": 0.0, "seconds": 0.0}
+        if not _inputs(earlier.started, code=False) <= _inputs(start, code=False):
+            raise InvalidError(
+                f"the checkpoint belongs to {earlier.subject}, whose base or data sets the run "
+                f"{self._first} does not name",
+                "name them too, or train without this checkpoint",
+            )
+        return {
+            "counted": min(state.total_flos, resumed["counted"] + earlier.flop),
+            "seconds": resumed["seconds"] if earlier.end is None else 0.0,
+        }
+
+    def _flop(self) -> float:
+        return max(0.0, float(self._state.total_flos - self._progress["counted"]))
 
     def complete(self, folder: str | os.PathLike[str], **more: Option) -> Receipt | None:
         """Record that the run has completed, with `folder` as its output.
@@ -94,15 +170,46 @@ class Run(TrainerCallback):  # type: ignore[misc]
         except TallyError as problem:
             if kind is None:
                 raise
-            log.error("cannot record the end of run %s: %s", self._name, problem)
+            log.error("cannot record the end of run %s: %s", self.name, problem)
 
     def _end(self, command: str, **options: Option) -> Receipt | None:
-        if not self._began:
+        if self._state is None:
             return None
         took = {
-            "flop": f"{self._state.total_flos:.9g}",
+            "flop": f"{self._flop():.9g}",
             "duration": f"{time.monotonic() - self._began:.0f}s",
         }
-        receipt = self._ledger.command(command, run=self._name, **took, **options)
-        self._began = 0
+        receipt = self._ledger.command(command, run=self.name, **took, **options)
+        self._state = None
         return receipt
+
+
+def _settings(args: Any, model: Any) -> bytes:
+    """Return the training configuration as JSON. The same job always gives the same text."""
+    settings = json.loads(args.to_json_string())
+    for name in VOLATILE:
+        settings.pop(name, None)
+    if adapters := getattr(model, "peft_config", None):
+        settings["peft_config"] = {name: config.to_dict() for name, config in adapters.items()}
+    return json.dumps(settings, indent=2, sort_keys=True, default=_plain).encode()
+
+
+def _plain(value: object) -> object:
+    """Convert a value that JSON lacks. The order of a set differs between processes."""
+    return sorted(value, key=str) if isinstance(value, set | frozenset) else str(value)
+
+
+def _inputs(start: dict[str, Any], *, code: bool) -> set[tuple[str, str]]:
+    refs = {(ref["rel"], ref["event_hash"]) for ref in start["refs"]}
+    return {ref for ref in refs if code or ref[0] != "REL_PRODUCED_BY"}
+
+
+def _continues(attempt: _runs.Attempt, start: dict[str, Any], actor: str) -> bool:
+    """Return whether the attempt is open and its record describes this job, too."""
+    payload = {name: value for name, value in start["run_started"].items() if value}
+    return (
+        attempt.end is None
+        and attempt.started.get("actor") == f"principal/{actor}"
+        and attempt.started["run_started"] == payload
+        and _inputs(attempt.started, code=True) == _inputs(start, code=True)
+    )

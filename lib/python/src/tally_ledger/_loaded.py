@@ -1,0 +1,70 @@
+"""Compares the model that a Trainer has loaded with the base that its run names."""
+
+from __future__ import annotations
+
+import logging
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ._folder import manifests
+from .errors import MismatchError
+
+if TYPE_CHECKING:
+    from ._ledger import Ledger
+
+log = logging.getLogger("tally_ledger.transformers")
+
+
+def folder_of(model: Any) -> Path | None:
+    """Return the folder from which Transformers loaded the model, or None if it is unknown."""
+    config = getattr(model, "config", None)
+    name = str(getattr(config, "_name_or_path", ""))
+    if not name:
+        return None
+    if Path(name).is_dir():
+        return Path(name)
+    from huggingface_hub import try_to_load_from_cache  # a dependency of Transformers
+
+    try:  # Newer versions of Transformers do not keep the commit; "main" is then assumed.
+        revision = getattr(config, "_commit_hash", None)
+        found = try_to_load_from_cache(name, "config.json", revision=revision)
+    except ValueError:  # the name is a path that has been removed
+        return None
+    return Path(found).parent if isinstance(found, str) else None
+
+
+def registered(ledger: Ledger, base: str) -> dict[str, Any] | None:
+    """Return the artifact that a run on `base` must load. For an adapter, that is its base."""
+    subject = base if "/" in base else f"base/{base}"
+    for event in ledger._history(subject):
+        version = event.get("version_registered")
+        if version and version.get("kind") == "VERSION_KIND_ADAPTER":
+            return registered(ledger, version["base_model"])
+        if version or "base_model_registered" in event:
+            artifact: dict[str, Any] = event["artifacts"][0]
+            return artifact
+    return None
+
+
+def weights(artifact: dict[str, Any]) -> set[str]:
+    kinds = ("weights", "weights-primary")
+    return {alias["digest"] for alias in artifact.get("aliases", []) if alias["kind"] in kinds}
+
+
+def check_base(ledger: Ledger, base: str, model: Any) -> None:
+    """Raise MismatchError unless the model was loaded from the files or the weights of `base`."""
+    folder, artifact = folder_of(model), registered(ledger, base)
+    if folder is None or artifact is None:
+        log.warning("cannot find the loaded model's files, so they are not compared with %s", base)
+        return
+    if any(one.root == artifact["manifest_root"] for one in manifests(folder)):
+        return
+    # A snapshot of the hub gains files whenever a program downloads more of them.
+    loaded = ledger.draft("base register", folder, base="loaded")["artifacts"][0]
+    if not weights(loaded) & weights(artifact):
+        raise MismatchError(
+            f"the run names the base {base}, but the model in {folder} is not that artifact",
+            "name the base that was loaded, or register it; if the model came from another "
+            "revision or cache, load it from that folder or pass check_base=False",
+        )
+    log.warning("%s has the weights of %s, but other files differ", folder, base)
