@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "artifact/formats/pickle_settings.h"
 #include "base/bytes.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
@@ -222,6 +223,7 @@ static enum tally_err look_at(const struct reading *reading,
     err = pickle_by_content(fd, file->size, &kind);
     if (err != TALLY_OK) tally_diag_set(reading->diag, "%s: cannot read the file", file->path);
     if (kind == PICKLE_NONE) kind = pickle_by_name(file->path);
+    if (kind == PICKLE_ZIP && pickle_holds_only_settings(fd, file->size)) kind = PICKLE_NONE;
     if (kind != PICKLE_NONE)
         pickles[adapter->pickles_count++] = (struct adapter_pickle){file->path, kind};
     if (err == TALLY_OK && is_safetensors(file->path)) {
