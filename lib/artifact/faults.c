@@ -436,6 +436,7 @@ enum tally_err faults_find(const char *directory, const struct tally_manifest *m
 
     ret_faults->count = 0;
     look_for_cache(&search);
+    faults_hub(&search);
     for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++) {
         const struct tally_manifest_file *file = &manifest->files[i];
 

@@ -24,6 +24,8 @@ bool faults_are_weights(const char *path);
 /* Does the name indicate a shard index? */
 bool faults_is_index(const char *path);
 
+/* Look for unfinished downloads from the Hugging Face hub. */
+void faults_hub(struct search *search);
 /* Check the content of a single file. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err faults_file(struct search *search,
                                            const struct tally_manifest_file *file);

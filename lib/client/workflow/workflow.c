@@ -77,7 +77,8 @@ static enum tally_err take_bytes(struct workflow_run *run)
 
     if (role == NULL) return TALLY_OK;
     if (!bytes_unhex(text, strlen(text), root, sizeof root))
-        return workflow_folder(run, role, NULL);
+        return run->row->type == EVENT_BASE_MODEL_REGISTERED ? workflow_base_folder(run, role)
+                                                             : workflow_folder(run, role, NULL);
     return json_object_set_new(
                run->event, "artifacts",
                json_pack("[{s:s, s:s}]", "role", role, "manifest_root", text)) == 0

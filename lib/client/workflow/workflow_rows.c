@@ -176,7 +176,8 @@ const struct workflow workflow_rows_making[] = {
      .find = find_name,
      .next = "tally register --model=MODEL --version=VERSION --base={subject} ADAPTER_DIR",
      .summary = "register a base model by its manifest root",
-     .text = "",
+     .text = "DIR may also be a hub id, ORG/NAME[@REVISION], of a model in the local Hugging "
+             "Face cache. The command downloads nothing, and refuses an unfinished download.",
      .example = "--base=tiny-llama-1.1b --name=TinyLlama/TinyLlama-1.1B --licence=apache-2.0 "
                 "./tiny-llama"},
     {.name = "base status",
@@ -190,7 +191,7 @@ const struct workflow workflow_rows_making[] = {
      .filled = "name",
      .find = find_name,
      .summary = "register a data set by its manifest root",
-     .text = "",
+     .text = "DIR may also be one file, which counts as a directory with only that file.",
      .example = "--dataset=loans-2025 --licence=cc-by-4.0 ./loans"},
     {.name = "dataset quarantine",
      .type = EVENT_DATASET_QUARANTINED,

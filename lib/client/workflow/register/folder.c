@@ -2,10 +2,12 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <tally/inputs.h>
 
 #include "artifact/faults.h"
 #include "artifact/leftovers.h"
 #include "artifact/manifest.h"
+#include "artifact/manifest_file.h"
 
 enum { SHOWN_MAX = 8, LIST_SIZE = 1024 };
 
@@ -32,6 +34,21 @@ enum tally_err folder_read(const struct command_context *context, const char *di
     struct tally_diag diag = {""};
     const enum tally_err err = manifest_read_claims(directory, claims, context->progress,
                                                     context->context, ret_manifest, &diag);
+
+    if (context->progress != NULL) context->progress(context->context, 0, 0);
+    return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
+}
+
+enum tally_err folder_or_file_read(const struct command_context *context, const char *path,
+                                   struct tally_manifest *ret_manifest)
+{
+    struct tally_diag diag = {""};
+    char directory[DISK_PATH_MAX];
+
+    if (!manifest_is_file(path, directory))
+        return folder_read(context, path, NULL, ret_manifest);
+    const enum tally_err err = tally_manifest_read_file(path, context->progress,
+                                                        context->context, ret_manifest, &diag);
 
     if (context->progress != NULL) context->progress(context->context, 0, 0);
     return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
@@ -94,7 +111,9 @@ enum tally_err folder_check(const struct command_context *context, const char *d
     struct arena *arena = NULL;
     enum tally_err refused = TALLY_OK;
     uint32_t told = 0;
+    char parent[DISK_PATH_MAX];
 
+    if (manifest_is_file(directory, parent)) directory = parent;
     enum tally_err err = arena_open(0, &arena);
     if (err == TALLY_OK) faults = arena_alloc(arena, sizeof *faults);
     err = faults == NULL ? TALLY_E_NO_MEMORY

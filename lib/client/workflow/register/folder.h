@@ -20,6 +20,10 @@
 TALLY_NODISCARD enum tally_err folder_read(const struct command_context *context,
                                            const char *directory, const struct claims *claims,
                                            struct tally_manifest *ret_manifest);
+/* Like folder_read(), for the artifact of a receipt or a data set, which may be one file. */
+TALLY_NODISCARD enum tally_err folder_or_file_read(const struct command_context *context,
+                                                   const char *path,
+                                                   struct tally_manifest *ret_manifest);
 /* Print a note that lists the ignored leftovers. */
 void folder_tell(const struct command_context *context, const struct tally_manifest *manifest);
 
@@ -39,7 +43,7 @@ const struct tally_manifest *folder_recorded(const struct command_context *conte
 /* Report the faults that make the directory an incomplete or damaged model or data set
  * (artifact/faults.h), with their remedies. Returns the error that forbids recording it, or
  * TALLY_OK. With `note`, faults are only printed as notes; a command that has already failed
- * uses this to show a possible cause. */
+ * uses this to show a possible cause. `directory` may also be the one file of `manifest`. */
 enum tally_err folder_check(const struct command_context *context, const char *directory,
                             const struct tally_manifest *manifest, bool note);
 

@@ -1,9 +1,12 @@
 #include "client/workflow/register/workflow_folder.h"
 
 #include <jansson.h>
+#include <string.h>
+#include <tally/inputs.h>
 
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
+#include "base/os/disk.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/differences.h"
 #include "client/workflow/register/folder.h"
@@ -40,19 +43,30 @@ static json_t *artifacts_of(const struct workflow_run *run, const char *role,
                      out_json_number(manifest->files_count), "aliases", aliases);
 }
 
+static enum tally_err hash_files(struct workflow_run *run, struct tensors *tensors)
+{
+    const struct command_context *context = run->context;
+    struct tally_diag diag = {""};
+
+    if (run->row->type == EVENT_DATASET_REGISTERED)
+        return folder_or_file_read(context, context->directory, &run->manifest);
+    const enum tally_err err =
+        manifest_read_with(context->directory, tensors == NULL ? NULL : tensors_reader(tensors),
+                           context->progress, context->context, &run->manifest, &diag);
+
+    if (context->progress != NULL) context->progress(context->context, 0, 0);
+    return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
+}
+
 /* Read run->manifest, and the tensors in the same pass unless `tensors` is NULL. */
 static enum tally_err read_manifest(struct workflow_run *run, struct tensors *tensors,
                                     const uint8_t *recorded)
 {
     const struct command_context *context = run->context;
     struct tally_manifest whole = {0};
-    struct tally_diag diag = {""};
-    enum tally_err err =
-        manifest_read_with(context->directory, tensors == NULL ? NULL : tensors_reader(tensors),
-                           context->progress, context->context, &run->manifest, &diag);
+    enum tally_err err = hash_files(run, tensors);
 
-    if (context->progress != NULL) context->progress(context->context, 0, 0);
-    if (err != TALLY_OK) return context_fail(context, err, &diag);
+    if (err != TALLY_OK) return err;
     if (recorded != NULL && folder_recorded(context, context->directory, &run->manifest,
                                             recorded, &whole) == &whole) {
         tally_manifest_free(&run->manifest);
@@ -117,5 +131,29 @@ enum tally_err workflow_folder(struct workflow_run *run, const char *role,
         read_manifest(run, tensors, earlier != NULL ? earlier->manifest_root.bytes : recorded);
     if (err == TALLY_OK && !keep_earlier(run, earlier)) err = set_artifacts(run, role, tensors);
     tensors_close(tensors);
+    return err;
+}
+
+enum tally_err workflow_base_folder(struct workflow_run *run, const char *role)
+{
+    const struct command_context *given = run->context;
+    const char *id = given->directory;
+    struct command_context cached = *given;
+    struct tally_diag diag = {""};
+    char path[DISK_PATH_MAX];
+    enum tally_err err =
+        disk_exists(id) ? TALLY_E_INVALID : tally_hub_find(id, path, sizeof path, &diag);
+
+    if (err == TALLY_E_INVALID) return workflow_folder(run, role, NULL);
+    if (err != TALLY_OK) return context_fail(given, err, &diag);
+    context_note(given, "reading %s from %s", id, path);
+    cached.directory = path;
+    run->context = &cached;
+    err = workflow_folder(run, role, NULL);
+    run->context = given;
+    if (err == TALLY_OK && !workflow_has(run, "name"))
+        err = workflow_set(run, "name", json_stringn(id, strcspn(id, "@")));
+    if (err == TALLY_OK && !workflow_has(run, "revision"))
+        err = workflow_set(run, "revision", json_string(strrchr(path, '/') + 1));
     return err;
 }

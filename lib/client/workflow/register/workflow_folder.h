@@ -13,5 +13,8 @@
  * model; TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err workflow_folder(struct workflow_run *run, const char *role,
                                                const uint8_t *recorded);
+/* Like workflow_folder(), for a base model. If no such path exists, the argument may be a hub
+ * id (tally/inputs.h), which also provides the defaults of the payload's name and revision. */
+TALLY_NODISCARD enum tally_err workflow_base_folder(struct workflow_run *run, const char *role);
 
 #endif

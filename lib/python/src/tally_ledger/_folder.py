@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import time
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ._calls import call, chars, digest, text, waits
 from ._tally import ffi, lib
+from .errors import InvalidError
 
 if TYPE_CHECKING:
-    import os
     from collections.abc import Iterator
     from types import TracebackType
 
 QUIET_S, EVERY_S = 0.3, 0.1
+PATH_SIZE = 4096
 
 
 class Progress:
@@ -103,11 +106,30 @@ def manifests(folder: str | os.PathLike[str]) -> Iterator[Manifest]:
         yield Manifest(folder, lib.tally_manifest_read)
 
 
+def base_folder(base: str | os.PathLike[str]) -> str | os.PathLike[str]:
+    """Return the cached snapshot if `base` is a hub id and not a path, or else `base`."""
+    if not isinstance(base, str) or os.path.lexists(base):
+        return base
+    path = ffi.new("char[]", PATH_SIZE)
+    try:
+        call(lib.tally_hub_find, chars(base, []), path, PATH_SIZE)
+    except InvalidError:
+        return base
+    return os.fsdecode(ffi.string(path))
+
+
+def data_manifests(path: str | os.PathLike[str]) -> Iterator[Manifest]:
+    """Work like `manifests()`, but also accept one file, as a data set may be."""
+    if Path(path).is_file():
+        return iter([Manifest(path, lib.tally_manifest_read_file)])
+    return manifests(path)
+
+
 @waits
 def manifest_root(folder: str | os.PathLike[str]) -> str:
     """Return the manifest root of a folder: 64 hexadecimal digits that identify its files.
 
     As in `tally register`, files that other programs leave behind, such as `.DS_Store`, are
-    ignored.
+    ignored. One file has the root of a folder that contains only that file.
     """
-    return next(manifests(folder)).root
+    return next(data_manifests(folder)).root

@@ -159,8 +159,8 @@ class Ledger:
             endpoint: The name of an endpoint, whose environment is then used.
             model: Count only approvals of this model's versions.
             version: Count only approvals of this version, given as "MODEL/VERSION".
-            base: The folder or manifest root of the base model that the artifact will be loaded on.
-                Any base other than the approved one is refused.
+            base: The folder, manifest root or cached hub id of the base model that the artifact
+                will be loaded on. Any base other than the approved one is refused.
             strict: Refuse the artifact if there is a warning. By default, warnings are logged.
             copy: A new or empty folder that receives exactly the files that were checked. Use it if
                 others can write to `folder`.

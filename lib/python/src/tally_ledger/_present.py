@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ._calls import call, chars, digest, text, waits
-from ._folder import Manifest, manifests
+from ._folder import Manifest, base_folder, manifests
 from ._receipt import moment, trusted
 from ._tally import ffi, lib
 from .errors import BY_CODE, InvalidError, MismatchError, RefusedError, StaleError, TallyError
@@ -206,7 +206,7 @@ class Question:
             return answer(self.struct)
         if not os.fspath(base):
             raise InvalidError("base is an empty string", "pass a folder or a manifest root")
-        for candidate in manifests(base):
+        for candidate in manifests(base_folder(base)):
             self.base, self.struct.base_root = candidate, self._root(candidate.root)
             found = answer(self.struct)
             if found.reason != "other_base":

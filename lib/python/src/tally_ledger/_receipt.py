@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ._calls import call, digest, setting, text, waits
-from ._folder import manifests
+from ._folder import data_manifests
 from ._tally import ffi, lib
 from .errors import DeniedError, InvalidError, MismatchError, StaleError
 
@@ -151,7 +151,9 @@ def verify(
         )
     if not proven.allowed:
         raise denied(proven.failed_rules, proven)
-    if folder is not None and not any(one.root in _recorded(proven) for one in manifests(folder)):
+    if folder is not None and not any(
+        one.root in _recorded(proven) for one in data_manifests(folder)
+    ):
         raise MismatchError(
             f"{os.fspath(folder)} is not the artifact recorded for {proven.subject}"
         )

@@ -387,7 +387,7 @@ static enum tally_err run(struct cli *cli)
     }
     if (err == TALLY_OK) err = load(cli, file, LIMIT_PROOF_FILE_SIZE, arena, &proof);
     if (err == TALLY_OK && !present && directory != NULL)
-        err = folder_read(&cli->context, directory, NULL, &manifest);
+        err = folder_or_file_read(&cli->context, directory, &manifest);
     if (err == TALLY_OK)
         err = present ? check_status_proof(cli, trust, proof)
                       : check(cli, arena, trust, proof, &manifest);

@@ -1,6 +1,7 @@
 #include "command/check/question.h"
 
 #include <string.h>
+#include <tally/inputs.h>
 
 #include "base/os/disk.h"
 #include "client/workflow/register/folder.h"
@@ -49,10 +50,16 @@ static enum tally_err take_base(struct cli *cli, const char *text, struct questi
         return TALLY_OK;
     }
     if (take_root(text, to)) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_NOT_FOUND,
-                     "--base=%s: the directory does not exist; give the base model's "
-                     "directory, or its manifest root as 64 hexadecimal digits",
-                     text);
+    if (tally_hub_find(text, to->snapshot, sizeof to->snapshot, NULL) == TALLY_OK) {
+        to->directory = to->snapshot;
+        return TALLY_OK;
+    }
+    return cli_failf(
+        cli, TALLY_E_NOT_FOUND,
+        "--base=%s: the directory does not exist; give the base model's "
+        "directory, its manifest root as 64 hexadecimal digits, or the hub id of a "
+        "model in the Hugging Face cache",
+        text);
 }
 
 static enum tally_err read_folder(struct cli *cli, struct question_artifact *artifact)

@@ -8,12 +8,14 @@
 #include <tally/manifest.h>
 
 #include "base/limits.h"
+#include "base/os/disk.h"
 #include "cli/cli.h"
 
 /* An artifact that was named by its folder or by its manifest root. */
 struct question_artifact {
     const char *directory;          /* NULL: only manifest.root is set */
     struct tally_manifest manifest; /* the question points to its root */
+    char snapshot[DISK_PATH_MAX];   /* holds `directory` if a hub id was given */
 };
 
 /* A parsed query. It contains pointers into itself, so it must not be copied. */
@@ -45,8 +47,9 @@ bool question_has_other_base(const struct tally_answer *answer);
 #define QUESTION_BASE(prefix)                                                                  \
     {                                                                                          \
         .name = "base", .type = CLI_TEXT, .argument = "DIR|ROOT",                              \
-        .text = prefix "directory or manifest root of the base model; the answer is no "       \
-                       "unless it is the approved base"                                        \
+        .text = prefix                                                                         \
+            "directory, manifest root or cached hub id of the base model; the answer is no "   \
+            "unless it is the approved base"                                                   \
     }
 #define QUESTION_STRICT(prefix)                                                                \
     {                                                                                          \

@@ -1,0 +1,46 @@
+"""Data sets of one file, and bases that are named by their hub id."""
+
+import shutil
+
+import pytest
+from support import BIN, good
+
+import tally_ledger
+from tally_ledger.errors import InvalidError, MismatchError, NotFoundError, RefusedError
+
+COMMIT = "0123456789abcdef0123456789abcdef01234567"
+
+
+def test_a_data_set_may_be_one_file(ledger, tmp_path):
+    data, proof = tmp_path / "train.jsonl", tmp_path / "data.tlog-proof"
+    data.write_text("{}\n")
+    receipt = ledger.command("dataset register", data, dataset="one-file")
+    assert tally_ledger.manifest_root(data) == tally_ledger.manifest_root(tmp_path)
+    ledger.verify(receipt, data)
+    receipt.save(proof)
+    good(f"{BIN}/tally", "verify", f"--proof={proof}", f"--dir={data}")
+    data.write_text("[]\n")
+    with pytest.raises(MismatchError):
+        ledger.verify(receipt, data)
+
+
+def test_a_base_may_be_a_hub_id(adapter, ledger, tmp_path, monkeypatch):
+    monkeypatch.setenv("HF_HUB_CACHE", str(tmp_path))
+    with pytest.raises(NotFoundError, match="hf download"):
+        ledger.command("base register", "org/tiny", base="from-hub")
+    model = tmp_path / "models--org--tiny"
+    snapshot = shutil.copytree(adapter.folder.parent / "base", model / "snapshots" / COMMIT)
+    (model / "refs").mkdir()
+    (model / "refs/main").write_text(COMMIT)
+    ledger.approved(adapter.folder, environment="production", base="org/tiny")
+    check = ("check", "--environment=production", "--base=org/tiny", adapter.folder)
+    good(f"{BIN}/tally", *check)
+    with pytest.raises(InvalidError, match="has no weights"):
+        ledger.command("base register", "org/tiny", base="from-hub")
+
+    (snapshot / "model.onnx").write_text("weights")
+    event = ledger.command("base register", "org/tiny", base="from-hub").record["event"]["event"]
+    assert event["base_model_registered"] == {"name": "org/tiny", "revision": COMMIT}
+    assert event["artifacts"][0]["manifest_root"] == tally_ledger.manifest_root(snapshot)
+    with pytest.raises(RefusedError):
+        ledger.approved(adapter.folder, environment="production", base="org/tiny")
