@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "artifact/adapter_tensors.h"
 #include "artifact/formats/pickle_settings.h"
 #include "base/bytes.h"
 #include "base/os/file.h"
@@ -189,11 +190,12 @@ static enum tally_err read_weights(const struct reading *reading, int fd,
                                    struct adapter_weights *weights)
 {
     struct safetensors_view *view = arena_alloc(reading->arena, sizeof *view);
+    const struct tensor_visitor visitor = {adapter_visit_tensor, weights};
     struct tally_diag why = {{0}};
     struct bytes text;
 
     if (view == NULL) return TALLY_E_NO_MEMORY;
-    weights->err = safetensors_read(fd, reading->arena, view, &why);
+    weights->err = safetensors_visit(fd, &visitor, reading->arena, view, &why);
     weights->fault = "";
     if (weights->err == TALLY_E_NO_MEMORY) return weights->err;
     if (weights->err == TALLY_OK) {
@@ -258,6 +260,7 @@ enum tally_err adapter_read(const char *directory, const struct tally_manifest *
     if (err != TALLY_OK) return err;
     adapter.pickles = pickles;
     adapter.weights = weights;
+    adapter_reconcile(&adapter);
     *ret_adapter = adapter;
     return TALLY_OK;
 }

@@ -38,7 +38,8 @@ struct adapter_view {
     /* The number of candidate configuration files at the top level or, if there is none, in
      * subfolders. */
     uint32_t configs;
-    const char *other; /* a candidate that disagrees with `file`, or NULL */
+    const char *other;         /* a candidate that disagrees with `file`, or NULL */
+    const char *contradiction; /* how the tensors disagree with `file`, or NULL */
 
     const char *schema; /* peft, adapterhub, mlx-lm, unknown */
     struct tally_hash raw_digest;
@@ -68,6 +69,8 @@ struct adapter_weights {
     enum tally_err err;
     const char *fault;                   /* the reason, if `err` is not TALLY_OK */
     const struct safetensors_view *view; /* set if `err` is TALLY_OK */
+    bool lora;                           /* a tensor has "lora" in its name */
+    uint64_t rank_min, rank_max;         /* of the LoRA down projections; 0 if there are none */
 };
 
 /* The result of inspecting a directory. */

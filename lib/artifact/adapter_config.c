@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "artifact/adapter_tensors.h"
 #include "crypto/hash.h"
 
 /* ---- settings ------------------------------------------------------------------------ */
@@ -211,7 +212,9 @@ static enum tally_err take_mlx(const struct object *root, struct adapter_view *v
     if (view->method[0] == '\0') view->method = view->dora == OBJECT_YES ? "dora" : "lora";
     if (view->dora == OBJECT_UNSAID)
         view->dora = strcmp(view->method, "dora") == 0 ? OBJECT_YES : OBJECT_NO;
-    if (member == NULL || member->kind != JSON_KIND_OBJECT) return take_settings(root, view);
+    /* MLX-LM writes its default LoRA parameters for a full fine-tune, too. */
+    if (member == NULL || member->kind != JSON_KIND_OBJECT || adapter_is_full(view))
+        return take_settings(root, view);
     err = object_read(member->text, root->arena, &parameters, NULL);
     if (err != TALLY_OK) return err;
     member->taken = true;

@@ -7,6 +7,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "artifact/adapter_tensors.h"
 #include "artifact/formats/gguf.h"
 #include "artifact/object.h"
 #include "base/os/file.h"
@@ -20,6 +21,7 @@ struct finding {
     struct kind_view *view;
     const char *weights; /* a weights file named like a whole model's */
     const char *config;  /* a whole model's configuration */
+    bool full;           /* the adapter's configuration describes a full fine-tune */
 };
 
 static const char *const words[] = {"", "adapter", "full", "merge", "quantised", "distilled"};
@@ -116,7 +118,8 @@ static void look_at_name(struct finding *finding, const char *path)
     if (is_one_of(name_of(path), merges)) keep(&finding->view->merged, path);
     if (is_one_of(name_of(path), quantised)) keep(&finding->view->quantised, path);
     if (is_whole_name(path)) keep(&finding->weights, path);
-    if (is_adapter_name(path)) keep(&finding->view->adapter, path);
+    if (is_adapter_name(path))
+        keep(finding->full ? &finding->view->whole : &finding->view->adapter, path);
 }
 
 /* ---- contents ------------------------------------------------------------------------ */
@@ -194,12 +197,13 @@ enum tally_err kind_find(const char *directory, const struct tally_manifest *man
 {
     static const char *const configs[] = {"config.json", "model_index.json", NULL};
     struct kind_view view = {.calls_count = 0};
-    struct finding finding = {directory, arena, diag, &view, NULL, NULL};
+    struct finding finding = {
+        directory, arena, diag, &view, NULL, NULL, adapter_is_full(&adapter->config)};
     const bool configured =
         adapter->config.found && strcmp(adapter->config.schema, "unknown") != 0;
     enum tally_err err = TALLY_OK;
 
-    if (configured) view.adapter = adapter->config.file;
+    if (configured && !finding.full) view.adapter = adapter->config.file;
     for (uint32_t i = 0; i < adapter->weights_count; i++)
         if (adapter->weights[i].view != NULL && adapter->weights[i].view->adapts)
             keep(&view.adapter, adapter->weights[i].path);

@@ -26,7 +26,9 @@ static void end(void)
     arena_close(arena);
 }
 
-#define PEFT  "{\"peft_type\":\"LORA\"}"
+#define PEFT "{\"peft_type\":\"LORA\"}"
+#define MLX(type, rank)                                                                        \
+    "{\"fine_tune_type\":\"" type "\",\"lora_parameters\":{\"rank\":" rank "}}"
 #define MODEL "{\"model_type\":\"llama\"}"
 
 static void put(const char *name, const char *text)
@@ -43,6 +45,15 @@ static void put(const char *name, const char *text)
     (void)snprintf(path, sizeof path, "%s/%s", folder, name);
     if (strcmp(text, "@lora") == 0)
         weights_write_honest(path);
+    else if (strcmp(text, "@mlx-2") == 0)
+        weights_write(
+            path, "{\"q.lora_a\":{\"dtype\":\"U8\",\"shape\":[3,2],\"data_offsets\":[0,6]}}",
+            6);
+    else if (strcmp(text, "@peft-2") == 0)
+        weights_write(
+            path,
+            "{\"q.lora_A.weight\":{\"dtype\":\"U8\",\"shape\":[2,3],\"data_offsets\":[0,6]}}",
+            6);
     else if (strcmp(text, "@plain") == 0)
         weights_write(path, plain, 1);
     else if (strcmp(text, "@q4") == 0)
@@ -99,6 +110,12 @@ static const struct {
     {{{"peft/adapter_config.json", PEFT},
       {"peft/adapter_model.safetensors", "@lora"},
       {"MLmodel", "x"}},
+     KIND_ADAPTER,
+     "amd"},
+    {{{"adapter_config.json", MLX("full", "8")}, {"adapters.safetensors", "@plain"}},
+     KIND_FULL,
+     "fmd"},
+    {{{"adapter_config.json", MLX("full", "8")}, {"adapters.safetensors", "@mlx-2"}},
      KIND_ADAPTER,
      "amd"},
     {{{"style.safetensors", "@lora"}}, KIND_ADAPTER, "amd"},
@@ -191,6 +208,35 @@ START_TEST(every_word)
 }
 END_TEST
 
+static const struct {
+    const char *config, *weights;
+    uint32_t rank;
+    bool contradicted;
+} ranks[] = {
+    {MLX("lora", "2"), "@mlx-2", 2, false},
+    {MLX("lora", "3"), "@mlx-2", 0, true},
+    {MLX("lora", "8"), "@plain", 0, true},
+    {MLX("full", "8"), "@plain", 0, false},
+    {MLX("full", "2"), "@mlx-2", 0, true},
+    {"{\"peft_type\":\"LORA\",\"r\":2}", "@peft-2", 2, false},
+    {"{\"peft_type\":\"LORA\",\"r\":3}", "@peft-2", 0, true},
+};
+
+START_TEST(the_rank_agrees_with_the_tensors)
+{
+    struct tally_manifest manifest = {0};
+    struct adapter adapter;
+
+    put("adapter_config.json", ranks[_i].config);
+    put("adapters.safetensors", ranks[_i].weights);
+    ck_assert_int_eq(tally_manifest_read_model(folder, NULL, NULL, &manifest, NULL), TALLY_OK);
+    ck_assert_int_eq(adapter_read(folder, &manifest, arena, &adapter, NULL), TALLY_OK);
+    ck_assert_uint_eq(adapter.config.rank, ranks[_i].rank);
+    ck_assert((adapter.config.contradiction != NULL) == ranks[_i].contradicted);
+    tally_manifest_free(&manifest);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("kind");
@@ -200,6 +246,8 @@ int main(void)
     tcase_add_loop_test(all, row, 0, sizeof rows / sizeof rows[0]);
     tcase_add_test(all, code_beside_the_model);
     tcase_add_test(all, every_word);
+    tcase_add_loop_test(all, the_rank_agrees_with_the_tensors, 0,
+                        sizeof ranks / sizeof ranks[0]);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -170,6 +170,8 @@ void adapter_warn(const struct command_context *context, const struct adapter *a
     if (config->found && strcmp(config->schema, "unknown") == 0)
         context_note(context, "%s is not a PEFT, MLX-LM or AdapterHub configuration",
                      config->file);
+    if (config->contradiction != NULL)
+        context_note(context, "warning: %s: %s", config->file, config->contradiction);
     adapter_warn_calls(context, config->file, config->calls, config->calls_count);
     if (config->configs > 1)
         context_note(context, "%u files look like a configuration; using %s", config->configs,
