@@ -1,6 +1,7 @@
 """The registry store, in a real server of MLflow with users, on real nodes."""
 
 import contextlib
+import json
 import os
 import pwd
 import shutil
@@ -10,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import urllib.request
+import uuid
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -20,13 +22,16 @@ import tally_ledger
 
 mlflow = pytest.importorskip("mlflow")
 
-from mlflow.entities.model_registry import RegisteredModelTag  # noqa: E402
+from mlflow.entities.model_registry import ModelVersionTag, RegisteredModelTag  # noqa: E402
 from mlflow.exceptions import MlflowException  # noqa: E402
 from mlflow.store.model_registry.sqlalchemy_store import SqlAlchemyStore  # noqa: E402
 from sqlalchemy import update  # noqa: E402
 
 from tally_ledger import Ledger  # noqa: E402
 from tally_ledger.mlflow import CHANGES, Store, environments, segment  # noqa: E402
+from tally_ledger.mlflow_import import main  # noqa: E402
+
+PROMPT_TAG = "mlflow.prompt.is_prompt"
 
 
 @pytest.fixture(scope="module")
@@ -39,6 +44,7 @@ def server(cluster, tmp_path_factory):
         admin.command("key enrol", principal="mlflow", public_key=folder / "key.pub")
     (folder / "auth.ini").write_text(
         "[mlflow]\ndefault_permission = READ\n"
+        "auth_cache_ttl_seconds = 600\n"  # otherwise each request hashes the password
         "admin_username = author\nadmin_password = 0123456789ab\n"
         f"database_uri = sqlite:///{folder}/auth.db\n"
         "authorization_function = mlflow.server.auth:authenticate_request_basic_auth\n"
@@ -140,10 +146,7 @@ def test_a_refused_alias_is_a_403_with_the_reason(server, source, cluster):
         server.client.set_registered_model_alias("gated", "champion", "1")
     assert refused.value.get_http_status_code() == 403
     assert not server.client.get_registered_model("gated").aliases
-    steps = {"author": "request", "approver": "approve", "deployer": "promote"}
-    for who, step in steps.items():
-        with tally_ledger.connect(key=cluster.key(who)) as ledger:
-            ledger.command(step, version="gated/1", environment="production")
+    approve(cluster, "gated/1")
     server.client.set_registered_model_alias("gated", "champion", "1")
     assert recorded("model/gated")[-1]["alias_set"]["environment"] == "production"
 
@@ -160,6 +163,240 @@ def test_prompts_are_left_alone(server):
     server.client.register_prompt("greeting", "Hello {{name}}")
     server.client.set_prompt_alias("greeting", "polite", 1)
     assert recorded("model/greeting") == []
+
+
+def approve(cluster, version):
+    for who, step in {"author": "request", "approver": "approve", "deployer": "promote"}.items():
+        with tally_ledger.connect(key=cluster.key(who)) as ledger:
+            ledger.command(step, version=version, environment="production")
+
+
+def revoke(cluster, version):
+    with tally_ledger.connect(key=[cluster.key("approver"), cluster.key("admin")]) as ledger:
+        ledger.command("revoke", version=version, cause="safety")
+
+
+def refused(match, call, *arguments):
+    with pytest.raises(MlflowException, match=match) as refusal:
+        call(*arguments)
+    assert refusal.value.get_http_status_code() == 403
+
+
+@pytest.fixture
+def logged(server, tmp_path):
+    """Logs a model without a base, as MLflow's flavours save it. Each has weights of its own."""
+
+    def log(flavour="sklearn", file="model.skops", run=None, weights=None):
+        folder = Path(tempfile.mkdtemp(dir=tmp_path))
+        (folder / "MLmodel").write_text(f"flavors:\n  {flavour}: {{}}\n")
+        (folder / file).write_text(weights or uuid.uuid4().hex)
+        run = run or server.client.create_run("0").info.run_id
+        server.client.log_artifacts(run, str(folder), "model")
+        return SimpleNamespace(uri=f"runs:/{run}/model", run=run, folder=folder)
+
+    return log
+
+
+def add_version(client, name, files):
+    if not client.search_registered_models(f"name = '{name}'"):
+        client.create_registered_model(name)
+    return client.create_model_version(name, files.uri, files.run)
+
+
+def shown(client, name, number):
+    """The aliases and stages that any result shows for a version."""
+    models = [client.get_registered_model(name), client.update_registered_model(name, "text")]
+    models += client.search_registered_models(f"name = '{name}'")
+    versions = [client.get_model_version(name, number)]
+    versions += [client.update_model_version(name, number, "text")]
+    versions += client.search_model_versions(f"name = '{name}'")
+    versions += [version for model in models for version in model.latest_versions]
+    versions = [version for version in versions if str(version.version) == number]
+    names = {a for model in models for a, to in model.aliases.items() if str(to) == number}
+    names |= {label for one in versions for label in (one.current_stage, *one.aliases)}
+    return names - {"None"}
+
+
+def test_the_tag_of_a_prompt_exempts_no_model(server, logged, monkeypatch):
+    monkeypatch.setattr("tally_ledger.mlflow.caller", lambda: "author")
+    client, files = server.client, logged()
+    add_version(client, "disguised", files)
+    client.set_registered_model_tag("disguised", PROMPT_TAG, "true")
+    server.store.create_registered_model("born", [RegisteredModelTag(PROMPT_TAG, "true")])
+    assert "tally.record" in server.store.create_model_version("born", files.uri, files.run).tags
+    for name in ("disguised", "born"):
+        refused("not approved", server.store.set_registered_model_alias, name, "champion", 1)
+    server.store.delete_model_version("disguised", 1)
+    assert "version_retired" in recorded("model/disguised")[-1]
+
+
+def test_overwritten_files_neither_get_nor_keep_a_name(server, logged, cluster):
+    client, name, files = server.client, "overwritten", logged(weights="first")
+    add_version(client, name, files)
+    approve(cluster, f"{name}/1")
+    client.set_registered_model_alias(name, "champion", "1")
+    logged(run=files.run, weights="other")
+    refused("differ from those", client.get_model_version_by_alias, name, "champion")
+    for alias in ("champion", "good"):
+        refused("differ from those", client.set_registered_model_alias, name, alias, "1")
+    refused("differ from those", client.transition_model_version_stage, name, "1", "Production")
+    logged(run=files.run, weights="first")
+    assert client.get_model_version_by_alias(name, "champion").version == "1"
+
+
+def test_no_name_resolves_to_a_revoked_version(server, logged, cluster):
+    client, name = server.client, "revoked"
+    for _ in range(2):
+        add_version(client, name, logged())
+    refused("not approved", client.transition_model_version_stage, name, "2", "production")
+    approve(cluster, f"{name}/2")
+    client.transition_model_version_stage(name, "2", "production")
+    for alias in ("champion", "good"):
+        client.set_registered_model_alias(name, alias, "2")
+    assert shown(client, name, "2") == {"champion", "good", "Production"}
+    assert client.get_model_version_by_alias(name, "latest").version == "2"
+    revoke(cluster, f"{name}/2")
+    assert shown(client, name, "2") == set()
+    for alias in ("champion", "good"):
+        refused("revoked", client.get_model_version_by_alias, name, alias)
+    refused("revoked", client.set_registered_model_alias, name, "champion", "2")
+    refused("revoked", client.get_latest_versions, name, ["Production"])
+    assert client.get_model_version_by_alias(name, "LATEST").version == "1"
+    assert [version.version for version in client.get_latest_versions(name)] == ["1"]
+    client.rename_registered_model(name, "renamed")
+    refused("revoked", client.get_model_version_by_alias, "renamed", "champion")
+    client.delete_registered_model_alias("renamed", "champion")
+    refused("bytes_revoked", client.set_registered_model_alias, "renamed", "champion", "2")
+    assert "alias_set" in recorded(f"model/{name}")[-1]  # the denial
+    client.delete_registered_model("renamed")
+
+
+def test_nothing_resolves_without_the_ledger(server, logged, monkeypatch):
+    add_version(server.client, "alone", logged())
+    server.client.set_registered_model_alias("alone", "good", "1")
+
+    def no_answer(*_):
+        raise tally_ledger.errors.DeadlineError("no node answered")
+
+    monkeypatch.setattr(Ledger, "_answer", no_answer)
+    monkeypatch.setattr("tally_ledger._mlflow.gate.PAUSE_S", 0)
+    for alias in ("good", "latest"):
+        with pytest.raises(MlflowException, match="no node answered") as failure:
+            server.store.get_model_version_by_alias("alone", alias)
+        assert failure.value.get_http_status_code() == 503
+    model = server.store.get_registered_model("alone")
+    assert (model.aliases, model.latest_versions) == ({}, [])
+
+
+def test_every_result_of_the_sql_store_has_been_reviewed():
+    """A method that a new release of MLflow adds could resolve a name without the gate."""
+    public = {name for name in vars(SqlAlchemyStore) if name.islower() and name[0] != "_"}
+    assert {name for name in public - set(vars(Store)) if "webhook" not in name} == {
+        "create_registered_model",
+        "delete_registered_model_tag",
+        "get_model_version_download_uri",  # it accepts only a number
+        "set_registered_model_tag",
+        "supports_workspaces",
+    }
+
+
+def test_a_failed_version_is_not_latest_and_retires_nothing(server, logged, adapter, ledger):
+    client, name = server.client, "failed"
+    add_version(client, name, logged("xgboost", "model.json"))
+    ledger.register(adapter.folder, model=name, version="2", base="base/tiny-llama")
+    with pytest.raises(MlflowException, match="subject_exists"):
+        add_version(client, name, logged())
+    missing = logged()
+    with pytest.raises(MlflowException, match="cannot read the files"):
+        client.create_model_version(name, f"{missing.uri}-not", missing.run)
+    assert client.get_model_version_by_alias(name, "latest").version == "1"
+    refused("FAILED_REGISTRATION", client.transition_model_version_stage, name, "2", "Staging")
+    client.delete_model_version(name, "2")
+    assert len(recorded(f"model/{name}/version/2")) == 1
+
+
+def test_a_pending_version_can_be_deleted(server, logged, monkeypatch):
+    files = logged()
+    monkeypatch.setattr(Store, "_register", lambda *_: None)
+    server.client.create_registered_model("pending")
+    created = server.store.create_model_version("pending", files.uri, files.run)
+    assert created.status == "PENDING_REGISTRATION"
+    [change] = server.store._registrations("pending", 1)
+    server.client.delete_model_version("pending", "1")
+    with pytest.raises(MlflowException):
+        server.store._finish(change)  # a worker that is late
+    assert recorded("model/pending") == []
+
+
+def test_a_run_names_a_logged_model(server, logged):
+    client, files = server.client, logged("onnx", "model.onnx")
+    run = client.create_run("0").info.run_id
+    model = client.create_logged_model("0", "model", source_run_id=run)
+    client.log_model_artifacts(model.model_id, str(files.folder))
+    add_version(client, "logged", SimpleNamespace(uri=f"runs:/{run}/model", run=run))
+    client.create_model_version("logged", f"models:/{model.model_id}", model_id=model.model_id)
+    roots = {event["artifacts"][0]["manifest_root"] for event in recorded("model/logged")[1:]}
+    assert roots == {tally_ledger.manifest_root(files.folder)}
+    logged(run=run)
+    refused("ambiguous", client.set_registered_model_alias, "logged", "good", "1")
+
+
+def test_a_copy_has_a_record_of_its_own(server, source):
+    original = add_model(server, source, "original")
+    copy = server.client.copy_model_version("models:/original/1", "copy")
+    assert copy.status == "READY"
+    assert int(copy.tags["tally.record"]) > int(original.tags["tally.record"])
+    assert recorded("model/copy")[1]["version_registered"]["base_model"] == "base/tiny-llama"
+    with pytest.raises(MlflowException, match="only the registry store writes"):
+        server.client.set_model_version_tag("copy", "1", "tally.record", "1")
+
+
+def test_an_adapter_must_have_a_base(server, source):
+    server.client.create_registered_model("orphan", {"tally.base": "none"})
+    with pytest.raises(MlflowException, match="contradicts the files"):
+        server.client.create_model_version("orphan", source.uri, source.run)
+
+
+def test_an_existing_registry_is_imported_without_damage(
+    server, source, logged, cluster, capsys, monkeypatch
+):
+    client, name = server.client, "existing"
+    plain = SqlAlchemyStore(server.uri.removeprefix("tally+"))
+    plain.create_registered_model(name)
+    for files in (logged(), source, logged("xgboost", "model.ubj")):
+        plain.create_model_version(name, files.uri, files.run)
+    plain.set_registered_model_alias(name, "champion", 1)
+    plain.set_registered_model_alias(name, "good", 3)
+    monkeypatch.setenv("_MLFLOW_SERVER_FILE_STORE", plain.db_uri)  # the import sets it
+
+    def run(*more):
+        capsys.readouterr()
+        where = [f"--registry-store-uri={server.uri}", f"--model={name}"]
+        status = main([*where, "--user=author", "--json", *more])
+        lines = capsys.readouterr().out.splitlines()
+        return status, " ".join(json.loads(line)["outcome"] for line in lines)
+
+    assert client.get_model_version_by_alias(name, "good").version == "3"
+    refused("not registered", client.get_model_version_by_alias, name, "champion")
+    assert run("--dry-run") == (1, "planned failed planned planned planned")
+    assert (recorded(f"model/{name}"), server.store._subject(name)) == ([], None)
+    client.set_model_version_tag(name, "2", "tally.base", "misspelt")
+    version = client.get_model_version(name, "2")
+    assert (version.status, "misspelt" in version.tags["tally.error"]) == ("READY", True)
+
+    def interrupt(*_, **__):
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr("tally_ledger._mlflow.outbox.Outbox._make", interrupt)
+        assert run() == (2, "")
+    assert run() == (1, "recorded failed recorded failed recorded")
+    plain.set_model_version_tag(name, 2, ModelVersionTag("tally.base", "tiny-llama"))
+    approve(cluster, f"{name}/1")
+    assert run() == (0, "unchanged recorded unchanged recorded unchanged")
+    assert "tally.error" not in client.get_model_version(name, "2").tags
+    assert client.get_model_version_by_alias(name, "champion").version == "1"
+    assert sum("version_registered" in event for event in recorded(f"model/{name}")) == 3
 
 
 class Dead(BaseException):

@@ -1,0 +1,97 @@
+"""Builds the events that register a version of MLflow."""
+
+from __future__ import annotations
+
+import hashlib
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import yaml
+
+from .._present import subject
+from ..errors import DeniedError, InvalidError, NotFoundError
+from .tables import BASE_TAG, TIER_TAG
+
+if TYPE_CHECKING:
+    from .._ledger import Ledger
+
+# Every version in a ledger has a base. This placeholder is the base of models that have none.
+NO_BASE = "base/none"
+NO_BASE_ROOT = hashlib.sha256(b"tally: no base model").hexdigest()  # no folder has this root
+# MLflow's flavours whose models have no base unless a tag names one.
+STANDALONE = {"catboost", "lightgbm", "onnx", "prophet", "sklearn", "statsmodels", "xgboost"}
+
+
+def behalf(ledger: Ledger, event: dict[str, Any]) -> dict[str, Any]:
+    signers = ledger.signers
+    return event | ({"on_behalf_of": f"principal/{signers[1]}"} if len(signers) > 1 else {})
+
+
+def _create(ledger: Ledger, event: dict[str, Any]) -> None:
+    try:
+        ledger.record(behalf(ledger, event), record_denial=False)
+    except DeniedError as denial:
+        if "subject_exists" not in denial.rules:
+            raise
+
+
+def _flavours(folder: str) -> set[str]:
+    try:
+        return set(yaml.safe_load(Path(folder, "MLmodel").read_bytes())["flavors"])
+    except (OSError, yaml.YAMLError, LookupError, TypeError):
+        return set()
+
+
+def version_options(folder: str, tags: dict[str, str]) -> dict[str, Any]:
+    """Return the options of `tally register` that follow from a version's files and tags."""
+    flavours = _flavours(folder)
+    standalone = bool(flavours & STANDALONE)
+    base = subject("base", tags.get(BASE_TAG)) or (NO_BASE if standalone else None)
+    if not base:
+        raise InvalidError(
+            "the version's base model is unknown",
+            "name it in the version's or the model's tag tally.base, or set that tag to 'none' "
+            "if the model was trained from scratch",
+        )
+    if standalone or base == NO_BASE:
+        # The kind excludes adapters. MLmodel identifies a model whatever its files are called.
+        return {"base": base, "kind": "full", "any_files": bool(flavours)}
+    return {"base": base}
+
+
+def draft_version(
+    ledger: Ledger, folder: str, model: str, version: Any, tags: dict[str, str]
+) -> dict[str, Any]:
+    """Build a version's event, and record its model and the placeholder base if necessary."""
+    options = version_options(folder, tags)
+    if options["base"] == NO_BASE:
+        _create(ledger, ledger.draft("base register", NO_BASE_ROOT, base=NO_BASE, name="no base"))
+    about = {"name": version.name, "risk_tier": tags.get(TIER_TAG, "low")}
+    _create(ledger, ledger.draft("model create", model=model, owner=ledger.signers[-1], **about))
+    try:
+        event = ledger.draft(
+            "register", folder, model=model, version=str(version.version), **options
+        )
+    except (InvalidError, NotFoundError) as error:
+        how = "in MLflow, the version's or the model's tag tally.base names the base model"
+        raise InvalidError(error.why, how) from error
+    return behalf(ledger, event)
+
+
+def root_of(event: dict[str, Any]) -> str:
+    """Return the manifest root that a registration records."""
+    return str(event["artifacts"][0]["manifest_root"])
+
+
+def recorded_as(ledger: Ledger, event: dict[str, Any]) -> int | None:
+    """Return the index of an earlier registration of the same version, artifact and base."""
+
+    def facts(one: dict[str, Any]) -> tuple[str, str, str]:
+        return one["subject"], root_of(one), one["version_registered"]["base_model"]
+
+    for record in ledger.follow(subject=event["subject"], wait=False):
+        earlier = record["event"]["event"]
+        allowed = record["event"]["decision"]["verdict"] == "VERDICT_ALLOW"
+        if allowed and "version_registered" in earlier and facts(earlier) == facts(event):
+            return int(record["index"])
+    return None

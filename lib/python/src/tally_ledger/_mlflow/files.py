@@ -1,0 +1,140 @@
+"""Finds and hashes the files that MLflow serves for a version."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import posixpath
+import tempfile
+import urllib.parse
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import mlflow
+from mlflow.store.artifact.artifact_repository_registry import get_artifact_repository
+from mlflow.store.artifact.local_artifact_repo import LocalArtifactRepository
+from mlflow.store.artifact.runs_artifact_repo import RunsArtifactRepository
+from mlflow.utils.uri import append_to_uri_path
+from sqlalchemy import select
+from sqlalchemy.dialects import postgresql, sqlite
+
+from .._folder import manifest_root
+from ..errors import InvalidError, TallyError
+from .tables import HASHES
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+# `mlflow server` passes --backend-store-uri and --artifacts-destination to its workers in these.
+BACKEND, DESTINATION = "_MLFLOW_SERVER_FILE_STORE", "_MLFLOW_SERVER_ARTIFACT_DESTINATION"
+
+
+class Files:
+    """Reads artifacts by their download URI. Every failure is a TallyError. Thread-safe."""
+
+    def __init__(self, sessions: Any, database: str) -> None:
+        self._sessions, self._database = sessions, database
+
+    @contextlib.contextmanager
+    def folder(self, uri: str) -> Iterator[str]:
+        """Yield the artifact's folder, or a temporary copy if its files are not local."""
+        with contextlib.ExitStack() as stack:
+            with _reading(uri):
+                repository, path = self._locate(uri)
+                local = isinstance(repository, LocalArtifactRepository)
+                copy = None if local else stack.enter_context(tempfile.TemporaryDirectory())
+                folder = repository.download_artifacts(path, copy)
+            yield folder
+
+    def root(self, uri: str, *, again: bool) -> str:
+        """Return the manifest root. Without `again`, hash only if the file listing has changed."""
+        listing = self.listing(uri)
+        if not again and (root := self.last_root(uri, HASHES.c.listing == listing)):
+            return root
+        with self.folder(uri) as folder:
+            root = manifest_root(folder)
+        self.remember(uri, listing, root)
+        return root
+
+    def last_root(self, uri: str, *conditions: Any) -> str | None:
+        """Return the root that was computed last, without reading the files."""
+        found = select(HASHES.c.root).where(HASHES.c.source == _digest(uri), *conditions)
+        with self._sessions() as session:
+            root: str | None = session.scalar(found)
+        return root
+
+    def remember(self, uri: str, listing: str, root: str) -> None:
+        """Cache a root. `listing` must have been read before the files were hashed."""
+        values = {"listing": listing, "root": root}
+        dialect = sqlite if self._database.startswith("sqlite") else postgresql
+        row = dialect.insert(HASHES).values(source=_digest(uri), **values)
+        with self._sessions(read_only=False) as session:
+            session.execute(row.on_conflict_do_update(index_elements=["source"], set_=values))
+
+    def listing(self, uri: str) -> str:
+        """Return a digest of the files' names and sizes, and of their times if they are local."""
+        with _reading(uri):
+            repository, path = self._locate(uri)
+            if isinstance(repository, LocalArtifactRepository):
+                top = Path(repository.download_artifacts(path))
+                stats = ((str(file), file.stat()) for file in top.rglob("*"))
+                files = [(name, s.st_size, s.st_mtime_ns, s.st_ctime_ns) for name, s in stats]
+                return _digest(sorted(files))
+            return _digest((repository.artifact_uri, sorted(_sizes(repository, path))))
+
+    def _locate(self, uri: str) -> tuple[Any, str]:
+        """Return an artifact repository and a path in it."""
+        if RunsArtifactRepository.is_runs_uri(uri):
+            return self._locate_in_run(uri)
+        parts = urllib.parse.urlparse(uri)
+        if parts.scheme == "mlflow-artifacts" and os.environ.get(DESTINATION):
+            # The server reads its own store without HTTP.
+            return get_artifact_repository(os.environ[DESTINATION]), parts.path.strip("/")
+        return get_artifact_repository(uri), ""
+
+    def _locate_in_run(self, uri: str) -> tuple[Any, str]:
+        """A runs:/ URI names artifacts of the run, or a model that the run has logged."""
+        default = None if mlflow.is_tracking_uri_set() else self._database
+        client = mlflow.MlflowClient(os.environ.get(BACKEND) or default)
+        run_id, path = RunsArtifactRepository.parse_runs_uri(uri)
+        run = client.get_run(run_id).info
+        name, _, rest = (path or "").partition("/")
+        in_run = self._locate(append_to_uri_path(run.artifact_uri, path or ""))
+        logged = name and client.search_logged_models(
+            [run.experiment_id], f"name = {name!r} AND source_run_id = {run_id!r}"
+        )
+        if not logged:
+            return in_run
+        if len(logged) > 1 or in_run[0].list_artifacts(in_run[1]):  # MLflow would mix them
+            raise InvalidError(
+                f"{uri} is ambiguous, because the run has several models or folders named {name}",
+                "create the version from the logged model's URI, models:/MODEL_ID",
+            )
+        repository, top = self._locate(logged[0].artifact_location)
+        return repository, posixpath.join(top, rest).rstrip("/")
+
+
+@contextlib.contextmanager
+def _reading(uri: str) -> Iterator[None]:
+    try:
+        yield
+    except TallyError:
+        raise
+    except Exception as error:  # each kind of artifact store has its own exceptions
+        raise InvalidError(
+            f"cannot read the files at {uri}: {error}",
+            "check that they exist, and that the MLflow server may read them",
+        ) from error
+
+
+def _sizes(repository: Any, path: str) -> Iterator[tuple[str, int]]:
+    for entry in repository.list_artifacts(path):
+        if not entry.is_dir:
+            yield entry.path, entry.file_size
+        elif entry.path not in (path, "."):
+            yield from _sizes(repository, entry.path)
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(ascii(value).encode()).hexdigest()
