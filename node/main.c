@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/os/disk.h"
+#include "base/text/redact.h"
 #include "base/text/text.h"
 #include "config/config.h"
 #include "config/node_config.h"
@@ -462,6 +463,8 @@ int main(int argc, char **argv)
     const char *name;
     int status, got;
 
+    if (redact_find_word(argc, (const char *const *)argv) >= 0)
+        return wrong_usage("an argument contains the text of a secret key", REDACT_REMEDY);
     for (int i = 1; i < argc; i++) text_cut_end(argv[i]);
     restart_arguments = argv;
     run_memory_guard();

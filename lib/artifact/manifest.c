@@ -10,8 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "artifact/copy_target.h"
 #include "artifact/leftovers.h"
 #include "artifact/manifest_hash.h"
+#include "artifact/volume.h"
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -31,6 +33,7 @@ struct list {
 struct walk {
     const char *directory;
     bool whole;                         /* include leftovers */
+    const struct tally_manifest *copy;  /* what the folder is a copy of, or NULL */
     const struct tally_manifest *known; /* files that were read before, or NULL */
     struct arena *arena;
     struct list directories, ignored;  /* relative paths */
@@ -119,8 +122,13 @@ static enum tally_err take_entry(struct walk *walk, int directory, const char *a
         return refuse_errno(walk, path);
     target = status;
     dangles = S_ISLNK(status.st_mode) && fstatat(directory, name, &target, 0) != 0;
-    if (walk->whole ? leftover_always(path)
-                    : leftover(path, S_ISDIR(status.st_mode), (uint64_t)target.st_size)) {
+    const bool top = above[0] == '\0';
+    if (top && S_ISLNK(status.st_mode) && volume_links_directory(directory, name))
+        status = target;
+    if ((top && volume_ignores(directory, name)) ||
+        (top && walk->copy != NULL && copy_target_ignores(walk->copy, name)) ||
+        (walk->whole ? leftover_always(path)
+                     : leftover(path, S_ISDIR(status.st_mode), (uint64_t)target.st_size))) {
         added = list_add(&walk->ignored, path);
         return added ? TALLY_OK : TALLY_E_NO_MEMORY;
     }
@@ -150,8 +158,9 @@ static enum tally_err take_entry(struct walk *walk, int directory, const char *a
 
 static enum tally_err read_directory(struct walk *walk, int root, const char *path)
 {
-    const int fd = openat(root, path[0] == '\0' ? "." : path,
-                          O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    const int follow = volume_links_directory(root, path) ? 0 : O_NOFOLLOW;
+    const int fd =
+        openat(root, path[0] == '\0' ? "." : path, O_RDONLY | O_DIRECTORY | follow | O_CLOEXEC);
     enum tally_err err = TALLY_OK;
     const struct dirent *entry;
     DIR *directory;
@@ -393,6 +402,14 @@ enum tally_err manifest_read_whole(const char *directory, const struct tally_man
                                    struct tally_manifest *ret_manifest, struct tally_diag *diag)
 {
     struct walk walk = {.directory = directory, .whole = true, .known = known, .diag = diag};
+
+    return read_folder(&walk, ret_manifest);
+}
+
+enum tally_err manifest_read_copy(const char *directory, const struct tally_manifest *original,
+                                  struct tally_manifest *ret_manifest, struct tally_diag *diag)
+{
+    struct walk walk = {.directory = directory, .whole = true, .copy = original, .diag = diag};
 
     return read_folder(&walk, ret_manifest);
 }

@@ -43,6 +43,13 @@ TALLY_NODISCARD enum tally_err manifest_read_whole(const char *directory,
                                                    struct tally_manifest *ret_manifest,
                                                    struct tally_diag *diag);
 
+/* As tally_manifest_read(), for the target of a copy of `original`; see
+ * copy_target_ignores(). */
+TALLY_NODISCARD enum tally_err manifest_read_copy(const char *directory,
+                                                  const struct tally_manifest *original,
+                                                  struct tally_manifest *ret_manifest,
+                                                  struct tally_diag *diag);
+
 /* The root of the tree over `count` files in the order of their paths. */
 void manifest_root(const struct tally_manifest_file *files, size_t count,
                    struct tally_hash *ret_root);

@@ -1,8 +1,8 @@
-/* Copies the files of a manifest. The target contains a marker file until the copy is complete,
- * so that the next call can recognise an interrupted copy. */
+/* Copies the files of a manifest. copy_target.h describes how processes share a target. */
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
+#include <fts.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,17 +10,18 @@
 #include <tally/manifest.h>
 #include <unistd.h>
 
+#include "artifact/copy_target.h"
+#include "artifact/leftovers.h"
 #include "artifact/manifest.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 
 enum { PART_SIZE = 256 * 1024 };
 
-static const char unfinished[] = ".tally-unfinished-copy";
-
 struct copying {
     const char *from_name, *to_name;
     int from, to; /* open directories */
+    struct copy_target target;
     uint8_t *part;
     uint64_t done, total;
     tally_manifest_progress *progress;
@@ -100,59 +101,120 @@ static enum tally_err copy_file(struct copying *copying, const struct tally_mani
     return err;
 }
 
-static int remove_one(const char *path, const struct stat *status, int type, struct FTW *entry)
+static enum tally_err refuse_target(struct copying *copying)
 {
-    const bool kept = entry->level == 0 ||
-                      (entry->level == 1 && strcmp(path + entry->base, "lost+found") == 0);
-
-    (void)status;
-    return kept || remove(path) == 0 || type == FTW_DNR ? 0 : -1;
+    return refuse(copying, TALLY_E_IO, copying->to_name, "", strerror(errno));
 }
 
-/* Remove the target's content but not the target, which may be the root of a volume. */
-static void empty(const char *directory)
+static enum tally_err refuse_taken_over(struct copying *copying)
 {
-    (void)nftw(directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    tally_diag_set(copying->diag,
+                   "%.100s: another process has taken over the copy, because this file system "
+                   "does not share locks; try again when that process has finished",
+                   copying->to_name);
+    return TALLY_E_BUSY;
 }
 
-/* Check that the target is usable. *ret_there is set if it already holds exactly these
- * files. */
-static enum tally_err look(const struct tally_manifest *manifest, const char *to,
-                           bool *ret_there, struct tally_diag *diag)
+/* Creates the source's empty folders, which a manifest does not list but a server may need. */
+static enum tally_err copy_empty_folders(struct copying *copying)
+{
+    char root[PATH_MAX + 3], path[MANIFEST_PATH_MAX + 2];
+    char *const roots[] = {root, NULL};
+    const size_t skipped = (size_t)snprintf(root, sizeof root, "%s/.", copying->from_name) + 1;
+    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    enum tally_err err = tree == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    struct stat target = {0};
+    bool entered = false; /* the previous entry began a folder */
+    FTSENT *entry;
+
+    (void)fstat(copying->to, &target);
+    while (err == TALLY_OK && (entry = fts_read(tree)) != NULL) {
+        const bool empty = entered && entry->fts_info == FTS_DP;
+
+        entered = entry->fts_info == FTS_D;
+        if (entry->fts_level == 0) continue;
+        const char *name = entry->fts_path + skipped;
+        if (entered && (leftover(name, true, 0) || strncmp(name, "..", 2) == 0 ||
+                        (entry->fts_statp->st_ino == target.st_ino &&
+                         entry->fts_statp->st_dev == target.st_dev))) {
+            (void)fts_set(tree, entry, FTS_SKIP);
+            entered = false;
+        }
+        if (!empty) continue;
+        (void)snprintf(path, sizeof path, "%s/", name);
+        if (!make_directories(copying->to, path))
+            err = refuse(copying, TALLY_E_IO, copying->to_name, path, strerror(errno));
+    }
+    if (tree != NULL) (void)fts_close(tree);
+    return err;
+}
+
+/* Returns TALLY_OK if the target holds exactly these files, TALLY_E_NOT_FOUND if it holds no
+ * files, and otherwise the reason why it cannot be used. */
+static enum tally_err look(struct copying *copying, const struct tally_manifest *manifest)
 {
     struct tally_manifest found = {0};
-    char mark[MANIFEST_PATH_MAX + sizeof unfinished + 1];
+    struct tally_diag why = {""};
+    const enum tally_err err = manifest_read_copy(copying->to_name, manifest, &found, &why);
+    const bool same = err == TALLY_OK && hash_equal(&found.root, &manifest->root);
 
-    *ret_there = false;
-    (void)snprintf(mark, sizeof mark, "%.*s/%s", MANIFEST_PATH_MAX, to, unfinished);
-    if (access(mark, F_OK) == 0) empty(to);
-    const enum tally_err err = tally_manifest_read(to, NULL, NULL, &found, NULL);
-    if (err == TALLY_E_NOT_FOUND) return TALLY_OK; /* it holds no files */
-    *ret_there = err == TALLY_OK && hash_equal(&found.root, &manifest->root);
     tally_manifest_free(&found);
-    if (*ret_there) return TALLY_OK;
-    tally_diag_set(diag, "%.200s: the target folder already contains different files", to);
+    if (same || err == TALLY_E_NOT_FOUND) return err;
+    tally_diag_set(copying->diag,
+                   "%.200s: the target folder already contains different files%s%s",
+                   copying->to_name, err == TALLY_OK ? "" : ": ", why.text);
     return TALLY_E_CONFLICT;
+}
+
+static enum tally_err copy_files(struct copying *copying, const struct tally_manifest *manifest)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++)
+        err = copy_target_owned(&copying->target) ? copy_file(copying, &manifest->files[i])
+                                                  : refuse_taken_over(copying);
+    return err;
+}
+
+static enum tally_err claim_and_copy(struct copying *copying,
+                                     const struct tally_manifest *manifest)
+{
+    struct copy_target *target = &copying->target;
+    bool taken_over = false;
+
+    if (!copy_target_claim(target, &taken_over)) return refuse_target(copying);
+    /* Without locks, another process may have completed a copy since the first look. */
+    enum tally_err err = look(copying, manifest);
+    if (err == TALLY_E_CONFLICT && taken_over) {
+        if (!copy_target_empty(target))
+            return copy_target_owned(target) ? refuse_target(copying)
+                                             : refuse_taken_over(copying);
+        err = look(copying, manifest);
+    }
+    const bool writes = err == TALLY_E_NOT_FOUND;
+    if (writes) err = copy_files(copying, manifest);
+    if (err == TALLY_OK) err = copy_empty_folders(copying);
+    /* Sync the files before removing the marker. Otherwise a power failure could leave an
+     * incomplete copy that is not marked as one. */
+    if (err == TALLY_OK && syncfs(copying->to) != 0 && !file_unsupported(errno))
+        err = refuse_target(copying);
+    /* Files that cannot be removed stay marked as unfinished. */
+    if (err != TALLY_OK && writes && !copy_target_empty(target) && copy_target_owned(target))
+        return err;
+    if (copy_target_release(target)) return err;
+    return errno == ENOENT ? refuse_taken_over(copying) : refuse_target(copying);
 }
 
 static enum tally_err copy_all(struct copying *copying, const struct tally_manifest *manifest)
 {
-    const int mark =
-        openat(copying->to, unfinished, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    enum tally_err err = TALLY_OK;
+    bool unfinished = false;
 
-    if (mark < 0)
-        return refuse(copying, TALLY_E_IO, copying->to_name, unfinished, strerror(errno));
-    (void)close(mark);
-    for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++)
-        err = copy_file(copying, &manifest->files[i]);
-    /* Sync the files before removing the marker. Otherwise a power failure could leave an
-     * incomplete copy that is not marked as one. */
-    if (err == TALLY_OK &&
-        (syncfs(copying->to) != 0 || unlinkat(copying->to, unfinished, 0) != 0))
-        err = refuse(copying, TALLY_E_IO, copying->to_name, unfinished, strerror(errno));
-    if (err != TALLY_OK) empty(copying->to_name);
-    return err;
+    if (!copy_target_open(copying->to_name, &copying->target, &unfinished))
+        return refuse_target(copying);
+    copying->to = copying->target.fd;
+    const enum tally_err err = unfinished ? TALLY_E_NOT_FOUND : look(copying, manifest);
+    if (err == TALLY_E_NOT_FOUND) return claim_and_copy(copying, manifest);
+    return err == TALLY_OK ? copy_empty_folders(copying) : err;
 }
 
 enum tally_err tally_manifest_copy(const struct tally_manifest *manifest, const char *directory,
@@ -165,24 +227,21 @@ enum tally_err tally_manifest_copy(const struct tally_manifest *manifest, const 
                               .progress = progress,
                               .context = context,
                               .diag = diag};
-    bool there = false;
+    enum tally_err err = TALLY_E_NO_MEMORY;
 
-    if (mkdir(to, 0755) != 0 && errno != EEXIST) {
-        tally_diag_set(diag, "%.150s: %s", to, strerror(errno));
-        return TALLY_E_IO;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        if (copy_target_is_marker(manifest->files[i].path))
+            return refuse(&copying, TALLY_E_CONFLICT, directory, manifest->files[i].path,
+                          "this file marks the source as an unfinished copy");
     }
-    enum tally_err err = look(manifest, to, &there, diag);
-    if (err != TALLY_OK || there) return err;
-    copying.part = malloc(PART_SIZE);
     copying.from = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    copying.to = open(to, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (copying.part == NULL) err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK && (copying.from < 0 || copying.to < 0))
-        err = refuse(&copying, TALLY_E_IO, copying.from < 0 ? directory : to, "",
-                     strerror(errno));
-    if (err == TALLY_OK) err = copy_all(&copying, manifest);
-    if (copying.from >= 0) (void)close(copying.from);
-    if (copying.to >= 0) (void)close(copying.to);
+    if (copying.from < 0) return refuse(&copying, TALLY_E_IO, directory, "", strerror(errno));
+    copying.part = malloc(PART_SIZE);
+    if (copying.part != NULL) {
+        err = copy_all(&copying, manifest);
+        copy_target_close(&copying.target);
+    }
+    (void)close(copying.from);
     free(copying.part);
     return err;
 }

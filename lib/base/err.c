@@ -2,6 +2,8 @@
 #include <stdio.h>
 #include <tally/err.h>
 
+#include "base/text/redact.h"
+
 void tally_diag_set(struct tally_diag *diag, const char *format, ...)
 {
     va_list arguments;
@@ -10,6 +12,7 @@ void tally_diag_set(struct tally_diag *diag, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(diag->text, sizeof diag->text, format, arguments);
     va_end(arguments);
+    redact(diag->text, sizeof diag->text);
 }
 
 const char *tally_err_text(enum tally_err err)

@@ -92,7 +92,7 @@ static struct trust_chain *open_chain(const char *path)
     uint8_t *text = NULL;
     size_t size = 0;
 
-    if (file_read(path, LIMIT_TRUST_FILE_SIZE, &text, &size, NULL) != TALLY_OK ||
+    if (file_read_input(path, LIMIT_TRUST_FILE_SIZE, &text, &size, NULL) != TALLY_OK ||
         trust_chain_open(bytes_of(text, size), &chain, NULL) != TALLY_OK)
         chain = NULL;
     free(text);

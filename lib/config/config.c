@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
+#include "base/text/redact.h"
 #include "config/config_yaml.h"
 
 enum {
@@ -65,6 +66,7 @@ void config_fault(struct config *config, struct config_location location, const 
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    redact(text, sizeof text);
     for (uint32_t i = 0; i < config->faults_count; i++) /* drop duplicates */
         if (memcmp(&config->faults[i].location, &location, sizeof location) == 0 &&
             strcmp(config->faults[i].text, text) == 0)
@@ -135,10 +137,20 @@ enum tally_err config_open(const char *path, struct config **ret_config,
 {
     uint8_t *data = NULL;
     size_t size = 0;
-    enum tally_err err = file_read(path, LIMIT_CONFIG_FILE_SIZE, &data, &size, diag);
+    enum tally_err err = file_read_input(path, LIMIT_CONFIG_FILE_SIZE, &data, &size, diag);
 
     if (err != TALLY_OK) return err;
-    err = config_open_text(path, bytes_of(data, size), ret_config, diag);
+    const char *secret = redact_find((const char *)data);
+    /* A PEM key is left to the TLS code, which accepts it in place of a path. */
+    if (secret != NULL && strstr(secret, "PRIVATE KEY-----") == NULL) {
+        tally_diag_set(diag,
+                       "%.120s contains the text of a secret key; a configuration file must "
+                       "name the key's file instead",
+                       path);
+        err = TALLY_E_MALFORMED;
+    } else {
+        err = config_open_text(path, bytes_of(data, size), ret_config, diag);
+    }
     free(data);
     return err;
 }

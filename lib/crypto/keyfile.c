@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define FILE_SIZE_MAX 1024 /* no key file is longer */
@@ -129,7 +130,7 @@ static enum tally_err read_text(const char *path, bool secret, struct file_text 
     uint8_t *data = NULL;
     size_t size = 0;
     enum tally_err err = secret ? file_read_private(path, FILE_SIZE_MAX, &data, &size, diag)
-                                : file_read(path, FILE_SIZE_MAX, &data, &size, diag);
+                                : file_read_input(path, FILE_SIZE_MAX, &data, &size, diag);
 
     if (secret && end != NULL && strcmp(end, ".pub") == 0 &&
         (err == TALLY_OK || err == TALLY_E_INVALID)) {
@@ -160,6 +161,7 @@ static enum tally_err pair_create(const char *path, const struct file_text *secr
 {
     char public_path[PATH_MAX];
     const int size = snprintf(public_path, sizeof public_path, "%s.pub", path);
+    struct stat status;
     enum tally_err err;
 
     if (size < 0 || (size_t)size >= sizeof public_path) {
@@ -168,6 +170,14 @@ static enum tally_err pair_create(const char *path, const struct file_text *secr
     }
     err = file_create(path, bytes_of(secret->data, secret->size), 0600, diag);
     if (err == TALLY_E_CONFLICT) return err;
+    if (err == TALLY_OK && stat(path, &status) == 0 && (status.st_mode & 077) != 0) {
+        tally_diag_set(diag,
+                       "%.120s: this file system cannot keep a secret key private (mode %03o); "
+                       "create the key on a local disk",
+                       path, (unsigned)(status.st_mode & 0777));
+        unlink(path);
+        return TALLY_E_IO;
+    }
     if (err == TALLY_OK)
         err = file_create(public_path, bytes_of(public_half->data, public_half->size), 0644,
                           diag);

@@ -346,7 +346,7 @@ enum tally_err pem_file_end(const char *path, uint64_t *ret_end_s, struct tally_
     uint8_t *data = NULL;
     size_t size = 0;
     uint64_t end_s = UINT64_MAX;
-    enum tally_err err = file_read(path, FILE_SIZE, &data, &size, diag);
+    enum tally_err err = file_read_input(path, FILE_SIZE, &data, &size, diag);
 
     if (err != TALLY_OK) return err;
     struct tally_diag fault = {"the file contains no certificate"};

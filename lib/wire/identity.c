@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "base/limits.h"
+#include "base/os/file.h"
 #include "base/text/lines.h"
 #include "crypto/certificate.h"
 #include "crypto/secret.h"
@@ -57,36 +58,26 @@ static enum tally_err pem_read(const char *path, char **ret_text, struct tally_d
         return *ret_text == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
     }
     struct tally_diag fault = {""};
-    FILE *file = fopen(path, "re");
-    char *text = file == NULL ? NULL : malloc(LIMIT_CONFIG_FILE_SIZE + 2);
-    enum tally_err err = TALLY_E_IO;
+    uint8_t *text = NULL;
+    size_t size = 0;
+    const enum tally_err err =
+        file_read_input(path, LIMIT_CONFIG_FILE_SIZE, &text, &size, &fault);
 
-    if (file == NULL) {
-        tally_diag_set(diag, "cannot open TLS file %.120s: %s", path, strerror(errno));
-        return TALLY_E_IO;
-    }
-    if (text == NULL) {
-        err = TALLY_E_NO_MEMORY;
-        goto out;
-    }
-    size_t size = fread(text, 1, LIMIT_CONFIG_FILE_SIZE + 1, file);
-    if (ferror(file) != 0) {
-        tally_diag_set(diag, "cannot read TLS file %.120s", path);
-    } else if (size == 0 || size > LIMIT_CONFIG_FILE_SIZE) {
+    if (err == TALLY_E_NO_MEMORY) return err;
+    if (err == TALLY_E_TOO_LARGE || (err == TALLY_OK && size == 0)) {
         tally_diag_set(diag, "TLS file %.120s is empty or larger than %d bytes", path,
                        LIMIT_CONFIG_FILE_SIZE);
-    } else if (lines_tidy((uint8_t *)text, &size, true, &fault) != TALLY_OK) {
+    } else if (err != TALLY_OK) {
+        tally_diag_set(diag, "cannot open TLS file %s", fault.text);
+    } else if (lines_tidy(text, &size, true, &fault) != TALLY_OK) {
         tally_diag_set(diag, "%.120s: %s", path, fault.text);
     } else {
         text[size] = '\0';
-        *ret_text = text;
-        text = NULL;
-        err = TALLY_OK;
+        *ret_text = (char *)text;
+        return TALLY_OK;
     }
-out:
-    free(text);
-    (void)fclose(file);
-    return err;
+    pem_free((char *)text);
+    return TALLY_E_IO;
 }
 
 char *identity_keys_of(const struct trust *trust)

@@ -1,5 +1,6 @@
 #include "base/os/disk.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -31,7 +32,7 @@ static enum tally_err read_text(const char *path, size_t size_max, bool close,
     struct tally_diag detail = {""};
     uint8_t *data = NULL;
     size_t size = 0;
-    enum tally_err err = file_read(path, size_max, &data, &size, diag);
+    enum tally_err err = file_read_input(path, size_max, &data, &size, diag);
 
     if (err != TALLY_OK) return err;
     err = lines_tidy(data, &size, close, &detail);
@@ -70,6 +71,20 @@ bool disk_exists(const char *path)
     struct stat info;
 
     return lstat(path, &info) == 0;
+}
+
+bool disk_is_empty(const char *path)
+{
+    DIR *directory = opendir(path);
+    const struct dirent *entry;
+    bool empty = true;
+
+    if (directory == NULL) return false;
+    while (empty && (entry = readdir(directory)) != NULL)
+        empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+                file_belongs_to_volume(entry->d_name);
+    (void)closedir(directory);
+    return empty;
 }
 
 enum tally_err disk_available(const char *path, uint64_t *ret_available,

@@ -28,6 +28,8 @@ TALLY_NODISCARD enum tally_err disk_read_note(const char *path, size_t size_max,
 /* Remove a file durably. A missing file is not an error. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err disk_remove(const char *path, struct tally_diag *diag);
 bool disk_exists(const char *path);
+/* Is this a directory with no entries, apart from those of a new volume? */
+bool disk_is_empty(const char *path);
 /* Get the bytes available to unprivileged users in the file system of `path`. Errors:
  * TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err disk_available(const char *path, uint64_t *ret_available,

@@ -6,8 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
+
+#include "base/os/pipe.h"
+#include "base/text/redact.h"
+
+static const char temporary_prefix[] = ".tally-";
 
 static enum tally_err refuse(const char *path, const char *why, struct tally_diag *diag)
 {
@@ -15,8 +22,7 @@ static enum tally_err refuse(const char *path, const char *why, struct tally_dia
     return TALLY_E_IO;
 }
 
-/* Read `size` bytes, or up to the end of the file. Returns the count, or -1. */
-static ssize_t read_fully(int fd, uint8_t *to, size_t size)
+ssize_t file_read_on(int fd, uint8_t *to, size_t size)
 {
     size_t done = 0;
 
@@ -43,9 +49,11 @@ static enum tally_err check_private(const char *path, const struct stat *status,
     if (!S_ISREG(status->st_mode))
         tally_diag_set(diag, "%s: not a regular file", path);
     else
-        tally_diag_set(
-            diag, "%s: other users can access this secret key (mode %03o); run %s %s", path,
-            (unsigned)mode, by_root ? "this as root: chmod 440" : "chmod 600", path);
+        tally_diag_set(diag,
+                       "%s: other users can access this secret key (mode %03o); run %s %s, or "
+                       "pass the key through a pipe",
+                       path, (unsigned)mode, by_root ? "this as root: chmod 440" : "chmod 600",
+                       path);
     return TALLY_E_INVALID;
 }
 
@@ -71,7 +79,7 @@ static enum tally_err read_open(int fd, const char *path, bool secret, size_t si
     /* Read one extra byte to detect a file that has grown. */
     data = malloc((size_t)status.st_size + 2);
     if (data == NULL) return TALLY_E_NO_MEMORY;
-    size = read_fully(fd, data, (size_t)status.st_size + 1);
+    size = file_read_on(fd, data, (size_t)status.st_size + 1);
     if (size < 0 || size > status.st_size) {
         const char *why = size < 0 ? strerror(errno) : "the file grew while it was being read";
 
@@ -84,17 +92,31 @@ static enum tally_err read_open(int fd, const char *path, bool secret, size_t si
     return TALLY_OK;
 }
 
-static enum tally_err read_path(const char *path, bool secret, size_t size_max,
+enum source { REGULAR, INPUT, SECRET };
+
+static enum tally_err read_path(const char *path, enum source source, size_t size_max,
                                 uint8_t **ret_data, size_t *ret_size, struct tally_diag *diag)
 {
     const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    struct stat status;
     enum tally_err err;
 
     if (fd < 0) {
-        tally_diag_set(diag, "%s: %s", path, strerror(errno));
-        return errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO;
+        const int error = errno;
+
+        if (source == SECRET ? redact_suspects(path) : redact_is_seed(path))
+            tally_diag_set(diag,
+                           "cannot open a file, whose name is not shown because it may "
+                           "be a secret key: %s; %s",
+                           strerror(error), REDACT_REMEDY);
+        else
+            tally_diag_set(diag, "%s: %s", path, strerror(error));
+        return error == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO;
     }
-    err = read_open(fd, path, secret, size_max, ret_data, ret_size, diag);
+    if (source != REGULAR && fstat(fd, &status) == 0 && S_ISFIFO(status.st_mode))
+        err = pipe_read(fd, path, source == SECRET, size_max, ret_data, ret_size, diag);
+    else
+        err = read_open(fd, path, source == SECRET, size_max, ret_data, ret_size, diag);
     close(fd);
     return err;
 }
@@ -102,13 +124,19 @@ static enum tally_err read_path(const char *path, bool secret, size_t size_max,
 enum tally_err file_read(const char *path, size_t size_max, uint8_t **ret_data,
                          size_t *ret_size, struct tally_diag *diag)
 {
-    return read_path(path, false, size_max, ret_data, ret_size, diag);
+    return read_path(path, REGULAR, size_max, ret_data, ret_size, diag);
+}
+
+enum tally_err file_read_input(const char *path, size_t size_max, uint8_t **ret_data,
+                               size_t *ret_size, struct tally_diag *diag)
+{
+    return read_path(path, INPUT, size_max, ret_data, ret_size, diag);
 }
 
 enum tally_err file_read_private(const char *path, size_t size_max, uint8_t **ret_data,
                                  size_t *ret_size, struct tally_diag *diag)
 {
-    return read_path(path, true, size_max, ret_data, ret_size, diag);
+    return read_path(path, SECRET, size_max, ret_data, ret_size, diag);
 }
 
 bool file_read_at(int fd, uint8_t *to, size_t size, uint64_t at)
@@ -139,6 +167,37 @@ bool file_write_on(int fd, struct bytes data)
     return true;
 }
 
+bool file_unsupported(int error)
+{
+    return error == ENOSYS || error == EOPNOTSUPP || error == EINVAL || error == EPERM;
+}
+
+bool file_belongs_to_volume(const char *name)
+{
+    return strcmp(name, "lost+found") == 0;
+}
+
+bool file_is_temporary(const char *name)
+{
+    return strncmp(name, temporary_prefix, sizeof temporary_prefix - 1) == 0 &&
+           name[strlen(name) - 1] == '~';
+}
+
+uint64_t file_unique_number(void)
+{
+    struct timespec now = {0};
+    uint64_t number = 0;
+
+    if (getrandom(&number, sizeof number, GRND_NONBLOCK) == sizeof number) return number;
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)getpid() << 32 | (uint64_t)now.tv_nsec;
+}
+
+static bool synced(int fd)
+{
+    return fsync(fd) == 0 || file_unsupported(errno);
+}
+
 enum tally_err file_sync_directory(const char *path, struct tally_diag *diag)
 {
     char directory[PATH_MAX];
@@ -153,7 +212,7 @@ enum tally_err file_sync_directory(const char *path, struct tally_diag *diag)
               : size == 0   ? "/"
                             : directory,
               O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || fsync(fd) != 0) {
+    if (fd < 0 || !synced(fd)) {
         const char *why = strerror(errno);
 
         if (fd >= 0) close(fd);
@@ -163,62 +222,85 @@ enum tally_err file_sync_directory(const char *path, struct tally_diag *diag)
     return TALLY_OK;
 }
 
-static enum tally_err write_new(const char *path, struct bytes data, uint32_t mode, bool sync,
-                                struct tally_diag *diag)
-{
-    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    const char *why = NULL;
+struct writing {
+    struct bytes data;
+    uint32_t mode;
+    bool sync, replace;
+};
 
-    if (fd < 0) {
-        tally_diag_set(diag, "%s: %s", path, strerror(errno));
-        return errno == EEXIST ? TALLY_E_CONFLICT : TALLY_E_IO;
+/* Returns 0 or an errno value. After a failure, a file that the call created is removed. */
+static int write_directly(const char *path, const struct writing *writing, bool replace)
+{
+    const int flags = O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
+    const int fd = open(path, flags | (replace ? O_TRUNC : O_EXCL), (mode_t)writing->mode);
+    int error = 0;
+
+    if (fd < 0) return errno;
+    /* This only overrides the umask. Buckets and shares refuse it in various ways. */
+    (void)fchmod(fd, (mode_t)writing->mode);
+    if (!file_write_on(fd, writing->data) || (writing->sync && !synced(fd))) error = errno;
+    if (close(fd) != 0 && error == 0) error = errno;
+    if (error != 0 && !replace) unlink(path);
+    return error;
+}
+
+/* Gives the complete file `temporary` its name, by the best means that the file system has.
+ * Returns 0 or an errno value. */
+static int publish(const char *temporary, const char *path, const struct writing *writing)
+{
+    if (writing->replace) {
+        if (rename(temporary, path) == 0) return 0;
+        /* EBUSY means that the file itself is a mount point. */
+        if (!file_unsupported(errno) && errno != EXDEV && errno != EBUSY) return errno;
+    } else {
+        if (renameat2(AT_FDCWD, temporary, AT_FDCWD, path, RENAME_NOREPLACE) == 0) return 0;
+        if (errno != EEXIST && link(temporary, path) == 0) return 0;
+        if (errno == EEXIST) return EEXIST;
     }
-    if (!file_write_on(fd, data) || fchmod(fd, (mode_t)mode) != 0 || (sync && fsync(fd) != 0)) {
-        why = strerror(errno);
+    return write_directly(path, writing, writing->replace);
+}
+
+static enum tally_err write_whole(const char *path, const struct writing *writing,
+                                  struct tally_diag *diag)
+{
+    char temporary[PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    struct stat status;
+    int error = EEXIST;
+
+    /* The final ~ keeps the file out of the manifest of a model folder. */
+    if (snprintf(temporary, sizeof temporary, "%.*s%s%016llx~",
+                 slash == NULL ? 0 : (int)(slash - path) + 1, path, temporary_prefix,
+                 (unsigned long long)file_unique_number()) >= (int)sizeof temporary)
+        return refuse(path, "the path is too long", diag);
+    if (writing->replace || lstat(path, &status) != 0)
+        error = write_directly(temporary, writing, false);
+    if (error == 0) {
+        error = publish(temporary, path, writing);
+        unlink(temporary);
     }
-    if (close(fd) != 0 && why == NULL) why = strerror(errno);
-    if (why == NULL) return TALLY_OK;
-    unlink(path);
-    return refuse(path, why, diag);
+    if (error == 0) return writing->sync ? file_sync_directory(path, diag) : TALLY_OK;
+    (void)refuse(path, strerror(error), diag);
+    return error == EEXIST && !writing->replace ? TALLY_E_CONFLICT : TALLY_E_IO;
 }
 
 enum tally_err file_create(const char *path, struct bytes data, uint32_t mode,
                            struct tally_diag *diag)
 {
-    const enum tally_err err = write_new(path, data, mode, true, diag);
-
-    return err == TALLY_OK ? file_sync_directory(path, diag) : err;
-}
-
-static enum tally_err replace(const char *path, struct bytes data, uint32_t mode, bool sync,
-                              struct tally_diag *diag)
-{
-    char beside[PATH_MAX];
-    enum tally_err err;
-
-    if (snprintf(beside, sizeof beside, "%s.new", path) >= (int)sizeof beside) {
-        return refuse(path, "the path is too long", diag);
-    }
-    unlink(beside); /* left by an interrupted run */
-    err = write_new(beside, data, mode, sync, diag);
-    if (err == TALLY_E_CONFLICT) err = TALLY_E_IO;
-    if (err != TALLY_OK) return err;
-    if (rename(beside, path) != 0) {
-        err = refuse(path, strerror(errno), diag);
-        unlink(beside);
-        return err;
-    }
-    return sync ? file_sync_directory(path, diag) : TALLY_OK;
+    return write_whole(path, &(struct writing){.data = data, .mode = mode, .sync = true}, diag);
 }
 
 enum tally_err file_write(const char *path, struct bytes data, uint32_t mode,
                           struct tally_diag *diag)
 {
-    return replace(path, data, mode, true, diag);
+    return write_whole(
+        path, &(struct writing){.data = data, .mode = mode, .sync = true, .replace = true},
+        diag);
 }
 
 enum tally_err file_write_unsynced(const char *path, struct bytes data, uint32_t mode,
                                    struct tally_diag *diag)
 {
-    return replace(path, data, mode, false, diag);
+    return write_whole(path, &(struct writing){.data = data, .mode = mode, .replace = true},
+                       diag);
 }

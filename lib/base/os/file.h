@@ -1,12 +1,15 @@
 /* file - Reads whole small files, and writes them atomically and durably.
  *
- * Thread-safe: no shared state. */
+ * Several processes may write the same path at once. A file system that lacks chmod, fsync,
+ * rename or link, as a mounted bucket does, gets a plain write with the guarantees that it has.
+ * Thread-safe. */
 #ifndef OS_FILE_H
 #define OS_FILE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 #include <tally/err.h>
 
 #include "base/bytes.h"
@@ -16,15 +19,22 @@
  * TALLY_E_TOO_LARGE, TALLY_E_IO (also when it is no regular file), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err file_read(const char *path, size_t size_max, uint8_t **ret_data,
                                          size_t *ret_size, struct tally_diag *diag);
-/* As file_read(), for a file that holds a secret. Returns TALLY_E_INVALID if group or others
- * have any access, or if it is not a regular file. A file owned by root may be group-readable
- * in two cases: another user is reading it, or its mode is 0440, as in a secret volume. */
+/* As file_read(), for a file that the user names, which may also be a pipe (see pipe.h). */
+TALLY_NODISCARD enum tally_err file_read_input(const char *path, size_t size_max,
+                                               uint8_t **ret_data, size_t *ret_size,
+                                               struct tally_diag *diag);
+/* As file_read_input(), for a file that holds a secret. Returns TALLY_E_INVALID if group or
+ * others have any access, or if it is neither a regular file nor a pipe. A file owned by root
+ * may be group-readable in two cases: another user is reading it, or its mode is 0440, as in a
+ * secret volume. */
 TALLY_NODISCARD enum tally_err file_read_private(const char *path, size_t size_max,
                                                  uint8_t **ret_data, size_t *ret_size,
                                                  struct tally_diag *diag);
 /* Read exactly `size` bytes at offset `at` without moving the file position. Returns false on
  * an error or a short read. */
 TALLY_NODISCARD bool file_read_at(int fd, uint8_t *to, size_t size, uint64_t at);
+/* Read `size` bytes, or up to the end of the file. Returns the count, or -1 and sets errno. */
+ssize_t file_read_on(int fd, uint8_t *to, size_t size);
 /* Write all of `data` at the current file position. Returns false and sets errno on failure. */
 TALLY_NODISCARD bool file_write_on(int fd, struct bytes data);
 /* Replace a file atomically: write a temporary file, fsync it, rename it and fsync the
@@ -39,5 +49,14 @@ TALLY_NODISCARD enum tally_err file_create(const char *path, struct bytes data, 
                                            struct tally_diag *diag);
 /* Fsync the directory that holds `path`, making renames in it durable. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err file_sync_directory(const char *path, struct tally_diag *diag);
+
+/* Does this errno value mean that the file system lacks the operation? */
+bool file_unsupported(int error);
+/* Is this an entry that a new, empty volume already has, namely lost+found? */
+bool file_belongs_to_volume(const char *name);
+/* Is this the name of a temporary file of this module? A killed process may leave one. */
+bool file_is_temporary(const char *name);
+/* Returns a number for a file name that no other process chooses. It is not a secret. */
+uint64_t file_unique_number(void);
 
 #endif

@@ -230,7 +230,13 @@ static enum tally_err open_locked(const char *path, int *ret_fd, struct tally_di
 
         if (fd < 0) return refuse(path, strerror(errno), TALLY_E_IO, diag);
         if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+            const bool held = errno == EWOULDBLOCK;
+
             own_file_close(fd);
+            if (!held)
+                return refuse(path,
+                              "this file system cannot lock the outbox; put it on a local disk",
+                              TALLY_E_IO, diag);
             return refuse(
                 path, "another process is using this outbox; give each process its own file",
                 TALLY_E_BUSY, diag);

@@ -4,6 +4,7 @@
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
+#include "base/text/redact.h"
 #include "formats/merkle/merkle.h"
 #include "formats/note/trust.h"
 #include <stdarg.h>
@@ -479,6 +480,7 @@ enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trus
                        LIMIT_TRUST_FILE_SIZE);
         return TALLY_E_TOO_LARGE;
     }
+    if (redact_refuses(data, size, "trust file", diag)) return TALLY_E_MALFORMED;
     *ret_trust = (struct trust){.quorum = TRUST_NOBODY};
     for (parser.line = 1; lines_take(&rest, &line); parser.line++) parse_line(&parser, line);
     if (may_be_cut(&parser, rest))

@@ -69,11 +69,16 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_read_model(
 /* Copies exactly the files of `manifest` from `directory` to the directory `to`, and hashes
  * each file again while copying it. A private copy prevents the files from being changed
  * between a check and their use. `to` is created if necessary. If it exists, it must contain
- * either no files or exactly these files.
+ * either no files or exactly these files; lost+found does not count. Empty folders are created
+ * too, and the entries of `manifest->ignored` are left out.
+ *
+ * TALLY_OK means that the copy is complete. The call waits while another process or thread
+ * copies to `to`, and it replaces what a killed copy left there.
  *
  * Errors:
  *   TALLY_E_MISMATCH   A file has changed since the manifest was read. `to` is left empty.
  *   TALLY_E_CONFLICT   `to` contains other files.
+ *   TALLY_E_BUSY       The file system does not share locks, and another copy took `to` over.
  *   TALLY_E_IO         A file cannot be read or written.
  *   TALLY_E_NO_MEMORY  An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_copy(

@@ -136,6 +136,37 @@ static enum tally_err move_key(const char *data, const char *key_path, struct ta
     return file_sync_directory(key_path, diag);
 }
 
+/* An empty directory is accepted, because the mount point of a volume always exists. */
+static enum tally_err make_directory(const char *data, struct tally_diag *diag)
+{
+    if (mkdir(data, 0700) == 0) return TALLY_OK;
+    const int why = errno;
+
+    if (why == EEXIST && disk_is_empty(data)) {
+        (void)chmod(data, 0700); /* it fails if root owns the volume */
+        return TALLY_OK;
+    }
+    tally_diag_set(diag, "cannot create data directory %s: %s%s", data, strerror(why),
+                   why == ENOENT   ? "; create its parent directory first"
+                   : why == EEXIST ? "; name a new or empty directory"
+                                   : "");
+    return why == EEXIST ? TALLY_E_CONFLICT : TALLY_E_IO;
+}
+
+static enum tally_err load_key(const char *path, struct node_keys *ret_keys,
+                               struct tally_diag *diag)
+{
+    struct stat status;
+
+    if (stat(path, &status) != 0 || !S_ISFIFO(status.st_mode))
+        return keyfile_node_load(path, ret_keys, diag);
+    tally_diag_set(diag,
+                   "%.100s is a pipe, but a node's key must be a file that can be moved into "
+                   "the data directory; create it with `tallyd keygen`",
+                   path);
+    return TALLY_E_INVALID;
+}
+
 enum tally_err run_init(const char *data, const char *genesis_path, const char *key_path,
                         uint32_t join_as, struct tally_diag *diag)
 {
@@ -145,20 +176,14 @@ enum tally_err run_init(const char *data, const char *genesis_path, const char *
     struct node_keys keys;
     enum tally_err err = sign_init();
 
-    if (err == TALLY_OK) err = keyfile_node_load(key_path, &keys, diag);
+    if (err == TALLY_OK) err = load_key(key_path, &keys, diag);
     if (err != TALLY_OK) return err;
     err = arena_open(0, &arena);
     if (err == TALLY_OK) err = read_start_file(&file, arena, diag);
     /* Before creating anything, check that the key belongs to a member. */
     if (err == TALLY_OK)
         err = publish_config_load(&file.identity, &keys, join_as, &publish, diag);
-    if (err == TALLY_OK && mkdir(data, 0700) != 0) {
-        const int why = errno;
-
-        tally_diag_set(diag, "cannot create data directory %s: %s%s", data, strerror(why),
-                       why == ENOENT ? "; create its parent directory first" : "");
-        err = why == EEXIST ? TALLY_E_CONFLICT : TALLY_E_IO;
-    }
+    if (err == TALLY_OK) err = make_directory(data, diag);
     if (err == TALLY_OK) err = run_ballast_init(data, diag);
     if (err == TALLY_OK) err = make_store(data, &file, diag);
     if (err == TALLY_OK) err = make_safety_file(data, &publish, &keys, diag);

@@ -175,7 +175,7 @@ enum tally_err setup_data(const struct node_config *config, uint32_t member,
 
     (void)snprintf(path, sizeof path, "%s/node.key", config->data);
     if (config->init.location.line == 0 || disk_exists(path)) return TALLY_OK;
-    if (disk_exists(config->data)) {
+    if (disk_exists(config->data) && !disk_is_empty(config->data)) {
         tally_diag_set(diag,
                        "data directory %s has no node key, so the first start did not finish; "
                        "remove the directory and start the node again",
@@ -187,7 +187,7 @@ enum tally_err setup_data(const struct node_config *config, uint32_t member,
                        "neither %s nor %s exists; the first start moves the key into the data "
                        "directory, so check that its disk is mounted; if the disk is lost, add "
                        "the node as a new member",
-                       config->data, key);
+                       disk_exists(config->data) ? path : config->data, key);
         return TALLY_E_NOT_FOUND;
     }
     if (!disk_exists(genesis_path)) {

@@ -1,6 +1,8 @@
 /* Goal: a copy has exactly the bytes that were checked, or nothing is in its place. */
 #include <check.h>
 #include <fcntl.h>
+#include <glob.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -108,6 +110,87 @@ START_TEST(unfinished)
 }
 END_TEST
 
+START_TEST(empty_folders_and_lost_and_found)
+{
+    ck_assert_int_eq(mkdir(in(from, "a/1"), 0755), 0);
+    ck_assert_int_eq(mkdir(in(from, "__pycache__"), 0755), 0);
+    ck_assert_int_eq(mkdir(to, 0755), 0);
+    ck_assert_int_eq(mkdir(in(to, "lost+found"), 0755), 0);
+    put(to, "lost+found/#12", "recovered");
+    put(to, "kept.tlog-proof", "a receipt");
+    put(to, ".tally-unfinished-copy-1", "");
+    put(to, "top", "2");
+    ck_assert_int_eq(copy(NULL), TALLY_OK);
+    ck_assert_int_eq(copy(NULL), TALLY_OK);
+    ck_assert_int_eq(access(in(to, "a/1"), F_OK), 0);
+    ck_assert_int_eq(access(in(to, "lost+found/#12"), F_OK), 0);
+    ck_assert_int_eq(access(in(to, "kept.tlog-proof"), F_OK), 0);
+    ck_assert_int_ne(access(in(to, "__pycache__"), F_OK), 0);
+}
+END_TEST
+
+static void *copy_and_compare(void *ret_whole)
+{
+    *(bool *)ret_whole = copy(NULL) == TALLY_OK && same();
+    return NULL;
+}
+
+START_TEST(concurrent_copies_are_all_whole)
+{
+    pthread_t threads[4];
+    bool whole[4];
+
+    for (int i = 0; i < 4; i++)
+        ck_assert_int_eq(pthread_create(&threads[i], NULL, copy_and_compare, &whole[i]), 0);
+    for (int i = 0; i < 4; i++) ck_assert_int_eq(pthread_join(threads[i], NULL), 0);
+    for (int i = 0; i < 4; i++) ck_assert(whole[i]);
+}
+END_TEST
+
+/* Acts as a process on another machine that does not see the locks. */
+static void take_over(void *context, uint64_t done, uint64_t total)
+{
+    glob_t markers;
+
+    (void)context;
+    if (done < total) return;
+    ck_assert_int_eq(glob(in(to, ".tally-unfinished-copy*"), 0, NULL, &markers), 0);
+    ck_assert_int_eq(unlink(markers.gl_pathv[0]), 0);
+    globfree(&markers);
+    ck_assert_int_eq(unlink(in(to, "link")), 0);
+}
+
+START_TEST(a_copy_that_was_taken_over_fails_and_removes_nothing)
+{
+    ck_assert_int_eq(tally_manifest_copy(&manifest, from, to, take_over, NULL, NULL),
+                     TALLY_E_BUSY);
+    ck_assert_int_eq(access(in(to, "top"), F_OK), 0);
+}
+END_TEST
+
+START_TEST(a_kubernetes_volume_has_the_root_of_its_files)
+{
+    static const char *const links[] = {"a", "top", "link"};
+    char volume[300], target[32];
+
+    (void)snprintf(volume, sizeof volume, "%s/volume", folder);
+    ck_assert_int_eq(mkdir(volume, 0755), 0);
+    ck_assert_int_eq(rename(from, in(volume, "..2027_01_02_03_04_05.6")), 0);
+    ck_assert_int_eq(rename(volume, from), 0);
+    ck_assert_int_eq(symlink("..2027_01_02_03_04_05.6", in(from, "..data")), 0);
+    for (int i = 0; i < 3; i++) {
+        (void)snprintf(target, sizeof target, "..data/%s", links[i]);
+        ck_assert_int_eq(symlink(target, in(from, links[i])), 0);
+    }
+    const struct tally_hash root = manifest.root;
+    tally_manifest_free(&manifest);
+    ck_assert_int_eq(tally_manifest_read_model(from, NULL, NULL, &manifest, NULL), TALLY_OK);
+    ck_assert_mem_eq(&root, &manifest.root, sizeof root);
+    ck_assert_int_eq(copy(NULL), TALLY_OK);
+    ck_assert(same());
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("manifest_copy");
@@ -117,6 +200,10 @@ int main(void)
     tcase_add_test(all, copied);
     tcase_add_test(all, changed);
     tcase_add_test(all, unfinished);
+    tcase_add_test(all, empty_folders_and_lost_and_found);
+    tcase_add_test(all, concurrent_copies_are_all_whole);
+    tcase_add_test(all, a_copy_that_was_taken_over_fails_and_removes_nothing);
+    tcase_add_test(all, a_kubernetes_volume_has_the_root_of_its_files);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

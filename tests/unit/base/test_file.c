@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os/disk.h"
 #include "base/os/file.h"
 #include "support/check_main.h"
 #include "support/folder.h"
@@ -106,16 +107,65 @@ START_TEST(an_empty_file_is_read)
 }
 END_TEST
 
-/* Goal: what a run that was cut short left beside the file does not stop the next one. */
-START_TEST(a_left_over_is_replaced)
+START_TEST(a_pipe_can_be_read_twice_unless_it_is_secret)
 {
-    char beside[96];
+    uint8_t *data = NULL;
+    size_t size = 0;
+    int ends[2];
 
-    snprintf(beside, sizeof beside, "%s.new", path);
-    ck_assert_int_eq(file_create(beside, bytes_of("half", 4), 0600, NULL), TALLY_OK);
-    ck_assert_int_eq(file_write(path, bytes_of("whole", 5), 0600, NULL), TALLY_OK);
-    ck_content("whole");
-    ck_assert_int_eq(access(beside, F_OK), -1);
+    ck_assert_int_eq(pipe(ends), 0);
+    ck_assert(file_write_on(ends[1], bytes_of("text", 4)));
+    close(ends[1]);
+    snprintf(path, sizeof path, "/dev/fd/%d", ends[0]);
+    ck_assert_int_eq(
+        (_i == 0 ? file_read_input : file_read_private)(path, 4, &data, &size, NULL), TALLY_OK);
+    ck_assert_str_eq((const char *)data, "text");
+    free(data);
+    data = NULL;
+    ck_assert_int_eq(file_read_input(path, 4, &data, &size, NULL),
+                     _i == 0 ? TALLY_OK : TALLY_E_INVALID);
+    if (_i == 0) ck_assert_str_eq((const char *)data, "text");
+    free(data);
+    close(ends[0]);
+}
+END_TEST
+
+#define SEED "7a0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
+
+static const char *const secrets[] = {
+    "tally-key v1\nkind user\nname a\nseed " SEED "\n",
+    "tally-key v1 kind user name a seed " SEED,
+    "seed " SEED,
+    SEED,
+    "dGFsbHkta2V5IHYxCmtp7a010203",
+};
+
+START_TEST(a_secret_in_place_of_a_path_is_not_shown)
+{
+    struct tally_diag diag = {""};
+    uint8_t *data = NULL;
+    size_t size = 0;
+
+    ck_assert_int_eq(file_read_private(secrets[_i], 9, &data, &size, &diag), TALLY_E_NOT_FOUND);
+    ck_assert_ptr_null(strstr(diag.text, "7a01"));
+    ck_assert_ptr_nonnull(strstr(diag.text, "path"));
+    if (strcmp(secrets[_i], SEED) == 0 || secrets[_i][0] == 's') return;
+    tally_diag_set(&diag, "'%.44s' is not a name", secrets[_i]);
+    ck_assert_ptr_null(strstr(diag.text, "7a01"));
+}
+END_TEST
+
+START_TEST(a_new_volume_is_empty)
+{
+    snprintf(path, sizeof path, "%s/lost+found", directory);
+    ck_assert_int_eq(mkdir(path, 0700), 0);
+    ck_assert(disk_is_empty(directory));
+    snprintf(path, sizeof path, "%s/f", directory);
+    ck_assert_int_eq(file_create(path, bytes_of("a", 1), 0600, NULL), TALLY_OK);
+    ck_assert_int_eq(file_write(path, bytes_of("b", 1), 0600, NULL), TALLY_OK);
+    ck_assert(!disk_is_empty(directory));
+    ck_assert_int_eq(unlink(path), 0);
+    ck_assert(disk_is_empty(directory)); /* no temporary file remains */
 }
 END_TEST
 
@@ -142,7 +192,9 @@ static Suite *make_suite(void)
     tcase_add_test(tc, a_fifo_is_refused_without_waiting);
     tcase_add_test(tc, the_limit_is_exact);
     tcase_add_test(tc, an_empty_file_is_read);
-    tcase_add_test(tc, a_left_over_is_replaced);
+    tcase_add_loop_test(tc, a_pipe_can_be_read_twice_unless_it_is_secret, 0, 2);
+    tcase_add_loop_test(tc, a_secret_in_place_of_a_path_is_not_shown, 0, 5);
+    tcase_add_test(tc, a_new_volume_is_empty);
     tcase_add_test(tc, no_directory_is_an_error);
     suite_add_tcase(suite, tc);
     return suite;

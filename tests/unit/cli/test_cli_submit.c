@@ -386,10 +386,35 @@ START_TEST(prove)
     must_run("prove --cluster=u --index=1 --out=p");
     ck_assert(printed("proof of record 1 written to p, not verified (no --trust)\n"));
     must_run("verify --trust=t --proof=p");
-    must_run("prove --cluster=u --index=0 --out=p --json"); /* replaces the older one */
+    ck_assert_int_eq(cli_run("prove --cluster=u --index=0 --out=p"), TALLY_E_CONFLICT);
+    must_run("prove --cluster=u --index=0 --out=q --json");
     ck_assert(printed("\"checked\": false"));
-    must_run("verify --trust=t --proof=p");
+    must_run("verify --trust=t --proof=q");
     ck_assert(printed("ledger.genesis"));
+}
+END_TEST
+
+START_TEST(a_pending_event_does_not_replace_another_receipt)
+{
+    fake.lose_answer = true;
+    ck_assert_int_eq(cli_run(APPEND), TALLY_E_TIMEOUT);
+    must_run("prove --cluster=u --index=0 --out=r");
+    ck_assert_int_eq(cli_run(APPEND), TALLY_E_CONFLICT);
+    must_run("verify --trust=t --proof=r");
+    ck_assert(printed("ledger.genesis"));
+}
+END_TEST
+
+START_TEST(a_key_that_the_shell_split_is_not_shown)
+{
+    ck_assert_int_eq(
+        cli_run("sign --key=tally-key v1 kind user name a seed "
+                "7a0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"),
+        64);
+    ck_assert(said("secret key") && !said("7a01"));
+    cli_run_write_text("pem", "-----BEGIN PRIVATE KEY-----\n7a01\n-----END PRIVATE KEY-----\n");
+    ck_assert_int_eq(cli_run("append --cluster=u --trust=pem --out=r e"), TALLY_E_MALFORMED);
+    ck_assert(said("private key") && !said("7a01"));
 }
 END_TEST
 
@@ -408,6 +433,8 @@ static Suite *make_suite(void)
     tcase_add_test(all, another_event_is_refused);
     tcase_add_test(all, both_files);
     tcase_add_test(all, damaged_pending);
+    tcase_add_test(all, a_pending_event_does_not_replace_another_receipt);
+    tcase_add_test(all, a_key_that_the_shell_split_is_not_shown);
     tcase_add_test(all, refused);
     tcase_add_test(all, late_cosignature);
     tcase_add_test(all, no_trust_file);

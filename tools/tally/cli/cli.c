@@ -11,6 +11,7 @@
 #include "base/text/decimal.h"
 #include "base/text/duration.h"
 #include "base/text/moment.h"
+#include "base/text/redact.h"
 #include "base/text/text.h"
 #include "cli/cli_help.h"
 
@@ -31,6 +32,7 @@ __attribute__((format(printf, 3, 0))) static void print_message(
     char text[MESSAGE_SIZE];
 
     (void)vsnprintf(text, sizeof text, format, arguments);
+    redact(text, sizeof text);
     (void)fprintf(err, "tally%s%s: ", command == NULL ? "" : " ",
                   command == NULL ? "" : command->name);
     print_clean(err, text);
@@ -307,11 +309,26 @@ static enum tally_err take_variables(struct cli *cli, struct texts *texts)
     return TALLY_OK;
 }
 
+/* Refuses a secret key in a variable before any message or event can contain it. */
+static int check_variables(struct cli *cli)
+{
+    for (size_t i = 0; i < cli->command->options_count; i++) {
+        const char *variable = cli->command->options[i].variable,
+                   *value = cli->options[i].value;
+
+        if (variable != NULL && value != NULL && redact_find(value) != NULL)
+            return usage(cli->err, cli->command, "$%s contains the text of a secret key; %s",
+                         variable, REDACT_REMEDY);
+    }
+    return 0;
+}
+
 static int check_complete(struct cli *cli, struct texts *texts)
 {
     const struct cli_command *command = cli->command;
 
     if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (check_variables(cli) != 0) return CLI_USAGE;
     for (size_t i = 0; i < command->options_count; i++)
         if (command->options[i].required && cli->options[i].value == NULL)
             return usage(
@@ -400,6 +417,10 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
         cli_help_all(false, err);
         return CLI_USAGE;
     }
+    const int secret = redact_find_word(argc, argv);
+    if (secret >= 0)
+        return usage(err, NULL, "argument %d contains the text of a secret key; %s", secret,
+                     REDACT_REMEDY);
     if (strcmp(argv[1], "--help") == 0) {
         cli_help_all(false, out);
         return 0;

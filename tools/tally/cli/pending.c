@@ -123,8 +123,8 @@ struct bytes pending_batch(const struct pending *pending, struct arena *arena)
                         arena);
 }
 
-enum tally_err pending_write(const char *path, const struct pending *pending,
-                             struct arena *arena, struct tally_diag *diag)
+static enum tally_err store(const char *path, const struct pending *pending, bool replace,
+                            struct arena *arena, struct tally_diag *diag)
 {
     const struct bytes batch = pending_batch(pending, arena);
 
@@ -133,7 +133,20 @@ enum tally_err pending_write(const char *path, const struct pending *pending,
     if (file == NULL) return TALLY_E_NO_MEMORY;
     memcpy(file, magic, MAGIC_SIZE);
     memcpy(file + MAGIC_SIZE, batch.data, batch.size);
-    return file_write(path, bytes_of(file, MAGIC_SIZE + batch.size), 0600, diag);
+    const struct bytes data = bytes_of(file, MAGIC_SIZE + batch.size);
+    return replace ? file_write(path, data, 0600, diag) : file_create(path, data, 0600, diag);
+}
+
+enum tally_err pending_write(const char *path, const struct pending *pending,
+                             struct arena *arena, struct tally_diag *diag)
+{
+    return store(path, pending, true, arena, diag);
+}
+
+enum tally_err pending_create(const char *path, const struct pending *pending,
+                              struct arena *arena, struct tally_diag *diag)
+{
+    return store(path, pending, false, arena, diag);
 }
 
 enum tally_err pending_sign(struct pending *pending, const struct sign_key *key,

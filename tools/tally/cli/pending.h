@@ -41,6 +41,9 @@ TALLY_NODISCARD enum tally_err pending_read(const char *path, struct arena *aren
 /* Writes the file durably, with mode 0600. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pending_write(const char *path, const struct pending *pending,
                                              struct arena *arena, struct tally_diag *diag);
+/* As pending_write(), but returns TALLY_E_CONFLICT if the file exists. */
+TALLY_NODISCARD enum tally_err pending_create(const char *path, const struct pending *pending,
+                                              struct arena *arena, struct tally_diag *diag);
 
 /* Initialises *ret_pending from an encoded event, without signatures. Errors: those of
  * event_decode(); TALLY_E_INVALID for a genesis event. */

@@ -121,7 +121,7 @@ static bool part_of_export(const char *name)
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         if (strcmp(name, parts[i]) == 0) return true;
     }
-    return false;
+    return file_belongs_to_volume(name) || file_is_temporary(name);
 }
 
 enum tally_err export_dir_foreign(const char *directory, struct arena *arena,
@@ -214,7 +214,7 @@ struct links export_chain_read(const char *directory, struct arena *arena)
 enum tally_err export_dir_sync(const char *directory, struct tally_diag *diag)
 {
     const int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const bool synced = fd >= 0 && syncfs(fd) == 0;
+    const bool synced = fd >= 0 && (syncfs(fd) == 0 || file_unsupported(errno));
 
     if (!synced)
         tally_diag_set(diag, "cannot sync directory '%s' to disk: %s", directory,

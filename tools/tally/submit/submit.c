@@ -39,6 +39,14 @@ static enum tally_err open_trust(struct submit *submit, const char *path)
     return TALLY_OK;
 }
 
+static enum tally_err refuse_existing(struct submit *submit)
+{
+    return cli_failf(
+        submit->cli, TALLY_E_INVALID,
+        "'%s' already exists and a receipt is never overwritten; choose another --out",
+        submit->out);
+}
+
 /* Validates --out against --ack, and loads OUT.pending if it exists. */
 static enum tally_err open_output(struct submit *submit)
 {
@@ -58,15 +66,12 @@ static enum tally_err open_output(struct submit *submit)
         snprintf(submit->pending_path, sizeof submit->pending_path, "%s.pending", submit->out);
     if (size < 0 || (size_t)size + 8 > sizeof submit->pending_path)
         return cli_failf(cli, TALLY_E_INVALID, "the path given with --out is too long");
-    if (!disk_exists(submit->pending_path)) {
-        if (!disk_exists(submit->out)) return TALLY_OK;
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "'%s' already exists and a receipt is never overwritten; choose another --out",
-            submit->out);
-    }
     const enum tally_err err =
-        pending_read(submit->pending_path, submit->arena, &submit->pending, &diag);
+        disk_exists(submit->pending_path)
+            ? pending_read(submit->pending_path, submit->arena, &submit->pending, &diag)
+            : TALLY_E_NOT_FOUND;
+    if (err == TALLY_E_NOT_FOUND)
+        return disk_exists(submit->out) ? refuse_existing(submit) : TALLY_OK;
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     submit->has_pending = true;
     return TALLY_OK;
@@ -159,6 +164,30 @@ static enum tally_err same_event(struct submit *submit, struct bytes event)
                      submit->pending_path);
 }
 
+/* Creates OUT.pending, which reserves OUT for this event among concurrent commands. */
+static enum tally_err reserve_output(struct submit *submit)
+{
+    struct tally_diag diag = {""};
+
+    if (disk_exists(submit->out)) return refuse_existing(submit);
+    const enum tally_err err =
+        pending_create(submit->pending_path, &submit->pending, submit->arena, &diag);
+    if (err == TALLY_E_CONFLICT)
+        return cli_failf(
+            submit->cli, err,
+            "another process is submitting an event with the receipt '%s', so this one sent "
+            "nothing; run the command in one process only, or choose another --out",
+            submit->out);
+    if (err != TALLY_OK) return cli_fail(submit->cli, err, &diag);
+    /* A process writes its receipt before it removes its pending file, so one of them shows. */
+    if (disk_exists(submit->out)) {
+        (void)!disk_remove(submit->pending_path, NULL);
+        return refuse_existing(submit);
+    }
+    submit->has_pending = true;
+    return TALLY_OK;
+}
+
 /* Signs with `key` unless it is NULL, and writes OUT.pending if anything changed. */
 static enum tally_err sign_pending(struct submit *submit, const struct sign_key *key,
                                    bool changed)
@@ -173,10 +202,9 @@ static enum tally_err sign_pending(struct submit *submit, const struct sign_key 
         if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     }
     if (submit->out == NULL || (!added && !changed)) return TALLY_OK;
+    if (!submit->has_pending) return reserve_output(submit);
     err = pending_write(submit->pending_path, &submit->pending, submit->arena, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    submit->has_pending = true;
-    return TALLY_OK;
+    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
 /* Runs the precondition check, then signs with the key of --key. */

@@ -10,6 +10,7 @@
 #include "explain/denial.h"
 #include "formats/receipt/receipt.h"
 #include "log/cluster.h"
+#include "submit/receipt_file.h"
 
 enum { WAIT_MS_MAX = 10 * 1000, TEXT_SIZE = 2048 };
 
@@ -192,7 +193,13 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
             return err;
         }
     }
-    err = file_write(submit->out, proof, 0644, &diag);
+    err = receipt_file_create(submit->out, proof, &diag);
+    if (err != TALLY_OK)
+        cli_note(cli,
+                 "the event is record %llu and was %s, but its receipt was not written; the "
+                 "signed event is kept in %s",
+                 (unsigned long long)outcome->index, outcome->allowed ? "allowed" : "denied",
+                 submit->pending_path);
     if (err == TALLY_OK) write_files(submit);
     if (err == TALLY_OK) err = disk_remove(submit->pending_path, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);

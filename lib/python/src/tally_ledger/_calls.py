@@ -8,6 +8,7 @@ import threading
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
+from ._files import without_secret
 from ._tally import ffi, lib
 from .errors import BY_CODE, ForkedError, TallyError
 
@@ -38,7 +39,7 @@ def chars(value: str | os.PathLike[str] | None, keep: list[Any]) -> Any:
     """Return a C string that lives as long as `keep`, or NULL for None."""
     if value is None:
         return ffi.NULL
-    keep.append(ffi.new("char[]", os.fsencode(value)))
+    keep.append(ffi.new("char[]", os.fsencode(without_secret(value))))
     return keep[-1]
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import sys
 import time
@@ -9,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ._calls import call, chars, digest, text, waits
+from ._files import without_secret
 from ._tally import ffi, lib
 from .errors import InvalidError
 
@@ -93,6 +95,11 @@ class Manifest:
                 lib.on_progress,
                 context,
             )
+        for n in range(self.left_out):
+            logging.getLogger("tally_ledger").warning(
+                "%s was not copied, because it is not part of the artifact",
+                text(self._manifest.ignored[n]),
+            )
 
 
 def manifests(folder: str | os.PathLike[str]) -> Iterator[Manifest]:
@@ -120,7 +127,7 @@ def base_folder(base: str | os.PathLike[str]) -> str | os.PathLike[str]:
 
 def data_manifests(path: str | os.PathLike[str]) -> Iterator[Manifest]:
     """Work like `manifests()`, but also accept one file, as a data set may be."""
-    if Path(path).is_file():
+    if Path(without_secret(path)).is_file():
         return iter([Manifest(path, lib.tally_manifest_read_file)])
     return manifests(path)
 

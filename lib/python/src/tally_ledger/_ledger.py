@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._calls import call, chars, closing, enter_network, setting, text, waits
+from ._files import rereadable
 from ._folder import Manifest, Progress, manifest_root, manifests
 from ._present import Answer, Cache, Question, answer_of, is_root, refusal
 from ._receipt import Receipt, denied, failed, moment, record_of, trusted, verify
@@ -512,7 +513,8 @@ class Ledger:
         enter_network()
         keep: list[Any] = []
         options = ffi.new("struct tally_client_options *")
-        options.urls, options.ca_file = chars(self._cluster, keep), chars(self._ca, keep)
+        options.urls = chars(self._cluster, keep)
+        options.ca_file = chars(rereadable(self._ca), keep)
         options.timeout_ms, options.fresh = self._timeout_ms, fresh
         client = ffi.new("struct tally_client **")
         call(lib.tally_client_open, options, client)

@@ -8,10 +8,10 @@ import re
 import time
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ._calls import call, chars, digest, text, waits
+from ._files import read
 from ._folder import Manifest, base_folder, manifests
 from ._receipt import moment, trusted
 from ._tally import ffi, lib
@@ -276,7 +276,7 @@ def check_proof(
             its yes has expired, or the trust file is out of date.
         MismatchError: The proof was made for a different artifact or question.
     """
-    data = proof if isinstance(proof, bytes) else Path(proof).read_bytes()
+    data = proof if isinstance(proof, bytes) else read(proof)
     trust_data = trusted(trust)
     question = Question(environment=environment, model=model, version=version, strict=strict)
 

@@ -7,10 +7,10 @@ import os
 import time
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
-from pathlib import Path
 from typing import Any
 
 from ._calls import call, digest, setting, text, waits
+from ._files import read, save_receipt
 from ._folder import data_manifests
 from ._tally import ffi, lib
 from .errors import DeniedError, InvalidError, MismatchError, StaleError
@@ -51,8 +51,14 @@ class Receipt:
     record: dict[str, Any] = field(repr=False)
 
     def save(self, path: str | os.PathLike[str]) -> None:
-        """Write the receipt to a file, which is usually named `*.tlog-proof`."""
-        Path(path).write_bytes(self.data)
+        """Write the receipt to a file, which is usually named `*.tlog-proof`.
+
+        An existing receipt of the same record is kept, so several processes may save at once.
+
+        Raises:
+            ConflictError: The file holds the receipt of another record.
+        """
+        save_receipt(path, self.data)
 
 
 def moment(time_ms: int) -> datetime:
@@ -115,7 +121,7 @@ def trusted(trust: str | os.PathLike[str] | None) -> bytes:
     path = trust or setting("TALLY_TRUST")
     if not path:
         raise InvalidError("no trust file was given", "pass trust=FILE, or set TALLY_TRUST")
-    return Path(path).read_bytes()
+    return read(path)
 
 
 @waits
@@ -143,7 +149,7 @@ def verify(
     """
     if isinstance(receipt, Receipt):
         receipt = receipt.data
-    data = receipt if isinstance(receipt, bytes) else Path(receipt).read_bytes()
+    data = receipt if isinstance(receipt, bytes) else read(receipt)
     proven = prove(data, trusted(trust))
     if not proven.type:
         raise InvalidError(

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ._calls import call, chars, closing, digest, enter_network, error, text
+from ._files import rereadable
 from ._receipt import Receipt, denied, failed, prove
 from ._tally import ffi, lib
 from .errors import DeadlineError, InvalidError
@@ -89,7 +90,7 @@ class Service:
         self.trust = trust
         keep: list[Any] = [signers, ffi.from_buffer(trust)]
         options = ffi.new("struct tally_service_options *")
-        options.urls, options.ca_file = chars(cluster, keep), chars(ca, keep)
+        options.urls, options.ca_file = chars(cluster, keep), chars(rereadable(ca), keep)
         options.trust, options.trust_size = keep[1], len(trust)
         options.signers, options.signers_count = signers.array, signers.count
         options.outbox, options.timeout_ms = chars(outbox, keep), timeout_ms

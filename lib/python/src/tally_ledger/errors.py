@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, ClassVar
 
 if TYPE_CHECKING:
@@ -12,6 +13,18 @@ if TYPE_CHECKING:
 
     from ._present import Answer
     from ._receipt import Receipt
+
+
+_SECRET = re.compile(
+    r"tally-key.{0,40}kind .{0,200}?seed [0-9a-f]|^seed [0-9a-f]{64}|dGFsbHkta2V5IHYx"
+    r"|-----BEGIN [A-Z ]*PRIVATE KEY-----|LS0tLS1CRUdJTiB(QUklWQVRF|FQyBQUklW|SU0EgUFJJ)",
+    re.DOTALL | re.MULTILINE,
+)
+
+
+def _redacted(message: str) -> str:
+    found = _SECRET.search(message)
+    return message[: found.start()] + "[a secret key, not shown]" if found else message
 
 
 class TallyError(Exception):
@@ -29,7 +42,7 @@ class TallyError(Exception):
     retry: ClassVar[bool] = False
 
     def __init__(self, why: str, remedy: str = "") -> None:
-        self.why = why
+        self.why = why = _redacted(why)
         self.remedy = remedy or self.remedy
         super().__init__(f"{why}: {self.remedy}" if self.remedy else why)
 

@@ -5,7 +5,6 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "base/os/file.h"
 #include "base/text/duration.h"
 #include "client/status_cache.h"
 #include "client/workflow/register/folder.h"
@@ -14,6 +13,7 @@
 #include "command/check/question.h"
 #include "command/commands.h"
 #include "log/cluster.h"
+#include "submit/receipt_file.h"
 
 struct reply {
     const struct tally_answer *answer;   /* of the node, or of `verified` */
@@ -114,7 +114,7 @@ static enum tally_err write_proof(struct cli *cli, struct tally_bytes proof)
 {
     struct tally_diag diag = {""};
     const enum tally_err err =
-        file_write(cli_text(cli, "out"), bytes_of(proof.data, proof.size), 0644, &diag);
+        receipt_file_refresh(cli_text(cli, "out"), bytes_of(proof.data, proof.size), &diag);
 
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
@@ -225,8 +225,11 @@ static enum tally_err copy(struct cli *cli, const char *option,
     const enum tally_err err =
         tally_manifest_copy(&artifact->manifest, artifact->directory, to, NULL, NULL, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    if (!cli_flag(cli, "quiet"))
-        cli_note(cli, "the %zu checked files are in %s", artifact->manifest.files_count, to);
+    if (cli_flag(cli, "quiet")) return TALLY_OK;
+    cli_note(cli, "the %zu checked files are in %s", artifact->manifest.files_count, to);
+    for (size_t i = 0; i < artifact->manifest.ignored_count; i++)
+        cli_note(cli, "%s was not copied, because it is not part of the artifact",
+                 artifact->manifest.ignored[i]);
     return TALLY_OK;
 }
 
@@ -364,7 +367,8 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_CONFLICT, "with --copy: TO already contains other files"},
+    {TALLY_E_CONFLICT,
+     "with --copy: TO already contains other files; with --out: FILE is a receipt"},
     {TALLY_E_MISMATCH, "with --copy: a file changed after it was checked; TO is left empty"},
     {TALLY_E_STALE,
      "with --out or --cache: the node's proof is too old, or the trust file is out of date "

@@ -159,7 +159,7 @@ static void check_foreign(struct reader *reader, const char *folder, const char 
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof path, "%s%s%s", folder, folder[0] == '\0' ? "" : "/", name);
-    if (!leftover(name, false, 0))
+    if (!leftover(name, false, 0) && !(folder[0] == '\0' && file_belongs_to_volume(name)))
         keep(reader, pack_fault(reader->faults, path, TALLY_E_MISMATCH,
                                 "the file does not belong to the pack; remove it"));
 }

@@ -343,8 +343,9 @@ static enum tally_err pack_begin(struct report *report)
         return cli_failf(cli, TALLY_E_INVALID,
                          "a pack needs a trust file to verify the checkpoint's signatures; "
                          "give --trust=FILE or set $TALLY_TRUST");
-    if (!disk_exists(out)) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID, "--out=%s already exists; name a new folder", out);
+    if (!disk_exists(out) || disk_is_empty(out)) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_INVALID,
+                     "--out=%s already exists; name a new folder or an empty one", out);
 }
 
 static enum tally_err make_folder(const char *path, struct tally_diag *diag)
@@ -386,7 +387,7 @@ static enum tally_err write_receipts(struct pack_work *work, const char *out)
     struct progress progress = progress_begin(cli->err, !cli_flag(cli, "json"),
                                               PROGRESS_RECORDS, 0, clock_monotonic_ms());
     char path[PATH_SIZE];
-    enum tally_err err = make_folder(out, &work->diag);
+    enum tally_err err = disk_is_empty(out) ? TALLY_OK : make_folder(out, &work->diag);
 
     (void)snprintf(path, sizeof path, "%s/" PACK_RECEIPTS, out);
     if (err == TALLY_OK) err = make_folder(path, &work->diag);

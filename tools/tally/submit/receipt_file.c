@@ -1,0 +1,63 @@
+#include "submit/receipt_file.h"
+
+#include <stdlib.h>
+
+#include "base/limits.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "base/text/lines.h"
+#include "formats/note/tlogproof.h"
+
+enum content { NO_RECEIPT, SAME_RECORD, OTHER_RECORD };
+
+static enum content compare(const char *path, struct bytes proof)
+{
+    struct tlogproof old, new;
+    enum content content = NO_RECEIPT;
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const enum tally_err err = file_read(path, LIMIT_PROOF_FILE_SIZE, &data, &size, NULL);
+
+    if (err == TALLY_E_IO) return OTHER_RECORD; /* an unreadable file may be a receipt */
+    if (err == TALLY_OK && lines_tidy(data, &size, true, NULL) == TALLY_OK &&
+        tlogproof_parse(data, size, &old, NULL) == TALLY_OK)
+        content =
+            tlogproof_parse(proof.data, proof.size, &new, NULL) == TALLY_OK &&
+                    new.index == old.index &&bytes_equal(new.extra_base64, old.extra_base64)
+                ? SAME_RECORD
+                : OTHER_RECORD;
+    free(data);
+    return content;
+}
+
+static enum tally_err refuse(const char *path, struct tally_diag *diag)
+{
+    tally_diag_set(
+        diag,
+        "'%.120s' already exists and may be the receipt of another record, which is never "
+        "overwritten; move it away, or choose another --out",
+        path);
+    return TALLY_E_CONFLICT;
+}
+
+enum tally_err receipt_file_create(const char *path, struct bytes receipt,
+                                   struct tally_diag *diag)
+{
+    const enum tally_err err = file_create(path, receipt, 0644, diag);
+
+    if (err != TALLY_E_CONFLICT) return err;
+    const enum content content = compare(path, receipt);
+    if (content == NO_RECEIPT) return file_write(path, receipt, 0644, diag);
+    return content == SAME_RECORD ? TALLY_OK : refuse(path, diag);
+}
+
+enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
+                                    struct tally_diag *diag)
+{
+    const enum tally_err err =
+        disk_exists(path) ? TALLY_E_CONFLICT : file_create(path, proof, 0644, diag);
+
+    if (err != TALLY_E_CONFLICT) return err;
+    return compare(path, proof) == OTHER_RECORD ? refuse(path, diag)
+                                                : file_write(path, proof, 0644, diag);
+}

@@ -1,0 +1,20 @@
+/* receipt_file - Writes output files without ever replacing the receipt of another record.
+ *
+ * Errors: TALLY_E_CONFLICT if the file must be kept, and TALLY_E_IO. Thread-safe. */
+#ifndef SUBMIT_RECEIPT_FILE_H
+#define SUBMIT_RECEIPT_FILE_H
+
+#include <tally/err.h>
+
+#include "base/bytes.h"
+
+/* Creates the file, or replaces one that is not a receipt, such as the result of an interrupted
+ * write. An existing receipt is kept, and is an error unless it is for the same record. */
+TALLY_NODISCARD enum tally_err receipt_file_create(const char *path, struct bytes receipt,
+                                                   struct tally_diag *diag);
+/* Creates or replaces the file. It replaces a receipt only if `proof` is a receipt of the same
+ * record. */
+TALLY_NODISCARD enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
+                                                    struct tally_diag *diag);
+
+#endif
