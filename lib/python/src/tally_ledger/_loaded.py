@@ -38,7 +38,7 @@ def registered(ledger: Ledger, base: str) -> dict[str, Any] | None:
     subject = base if "/" in base else f"base/{base}"
     for event in ledger._history(subject):
         version = event.get("version_registered")
-        if version and version.get("kind") == "VERSION_KIND_ADAPTER":
+        if version and version.get("kind") == "VERSION_KIND_ADAPTER" and "base_model" in version:
             return registered(ledger, version["base_model"])
         if version or "base_model_registered" in event:
             artifact: dict[str, Any] = event["artifacts"][0]
