@@ -140,9 +140,7 @@ enum tally_err config_open(const char *path, struct config **ret_config,
     enum tally_err err = file_read_input(path, LIMIT_CONFIG_FILE_SIZE, &data, &size, diag);
 
     if (err != TALLY_OK) return err;
-    const char *secret = redact_find((const char *)data);
-    /* A PEM key is left to the TLS code, which accepts it in place of a path. */
-    if (secret != NULL && strstr(secret, "PRIVATE KEY-----") == NULL) {
+    if (redact_find((const char *)data) != NULL) {
         tally_diag_set(diag,
                        "%.120s contains the text of a secret key; a configuration file must "
                        "name the key's file instead",

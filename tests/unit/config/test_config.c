@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/limits.h"
 #include "config/genesis_config.h"
@@ -349,6 +350,23 @@ START_TEST(files)
 }
 END_TEST
 
+START_TEST(a_secret_key_from_a_pipe_is_refused)
+{
+    static const char text[] = "data: |\n  -----BEGIN PRIVATE KEY-----\n  7a01\n";
+    struct tally_diag diag = {""};
+    char path[32];
+    int ends[2];
+
+    ck_assert_int_eq(pipe(ends), 0);
+    ck_assert_int_eq(write(ends[1], text, sizeof text - 1), sizeof text - 1);
+    (void)close(ends[1]);
+    (void)snprintf(path, sizeof path, "/dev/fd/%d", ends[0]);
+    ck_assert_int_eq(config_open(path, &config, &diag), TALLY_E_MALFORMED);
+    ck_assert_ptr_nonnull(strstr(diag.text, "secret key"));
+    (void)close(ends[0]);
+}
+END_TEST
+
 /* A table with the types that the two files do not use. */
 struct other {
     struct config_location location;
@@ -414,6 +432,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, many_keys);
     tcase_add_test(all, nested_too_deeply);
     tcase_add_test(all, files);
+    tcase_add_test(all, a_secret_key_from_a_pipe_is_refused);
     tcase_add_test(all, other_types);
     suite_add_tcase(suite, all);
     return suite;
