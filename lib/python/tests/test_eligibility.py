@@ -33,7 +33,7 @@ def promote(people, version):
     people.deployer.command("promote", version=version, **PRODUCTION)
 
 
-def approved_version(people, model, parent):
+def approved_version(people, model, parent, base="base/tiny-llama"):
     """The folder of version 1 of a new model, with weights of its own."""
     folder, data = parent / model, model.encode()
     header = {"a": {"dtype": "U8", "shape": [len(data)], "data_offsets": [0, len(data)]}}
@@ -42,7 +42,7 @@ def approved_version(people, model, parent):
     (folder / "adapter_model.safetensors").write_bytes(struct.pack("<Q", len(text)) + text + data)
     (folder / "adapter_config.json").write_text('{"peft_type": "LORA", "r": 8}')
     people.author.command("model create", model=model, owner="author", risk_tier="low")
-    people.author.register(folder, model=model, version="1", base="base/tiny-llama")
+    people.author.register(folder, model=model, version="1", base=base)
     people.author.request(f"{model}/1", **PRODUCTION)
     promote(people, f"{model}/1")
     return folder

@@ -1,66 +1,189 @@
-"""The plugin for vLLM, with the classes of the published package; vLLM itself needs its GPU.
-
-TALLY_VLLM_WHEEL names the wheel: `pip download --no-deps vllm`.
-"""
+"""The vLLM plugin's hooks, on stand-ins for vLLM's classes. real_vllm/ tests them on vLLM."""
 
 import asyncio
-import json
-import os
+import inspect
 import shutil
 import sys
-import types
-import zipfile
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import MagicMock
 
 import pytest
 
-WHEEL = os.environ.get("TALLY_VLLM_WHEEL")
-pytestmark = pytest.mark.skipif(not WHEEL, reason="TALLY_VLLM_WHEEL names no wheel of vLLM")
+from tally_ledger import _serving, _vllm, errors, manifest_root
+
+
+@dataclass
+class LoRARequest:
+    lora_name: str
+    lora_int_id: int
+    lora_path: str
+    base_model_name: str | None = None
+    load_inplace: bool = False
+    is_3d_lora_weight: bool = False
+
+
+@dataclass
+class Outputs:
+    outputs: list = field(default_factory=list)
+
+
+class ValidationError(Exception):
+    pass
+
+
+class FilesystemResolver:
+    def __init__(self, folder):
+        self.folder = folder
+
+    async def resolve_lora(self, _base, name):
+        return LoRARequest(name, 1, str(Path(self.folder, name)))
+
+
+def recording(method, parameters):
+    """A method that records its argument."""
+
+    def function(self, argument=None):
+        vars(self).setdefault("calls", []).append(argument)
+        return (None, False) if method.startswith("step") else argument
+
+    kind = inspect.Parameter.POSITIONAL_ONLY
+    names = ("self", *parameters)
+    function.__signature__ = inspect.Signature([inspect.Parameter(name, kind) for name in names])
+    return function
 
 
 @pytest.fixture
-def envs(tmp_path, monkeypatch):
-    """Of vLLM all that finds adapters; around it a module of settings, and one that logs."""
-    with zipfile.ZipFile(WHEEL) as wheel:
-        for name in ("lora/request", "lora/resolver", "plugins/lora_resolvers/filesystem_resolver"):
-            wheel.extract(f"vllm/{name}.py", tmp_path)
-    (tmp_path / "vllm/__init__.py").touch()
-    (tmp_path / "vllm/logger.py").write_text("from logging import getLogger as init_logger")
-    monkeypatch.syspath_prepend(str(tmp_path))
-    settings = types.ModuleType("vllm.envs")
-    settings.VLLM_LORA_RESOLVER_CACHE_DIR = str(tmp_path / "adapters")
-    settings.VLLM_PLUGINS = ["tally"]
-    monkeypatch.setitem(sys.modules, "vllm.envs", settings)
+def vllm(adapter, monkeypatch):
+    """One namespace that stands for all modules of vLLM."""
+    fake = MagicMock(LoRARequest=LoRARequest, VLLMValidationError=ValidationError)
+    fake.FilesystemResolver, fake.EngineCoreOutputs = FilesystemResolver, Outputs
+    fake.get_adapter_absolute_path = str
+    fake.envs = SimpleNamespace(VLLM_LORA_RESOLVER_CACHE_DIR=None, VLLM_PLUGINS=None)
+    for name in {row[1] for row in _vllm.HOOKS}:
+        methods = {row[2]: recording(*row[2:4]) for row in _vllm.HOOKS if row[1] == name}
+        setattr(fake, name, type(name, (), methods))
+    fake.Executor.__init__ = lambda self, vllm_config: vllm_config.load()  # noqa: ARG005
+    fake.Executor.shutdown = MagicMock()
+    for name in ("vllm", "vllm.lora.resolver", "vllm.plugins.lora_resolvers.filesystem_resolver"):
+        monkeypatch.setitem(sys.modules, name, fake)
+    monkeypatch.setattr(_vllm, "_vllm", lambda _: fake)
+    monkeypatch.setattr(_vllm, "installed", None)
+    monkeypatch.setattr(_serving, "TIMEOUT_S", 60)
     monkeypatch.setenv("TALLY_ENVIRONMENT", "production")
-    yield settings
-    for name in [name for name in sys.modules if name.startswith(("vllm", "tally_ledger.vllm"))]:
-        del sys.modules[name]
+    monkeypatch.setenv("TALLY_STOP_WITHIN", "1h")
+    cores = []
+
+    def start(model=adapter.folder.parent / "base", lora=True, load=lambda: None):
+        _vllm.load()
+        served = SimpleNamespace(model=str(model), model_weights="", revision=None)
+        core = fake.EngineCore()
+        core.mm_receiver_cache, core.scheduler = None, MagicMock()
+        config = SimpleNamespace(model_config=served, lora_config=lora or None, load=load)
+        core.model_executor = fake.Executor(config)
+        cores.append(core)
+        return core
+
+    fake.start = start
+    yield fake
+    for core in cores:
+        core.shutdown()
+    sys.modules.pop("tally_ledger.vllm", None)
 
 
-def test_only_approved_adapters_are_served(envs, adapter, tmp_path, monkeypatch):
-    from vllm.lora.resolver import LoRAResolverRegistry
+def submit(core, lora):
+    request = SimpleNamespace(lora_request=lora, request_id="r", client_index=0)
+    return core.preprocess_add_request(request)
 
-    import tally_ledger.vllm
 
-    shutil.copytree(adapter.folder, tmp_path / "adapters/good")
-    shutil.copytree(adapter.folder, tmp_path / "adapters/bad")
-    (tmp_path / "adapters/bad/README.md").write_text("changed")
-    config = json.loads((adapter.folder / "adapter_config.json").read_text())
-    tally_ledger.vllm.register()
-    (name,) = LoRAResolverRegistry.get_supported_resolvers()
-    resolver = LoRAResolverRegistry.get_resolver(name)
+def test_a_worker_loads_only_what_the_engine_checked(vllm, adapter, tmp_path):
+    core, worker = vllm.start(), vllm.WorkerLoRAManager()
+    folder = shutil.copytree(adapter.folder, tmp_path / "adapter")
+    lora = LoRARequest("a", 9, str(folder))
+    checked = core.add_lora(lora)
+    assert worker._load_adapter(checked) == checked
+    (folder / "README.md").write_text("changed")
+    assert submit(core, lora).lora_request == checked
+    assert manifest_root(checked.lora_path) == adapter.receipt.manifest_root
+    with pytest.raises(errors.AbsentError):
+        core.add_lora(lora)
+    for other in (replace(lora, load_inplace=True), replace(lora, lora_name="b")):
+        with pytest.raises(ValidationError):
+            submit(core, other)
+    for other in (lora, SimpleNamespace(**vars(checked))):
+        with pytest.raises(errors.InvalidError):
+            worker._load_adapter(other)
+    with pytest.raises(errors.InvalidError):
+        core.collective_rpc("reload_weights")
 
-    def resolve(lora):
-        return asyncio.run(resolver.resolve_lora(config["base_model_name_or_path"], lora))
 
-    served = resolve("good").lora_path
-    assert not served.startswith(str(tmp_path / "adapters"))
-    assert tally_ledger.manifest_root(served) == adapter.receipt.manifest_root
-    assert resolve("bad") is None
-    assert resolve("absent") is None
-    for base, serves in ((adapter.folder.parent / "base", True), ("0" * 64, False)):
-        monkeypatch.setenv("TALLY_BASE", str(base))
-        resolver = tally_ledger.vllm.ApprovedResolver(str(tmp_path / "adapters"), "production")
-        assert (resolve("good") is not None) == serves
-    envs.VLLM_PLUGINS = None
-    with pytest.raises(tally_ledger.errors.InvalidError, match="VLLM_PLUGINS=tally"):
-        tally_ledger.vllm.register()
+@pytest.mark.parametrize("step", ["step", "step_with_batch_queue"])
+def test_an_expired_answer_ends_requests(vllm, adapter, step):
+    core, lora = vllm.start(), LoRARequest("a", 9, str(adapter.folder))
+    request = submit(core, lora)
+    core.scheduler.requests = {"r": request}
+    core.scheduler.finish_requests.return_value = [request]
+    assert getattr(core, step)() == (None, False)
+    copy = core.model_executor.tally_engine.gate.admit(lora.lora_path)
+    copy.lease = replace(copy.lease, length=0)
+    assert len(getattr(core, step)()[0][0].outputs) == 1
+    with pytest.raises(ValidationError, match="expired"):
+        submit(core, lora)
+    submit(core, None)
+
+
+def test_the_served_model_is_checked(vllm, adapter, tmp_path, monkeypatch):
+    (tmp_path / "weights").write_text("another base")
+    with pytest.raises(errors.NotApprovedError, match="load the base"):
+        vllm.start(tmp_path).add_lora(LoRARequest("a", 1, str(adapter.folder)))
+    with pytest.raises(errors.MismatchError, match="changed"):
+        vllm.start(tmp_path, load=(tmp_path / "added").touch)
+    with pytest.raises(errors.AbsentError):
+        vllm.start(lora=False)
+    submit(vllm.start(adapter.folder, lora=False), None)
+    monkeypatch.setenv("TALLY_REQUIRE_APPROVED_MODEL", "1")
+    with pytest.raises(ValidationError):
+        submit(vllm.start(), None)
+    monkeypatch.setenv("TALLY_BASE", str(adapter.folder.parent / "base"))
+    with pytest.raises(errors.MismatchError, match="TALLY_BASE"):
+        vllm.start(tmp_path)
+    vllm.start("hub/model").add_lora(LoRARequest("a", 1, str(adapter.folder)))
+
+
+@pytest.mark.parametrize("change", ["removed", "renamed", "overridden", "module"])
+def test_a_different_vllm_does_not_start(vllm, change, monkeypatch):
+    subclass = type("Subclass", (vllm.WorkerLoRAManager,), {})
+    if change == "removed":
+        del vllm.WorkerLoRAManager._load_adapter
+    elif change == "module":
+        monkeypatch.setitem(sys.modules, "vllm.lora.resolver", None)
+    else:
+        changed = subclass if change == "overridden" else vllm.WorkerLoRAManager
+        changed._load_adapter = recording("_load_adapter", ["other"])
+    with pytest.raises((errors.InvalidError, ImportError), match=r"_load_adapter|resolver"):
+        _vllm.load()
+    assert _vllm.installed is None
+
+
+def test_the_resolver_serves_copies_of_approved_adapters(vllm, adapter, tmp_path, monkeypatch):
+    shutil.copytree(adapter.folder, tmp_path / "good")
+    (shutil.copytree(adapter.folder, tmp_path / "bad") / "README.md").write_text("changed")
+    vllm.envs.VLLM_LORA_RESOLVER_CACHE_DIR = str(tmp_path)
+    with pytest.raises(errors.InvalidError, match="VLLM_PLUGINS=tally"):
+        _vllm.load()
+    with pytest.raises(errors.InvalidError, match="not active"):
+        sys.modules["tally_ledger.vllm"].Required  # noqa: B018
+    vllm.envs.VLLM_PLUGINS = ["tally"]
+
+    def resolver():
+        _vllm.load()
+        return vllm.LoRAResolverRegistry.register_resolver.call_args.args[1]
+
+    kept = resolver()
+    served = asyncio.run(kept.resolve_lora("base", "good")).lora_path
+    assert not served.startswith(str(tmp_path))
+    assert manifest_root(served) == adapter.receipt.manifest_root
+    assert asyncio.run(kept.resolve_lora("base", "bad")) is None
+    monkeypatch.setenv("TALLY_BASE", "0" * 64)
+    assert asyncio.run(resolver().resolve_lora("base", "good")) is None

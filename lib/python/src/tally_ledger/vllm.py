@@ -1,29 +1,24 @@
-"""A vLLM plugin that resolves only the LoRA adapters that the ledger approves.
+"""A vLLM plugin that serves only the models and LoRA adapters that the ledger approves.
 
-vLLM loads the plugin through an entry point; set `VLLM_PLUGINS=tally` to disable its built-in
-resolvers. Like the built-in filesystem resolver, the plugin looks for adapters in
-VLLM_LORA_RESOLVER_CACHE_DIR. It serves an adapter only if the adapter is approved for the
-environment TALLY_ENVIRONMENT, and it serves a private copy of the files that it checked.
-
-If TALLY_BASE is set to the folder or manifest root of the base model that vLLM has loaded, the
-plugin refuses adapters that were approved on a different base.
+vLLM loads the plugin through an entry point, and TALLY_ENVIRONMENT switches it on. The plugin
+checks every adapter that the engine loads against the ledger and the served base model, loads a
+private copy of the checked files, and stops serving an adapter when its approval ends. If
+VLLM_LORA_RESOLVER_CACHE_DIR is set, it also finds adapters by name in that folder.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-import tempfile
 from typing import TYPE_CHECKING
 
 from vllm import envs
 from vllm.lora.resolver import LoRAResolverRegistry
 from vllm.plugins.lora_resolvers.filesystem_resolver import FilesystemResolver
 
-from . import aio
+from . import _vllm
 from ._calls import setting
-from ._folder import manifest_root
-from ._present import is_root
+from ._serving import Gate, Settings, roots_of
 from .errors import InvalidError, TallyError
 
 if TYPE_CHECKING:
@@ -37,27 +32,18 @@ class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
 
     def __init__(self, folder: str, environment: str) -> None:
         super().__init__(folder)
-        self._ledger, self._environment = aio.connect(), environment
-        self._copies = tempfile.TemporaryDirectory(prefix="tally-adapters-")
-        self._base = setting("TALLY_BASE")
-
-    async def _base_root(self) -> str | None:
-        """The base is large and stays loaded, so its folder is read only once."""
-        if self._base is not None and not is_root(self._base):
-            self._base = await asyncio.to_thread(manifest_root, self._base)
-        return self._base
+        self._settings, self._base = Settings.read(environment), setting("TALLY_BASE")
+        self._gate: Gate | None = None  # every process has a resolver, but few of them use it
 
     async def resolve_lora(self, base_model_name: str, lora_name: str) -> LoRARequest | None:
         found = await super().resolve_lora(base_model_name, lora_name)
         if found is None:
             return None
         try:
-            found.lora_path = await self._ledger.approved(
-                found.lora_path,
-                environment=self._environment,
-                base=await self._base_root(),
-                copy=tempfile.mkdtemp(dir=self._copies.name),
-            )
+            if self._gate is None:
+                roots = await asyncio.to_thread(roots_of, self._base) if self._base else []
+                self._gate = self._gate or Gate(self._settings, roots)
+            found.lora_path = (await asyncio.to_thread(self._gate.admit, found.lora_path)).path
         except (TallyError, OSError) as refusal:
             log.error("refusing to serve the adapter: %s", refusal)
             return None
@@ -65,17 +51,37 @@ class ApprovedResolver(FilesystemResolver):  # type: ignore[misc]
 
 
 def register() -> None:
-    """Register the resolver with vLLM. This is the entry point of the plugin `tally`.
+    """Install the gate in this process, and register the resolver if its folder is set.
 
-    The function does nothing unless both TALLY_ENVIRONMENT and VLLM_LORA_RESOLVER_CACHE_DIR are
-    set. It raises `InvalidError` if vLLM's built-in resolvers are enabled.
+    The function does nothing unless TALLY_ENVIRONMENT is set. It raises `InvalidError`, so that
+    vLLM does not start, if a setting is invalid, if this release of vLLM lacks a method that the
+    gate needs, or if vLLM's built-in resolvers are enabled together with the plugin's resolver.
     """
     environment, folder = setting("TALLY_ENVIRONMENT"), envs.VLLM_LORA_RESOLVER_CACHE_DIR
-    if not environment or not folder:
+    if not environment:
         return
-    if envs.VLLM_PLUGINS is None or any("resolver" in name for name in envs.VLLM_PLUGINS):
+    plugins = envs.VLLM_PLUGINS
+    if folder and (plugins is None or any("resolver" in name for name in plugins)):
         raise InvalidError(
-            "vLLM's built-in LoRA resolvers are enabled and would serve unapproved adapters",
+            "vLLM's built-in LoRA resolvers are enabled and would compete with Tally's",
             "set VLLM_PLUGINS=tally, and add any other plugins that you need",
         )
-    LoRAResolverRegistry.register_resolver("tally", ApprovedResolver(folder, environment))
+    _vllm.install(Settings.read(environment))
+    if folder:
+        LoRAResolverRegistry.register_resolver("tally", ApprovedResolver(folder, environment))
+
+
+def __getattr__(name: str) -> type:
+    """Provide `Required` for --worker-extension-cls, but only in a process that has the gate."""
+    if name != "Required":
+        raise AttributeError(name)
+    if _vllm.installed is None:
+        raise InvalidError(
+            "Tally's gate is not active in this worker",
+            "set TALLY_ENVIRONMENT in every process, and include tally in VLLM_PLUGINS",
+        )
+    return _Required
+
+
+class _Required:
+    """A worker extension without methods."""

@@ -1,0 +1,132 @@
+"""The gate of a model server, with real nodes and a clock that the tests set."""
+
+import contextlib
+import os
+import shutil
+import socket
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
+
+import tally_ledger
+from tally_ledger import _serving, errors
+from tally_ledger._serving import Gate, Moment, Settings, verify_copy
+
+pytestmark = pytest.mark.usefixtures("adapter")
+LONG = Settings("production", stop_within=3600)
+
+
+@pytest.fixture
+def gates(monkeypatch):
+    monkeypatch.setattr(_serving, "TIMEOUT_S", 60)
+    with contextlib.ExitStack() as stack:
+        yield lambda *arguments: stack.enter_context(contextlib.closing(Gate(*arguments)))
+
+
+def later(monkeypatch, steady=0, wall=0):
+    now = Moment.now()
+    monkeypatch.setattr(Moment, "now", lambda *_: Moment(now.steady + steady, now.wall + wall))
+
+
+@contextlib.contextmanager
+def outage(gate):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url, before = f"tls+tcp://127.0.0.1:{silent.getsockname()[1]}", gate._ledger
+        with tally_ledger.connect(cluster=url, timeout=0.05) as gate._ledger:
+            yield
+        gate._ledger = before
+
+
+def test_the_checked_files_are_the_loaded_files(gates, adapter, tmp_path):
+    gate, folder = gates(LONG), shutil.copytree(adapter.folder, tmp_path / "adapter")
+    copy = gate.admit(str(folder))
+    assert gate.admit(str(adapter.folder)) is copy
+    (folder / "adapter_config.json").write_text("{}")
+    with pytest.raises(errors.AbsentError):
+        gate.admit(str(folder))
+    verify_copy(copy.path)
+    with pytest.raises(errors.InvalidError, match="not checked"):
+        verify_copy(str(adapter.folder))
+    with pytest.raises(errors.InvalidError, match="not an adapter"):
+        gate.admit(str(tmp_path))
+    Path(copy.path, "added").write_text("x")
+    with pytest.raises(errors.MismatchError):
+        verify_copy(copy.path)
+    gate.close()
+    assert not Path(copy.path).exists()
+
+
+def test_a_refusal_and_an_outage_end_the_lease(gates, people, tmp_path, monkeypatch):  # noqa: F811
+    gate = gates(LONG)
+    copy = gate.admit(str(approved_version(people, "leased", tmp_path)))
+    with outage(gate):
+        gate.renew()
+        assert copy.refusal() is None
+        for clock in ("steady", "wall"):
+            with monkeypatch.context() as patch:
+                later(patch, **{clock: 3600})
+                gate.renew()
+                assert "expired" in copy.refusal()
+    yes = copy.lease
+    people.approver.withdraw_approval("leased/1", **PRODUCTION)
+    gate.renew()
+    gate._update(copy, yes)  # a slow response
+    assert "leased" in copy.refusal()
+
+
+def test_the_cache_bridges_an_outage_up_to_its_maximum_age(gates, adapter, tmp_path, monkeypatch):
+    base = str(adapter.folder.parent / "base")
+    gate = gates(replace(LONG, cache=str(tmp_path), max_age=1800), _serving.roots_of(base))
+    model, copy = gate.admit_model(base, as_base=True), gate.admit(str(adapter.folder))
+    first = {model.lease, copy.lease}
+    with outage(gate):
+        gate.renew()
+        assert not first & {model.lease, copy.lease}
+        assert model.refusal() is None
+        assert gate.admit(str(adapter.folder)).refusal() is None
+        later(monkeypatch, steady=1800)
+        assert "expired" in copy.refusal()
+
+
+def test_a_revoked_base_stops_its_adapters_and_itself(gates, people, cluster, tmp_path):  # noqa: F811
+    base = tmp_path / "base"
+    base.mkdir()
+    (base / "weights").write_text("poisoned")
+    people.author.command("base register", base, base="poisoned")
+    gate = gates(LONG, _serving.roots_of(str(base)))
+    model = gate.admit_model(str(base), as_base=True)
+    copy = gate.admit(str(approved_version(people, "victim", tmp_path, "base/poisoned")))
+    assert model.refusal() is None
+    with tally_ledger.connect(key=[cluster.key("admin"), cluster.key("approver")]) as two:
+        two.command("base status", base="poisoned", status="revoked")
+    gate.renew()
+    assert "revoked" in copy.refusal()
+    assert "revoked" in model.refusal()
+
+
+def test_only_the_copies_of_a_killed_server_are_deleted(tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    (live, lock), (killed, released) = _serving._new_folder(), _serving._new_folder()
+    os.close(released)
+    os.close(_serving._new_folder()[1])
+    assert (Path(live).exists(), Path(killed).exists()) == (True, False)
+    os.close(lock)
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("TALLY_STOP_WITHIN", "0"),
+        ("TALLY_STOP_WITHIN", "inf"),
+        ("TALLY_STOP_WITHIN", "soon"),
+        ("TALLY_CACHE", "cache"),
+        ("TALLY_MAX_AGE", "12h"),
+        ("TALLY_REQUIRE_APPROVED_MODEL", "yes"),
+    ],
+)
+def test_an_invalid_setting_is_an_error(name, value, monkeypatch):
+    monkeypatch.setenv(name, value)
+    with pytest.raises(errors.InvalidError, match=name):
+        Settings.read("production")
