@@ -271,6 +271,25 @@ def test_no_name_resolves_to_a_revoked_version(server, logged, cluster):
     client.delete_registered_model("renamed")
 
 
+def test_an_unregistered_environment_hides_no_revocation(server, logged, cluster, monkeypatch):
+    store, name, files = server.store, "nowhere", logged()
+    add_version(server.client, name, files)
+    server.client.set_registered_model_alias(name, "good", "1")
+    monkeypatch.setattr("tally_ledger.mlflow.caller", lambda: "author")
+    monkeypatch.setenv("TALLY_ALIASES", "champion=unregistered")
+    monkeypatch.setenv("TALLY_STAGES", "")
+    refused("'unregistered' is not", store.set_registered_model_alias, name, "champion", 1)
+    assert store.get_model_version_by_alias(name, "good").version == 1
+    revoke(cluster, f"{name}/1")
+    for governed in ("", "Production=production"):
+        monkeypatch.setenv("TALLY_STAGES", governed)
+        for alias in ("good", "latest"):
+            refused("revoked", store.get_model_version_by_alias, name, alias)
+    monkeypatch.setenv("TALLY_STAGES", "")
+    logged(run=files.run)
+    refused("differ from those", store.set_registered_model_alias, name, "other", 1)
+
+
 def test_nothing_resolves_without_the_ledger(server, logged, monkeypatch):
     add_version(server.client, "alone", logged())
     server.client.set_registered_model_alias("alone", "good", "1")

@@ -8,15 +8,18 @@ the version, for example by a revocation. Without an answer from the ledger, not
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from mlflow.exceptions import MlflowException
 from mlflow.prompt.constants import _PROMPT_SOURCE_PLACEHOLDERS
 from mlflow.protos.databricks_pb2 import PERMISSION_DENIED, TEMPORARILY_UNAVAILABLE
 
-from .._calls import setting
+from .._calls import setting, text
 from .._ledger import connect
 from .._present import Question
+from .._present import subject as subject_of
+from .._receipt import denied, failed, trusted
+from .._tally import lib
 from ..errors import (
     AbsentError,
     MismatchError,
@@ -36,6 +39,7 @@ PROMPT_SOURCES = _PROMPT_SOURCE_PLACEHOLDERS
 TIMEOUT_S = 5  # of one question
 PAUSE_S = 2  # after a failure, questions fail at once, so that a search does not wait for each
 UNAPPROVED = ("not_approved", "approval_expired", "unknown")  # reasons that stop no version
+STOPPING = ("bytes_revoked", "bytes_quarantined", "bytes_tainted", "version_ended", "parent_ended")
 HOW_TO_REGISTER = "set its tag tally.base, or run `python -m tally_ledger.mlflow_import`"
 
 
@@ -63,12 +67,20 @@ class NoAnswerError(TallyError):
     retry = True
 
 
+class Verdict(NamedTuple):
+    root: str  # the registered manifest root, or "" if the version is not registered
+    refusal: str  # the reason for a no, or ""
+
+
+UNREGISTERED = Verdict("", "")
+
+
 class Gate:
     """Asks the ledger about versions. It caches no answers. Thread-safe."""
 
     def __init__(self, files: Files) -> None:
         self._files = files
-        self._ledger: Ledger = connect(trust=setting("TALLY_TRUST"), timeout=TIMEOUT_S)
+        self._ledger: Ledger = connect(key=str(setting("TALLY_KEY")), timeout=TIMEOUT_S)
         self._failure = (0.0, "")  # the end of the pause, and the cause
 
     def demand(
@@ -85,19 +97,13 @@ class Gate:
         if version.status != "READY":
             raise NotApprovedError(f"{title} has the status {version.status}", HOW_TO_REGISTER)
         subject = model and f"{model}/{version.version}"
-        # Only an approval makes the ledger ignore findings that are not binding.
-        approving = {*environments().values(), *stages().values()} or {"production"}
-        places = [environment] if environment else sorted(approving)
-        answer = self._best(places, subject, None) if subject else None
-        registered = answer and answer.manifest_root
+        verdict = self._verdict(environment, subject, None) if subject else UNREGISTERED
+        registered = verdict.root
         if not registered and environment:
             raise NotApprovedError(f"{title} is not registered in the ledger", HOW_TO_REGISTER)
         if not registered and (root := self._files.last_root(uri)):  # its import was refused
-            answer = self._best(places, None, root)
-        refusal = None
-        if answer and not answer.approved and (environment or _stops(answer)):
-            refusal = IneligibleError(f"{title}: {_why(answer)}")
-        if registered and (again or (environment and not refusal)):
+            verdict = self._verdict(None, None, root)
+        if registered and (again or (environment and not verdict.refusal)):
             root = self._files.root(uri, again=again)
             if root != registered:
                 raise MismatchError(
@@ -105,33 +111,68 @@ class Gate:
                     f"{root[:16]} instead of {registered[:16]})",
                     "restore the files, or create a new version",
                 )
-        if refusal:
-            raise refusal
+        if verdict.refusal:
+            raise IneligibleError(f"{title}: {verdict.refusal}")
 
-    def _best(self, places: list[str], version: str | None, root: str | None) -> Answer | None:
-        """Return a yes from any environment, or else the last no. None: it is not registered."""
-        answer = None
-        for place in places:
-            answer = self._ask(place, version, root)
-            if answer is None or answer.approved:
-                break
-        return answer
-
-    def _ask(self, environment: str, version: str | None, root: str | None) -> Answer | None:
+    def _verdict(self, environment: str | None, version: str | None, root: str | None) -> Verdict:
         until, cause = self._failure
         if time.monotonic() < until:
             raise NoAnswerError(cause)
+        try:
+            if not environment:
+                return self._ungoverned(version, root)
+            answer = self._ask(environment, version, root)
+        except TallyError as error:
+            if error.retry:
+                self._failure = (time.monotonic() + PAUSE_S, str(error))
+            raise
+        if answer is None:
+            return UNREGISTERED
+        return Verdict(answer.manifest_root, "" if answer.approved else _why(answer))
+
+    def _ungoverned(self, version: str | None, root: str | None) -> Verdict:
+        """Ask in each environment, because only an approval outweighs a non-binding finding."""
+        verdict = None
+        for place in sorted({*environments().values(), *stages().values()} or {"production"}):
+            try:
+                answer = self._ask(place, version, root)
+            except NotFoundError:
+                continue  # the environment is not registered
+            if answer is None:
+                return UNREGISTERED
+            if answer.approved:
+                return Verdict(answer.manifest_root, "")
+            if not verdict or not verdict.refusal:
+                verdict = Verdict(answer.manifest_root, _why(answer) if _stops(answer) else "")
+        return verdict or (self._dry_run(version) if version else UNREGISTERED)
+
+    def _ask(self, environment: str, version: str | None, root: str | None) -> Answer | None:
+        """Return None for an unregistered version, and raise for an unregistered environment."""
         question = Question(strict=False, environment=environment, version=version)
         if root:
             question.struct.check.manifest_root = question._root(root)
         try:
             return self._ledger._answer(None, question.struct)
-        except NotFoundError:
-            return None
-        except TallyError as error:
-            if error.retry:
-                self._failure = (time.monotonic() + PAUSE_S, str(error))
+        except NotFoundError as error:
+            if f"{subject_of('version', version)} is not registered" in error.why:
+                return None
             raise
+
+    def _dry_run(self, version: str) -> Verdict:
+        """A check needs an environment. Without one, ask whether an alias could be set."""
+        ledger, model = self._ledger, version.partition("/")[0]
+        # MLflow allows no dot in an alias, so this one is never set.
+        event = ledger.draft("alias set", model=model, version=version, alias="tally.probe")
+        batch = ledger._sign(event, trusted(setting("TALLY_TRUST")))
+        rules = ledger._ask(
+            _rules, lib.tally_client_ask, batch.events[0].data, batch.events[0].size
+        )
+        stopping = tuple(rule for rule in rules if text(lib.tally_rule(rule).name) in STOPPING)
+        return Verdict(event["alias_set"]["new_root"], denied(stopping).why)
+
+
+def _rules(result: Any) -> tuple[int, ...]:
+    return failed(result.outcome.failed_rules_count, result.outcome.failed_rules)
 
 
 def _stops(answer: Answer) -> bool:
@@ -141,6 +182,8 @@ def _stops(answer: Answer) -> bool:
 
 
 def _why(answer: Answer) -> str:
+    if answer.reason == "unspecified":
+        return answer.why
     if answer.reason != "not_approved":
         return f"{answer.why} ({answer.reason})"
     return (
