@@ -386,10 +386,9 @@ START_TEST(prove)
     must_run("prove --cluster=u --index=1 --out=p");
     ck_assert(printed("proof of record 1 written to p, not verified (no --trust)\n"));
     must_run("verify --trust=t --proof=p");
-    ck_assert_int_eq(cli_run("prove --cluster=u --index=0 --out=p"), TALLY_E_CONFLICT);
-    must_run("prove --cluster=u --index=0 --out=q --json");
+    must_run("prove --cluster=u --index=0 --out=p --json"); /* replaces the older one */
     ck_assert(printed("\"checked\": false"));
-    must_run("verify --trust=t --proof=q");
+    must_run("verify --trust=t --proof=p");
     ck_assert(printed("ledger.genesis"));
 }
 END_TEST

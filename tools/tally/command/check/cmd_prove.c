@@ -4,10 +4,10 @@
 
 #include "base/limits.h"
 #include "base/os/disk.h"
+#include "base/os/file.h"
 #include "cli/out.h"
 #include "command/commands.h"
 #include "log/cluster.h"
-#include "submit/receipt_file.h"
 #include "submit/submit_receipt.h"
 
 enum { ARENA_SIZE_MAX = 32 * 1024 * 1024 };
@@ -44,7 +44,7 @@ static enum tally_err prove(struct cli *cli, struct tally_client *client, struct
     if (proof.data == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     err = check_proof(cli, client, arena, deadline_ms, &proof);
     if (err != TALLY_OK) return err;
-    err = receipt_file_refresh(out, proof, &diag);
+    err = file_write(out, proof, 0644, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     const bool checked = cli_text(cli, "trust") != NULL;
     if (cli_flag(cli, "json"))
@@ -98,7 +98,6 @@ static const struct cli_exit prove_exits[] = {
     {TALLY_E_SIGNATURE, "with --trust: a signature does not verify"},
     {TALLY_E_NOT_FOUND, "the record does not exist"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
-    {TALLY_E_CONFLICT, "FILE holds the receipt of another record"},
     {TALLY_E_QUORUM, "the required cosignatures did not arrive in time"},
 };
 const struct cli_command command_prove = {
