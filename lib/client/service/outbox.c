@@ -383,7 +383,7 @@ enum tally_err outbox_add(struct outbox *outbox, const struct outbox_batch *batc
     if (!write_at(outbox->fd, frame, size, outbox->end) ||
         !write_head(outbox->fd, &outbox->head) || fdatasync(outbox->fd) != 0) {
         err = refuse(outbox->path, strerror(errno), TALLY_E_IO, diag);
-        (void)ftruncate(outbox->fd, (off_t)outbox->end);
+        (void)!ftruncate(outbox->fd, (off_t)outbox->end);
     } else {
         outbox->end += size;
     }
@@ -407,7 +407,7 @@ void outbox_done(struct outbox *outbox, uint32_t count, const struct outbox_seen
         outbox->head.first = outbox->head.sure = outbox->end = HEAD_SIZE;
     /* The write is not synced and may fail; at worst, a batch is sent again. */
     (void)write_head(outbox->fd, &outbox->head);
-    if (outbox->end == HEAD_SIZE) (void)ftruncate(outbox->fd, HEAD_SIZE);
+    if (outbox->end == HEAD_SIZE) (void)!ftruncate(outbox->fd, HEAD_SIZE);
 }
 
 enum tally_err outbox_refuse(struct outbox *outbox, const struct outbox_batch *batch,
