@@ -10,10 +10,12 @@ static const char *const kinds[] = {"human", "service", "robot", NULL};
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 #define NAME(name, member)                                                                     \
-    {                                                                                          \
-        .key = (name), .type = CONFIG_TEXT, .required = true, .min = 1,                        \
-        .max = LIMIT_NAME_SIZE, .offset = (member)                                             \
-    }
+    {.key = (name),                                                                            \
+     .type = CONFIG_TEXT,                                                                      \
+     .required = true,                                                                         \
+     .min = 1,                                                                                 \
+     .max = LIMIT_NAME_SIZE,                                                                   \
+     .offset = (member)}
 
 static const struct config_field member_fields[] = {
     NAME("name", offsetof(struct genesis_config_member, name)),

@@ -41,15 +41,19 @@ enum { MEMORY_MIB_MAX = 1 << 20 };
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 #define URL(name, is_required, member)                                                         \
-    {                                                                                          \
-        .key = (name), .type = CONFIG_TEXT, .required = (is_required), .min = 1,               \
-        .max = LIMIT_URL_SIZE, .offset = (member)                                              \
-    }
+    {.key = (name),                                                                            \
+     .type = CONFIG_TEXT,                                                                      \
+     .required = (is_required),                                                                \
+     .min = 1,                                                                                 \
+     .max = LIMIT_URL_SIZE,                                                                    \
+     .offset = (member)}
 #define FILE_PATH(name, member)                                                                \
-    {                                                                                          \
-        .key = (name), .type = CONFIG_PATH, .required = true, .min = 1, .max = PATH_MAX_SIZE,  \
-        .offset = (member)                                                                     \
-    }
+    {.key = (name),                                                                            \
+     .type = CONFIG_PATH,                                                                      \
+     .required = true,                                                                         \
+     .min = 1,                                                                                 \
+     .max = PATH_MAX_SIZE,                                                                     \
+     .offset = (member)}
 
 static const struct config_field init_fields[] = {
     FILE_PATH("genesis", offsetof(struct node_config_init, genesis)),

@@ -52,15 +52,17 @@ static const char *const environment_kinds[] = {"development", "test", "staging"
                                                 NULL};
 
 #define CASE_NAME(word)                                                                        \
-    {                                                                                          \
-        .key = (word), .type = CONFIG_TEXT, .required = true, .min = 1, .max = CASE_NAME_SIZE, \
-        .offset = offsetof(struct raw_case, name)                                              \
-    }
+    {.key = (word),                                                                            \
+     .type = CONFIG_TEXT,                                                                      \
+     .required = true,                                                                         \
+     .min = 1,                                                                                 \
+     .max = CASE_NAME_SIZE,                                                                    \
+     .offset = offsetof(struct raw_case, name)}
 #define CASE_CHOICE(word, member, list)                                                        \
-    {                                                                                          \
-        .key = (word), .type = CONFIG_CHOICE, .choices = (list),                               \
-        .offset = offsetof(struct raw_case, member)                                            \
-    }
+    {.key = (word),                                                                            \
+     .type = CONFIG_CHOICE,                                                                    \
+     .choices = (list),                                                                        \
+     .offset = offsetof(struct raw_case, member)}
 #define CASE_PERSONS(word, member)                                                             \
     POLICY_YAML_TEXTS(word, struct raw_case, member, POLICY_PERSONS_MAX, false)
 #define VIEW_FIELDS                                                                            \

@@ -61,7 +61,7 @@ static void compress(uint32_t value[8], const uint8_t block[BLAKE3_BLOCK_BYTES],
     v[15] = flags;
     memcpy(m, block, sizeof m);
     for (int i = 0; i < 16; i++) m[i] = le32toh(m[i]);
-        /* Unrolling removes the permutation's moves, and is 1.5 times as fast. */
+    /* Unrolling removes the permutation's moves, and is 1.5 times as fast. */
 #pragma GCC unroll 7
     for (int i = 0; i < ROUNDS; i++) mix_round(v, m);
     for (int i = 0; i < 8; i++) value[i] = v[i] ^ v[i + 8];

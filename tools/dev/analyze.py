@@ -21,6 +21,8 @@ KEPT_S = 30 * 24 * 3600
 INCLUDE = re.compile(rb'^\s*#\s*include\s*[<"]([^>"]+)[>"]', re.M)
 FOLDERS = [ROOT / name for name in ("lib", "lib/include", "node", "tools", "tools/tally", "tests")]
 PUBLIC = ROOT / "lib/include/tally"
+# Versions of clang-format disagree about layout. Every supported release has this one.
+FORMAT = "clang-format-19"
 # Left to the compilers and clang-tidy.
 CPPCHECK_LEAVES = [
     "missingIncludeSystem",
@@ -29,6 +31,7 @@ CPPCHECK_LEAVES = [
     "nullPointer",  # knows neither ASSERT nor Check
     "internalAstError",  # cannot parse `c ? (struct s){0} : x`
     "readdirCalled",  # readdir is safe on a directory stream of one's own
+    "normalCheckLevelMaxBranches",  # a notice about the depth of analysis, which cppcheck 2.17 counts as a failure
 ]
 CPPCHECK = ["cppcheck", "--quiet", "--std=c11", "--language=c", "--library=posix",
             "--enable=warning,performance,portability", "--inline-suppr", "--error-exitcode=1",
@@ -86,7 +89,7 @@ def findings(text):
 
 def analyze(path, build, in_database):
     """What the tools say about one file; empty when nothing."""
-    commands = [["clang-format", "--dry-run", "-Werror", str(path)]]
+    commands = [[FORMAT, "--dry-run", "-Werror", str(path)]]
     if path.suffix == ".h":
         compilers = [GNU] + (STRICT if path.parent == PUBLIC else [])
         commands += [words + ALONE + ["-isystem", f"{build}/proto", "-include", str(path), os.devnull] for words in compilers]
@@ -111,7 +114,7 @@ def main():
     paths = sorted({ROOT / name for name in listed if (ROOT / name).is_file()})
     settings = "\0".join(TIDY + CPPCHECK + ALONE).replace(str(ROOT), "").encode()
     settings += b"".join(subprocess.run([tool, "--version"], capture_output=True, check=True).stdout
-                         for tool in ("clang-format", "clang-tidy", "cppcheck", "gcc"))
+                         for tool in (FORMAT, "clang-tidy", "cppcheck", "gcc"))
     settings += b"".join((ROOT / path).read_bytes() for path in (".clang-format", ".clang-tidy", "tests/.clang-tidy"))
     PASSED.mkdir(parents=True, exist_ok=True)
     for old in PASSED.iterdir():

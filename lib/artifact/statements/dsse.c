@@ -271,8 +271,8 @@ static struct bytes pae_of_0_2(const char *payload_type, struct bytes payload,
         } else if (c < ' ' || c > '~') {
             text[size++] = '\\';
             text[size++] = 'x';
-            text[size++] = (uint8_t) "0123456789abcdef"[c >> 4];
-            text[size++] = (uint8_t) "0123456789abcdef"[c & 15];
+            text[size++] = (uint8_t)"0123456789abcdef"[c >> 4];
+            text[size++] = (uint8_t)"0123456789abcdef"[c & 15];
         } else {
             text[size++] = c;
         }

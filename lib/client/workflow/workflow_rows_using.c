@@ -22,16 +22,14 @@ static const struct workflow_option withdrawn[] = {
 };
 
 #define EMERGENCY                                                                              \
-    {                                                                                          \
-        .name = "emergency", .argument = "INCIDENT",                                           \
-        .text = "act under the emergency that you opened for this incident, which bypasses "   \
-                "the policy"                                                                   \
-    }
+    {.name = "emergency",                                                                      \
+     .argument = "INCIDENT",                                                                   \
+     .text = "act under the emergency that you opened for this incident, which bypasses "      \
+             "the policy"}
 #define LIVE_VERSION                                                                           \
-    {                                                                                          \
-        .name = "version", .argument = "MODEL/VERSION",                                        \
-        .text = "the version, if several are live at the endpoint"                             \
-    }
+    {.name = "version",                                                                        \
+     .argument = "MODEL/VERSION",                                                              \
+     .text = "the version, if several are live at the endpoint"}
 
 static const struct workflow_option emergency[] = {EMERGENCY, {.name = ""}};
 static const struct workflow_option retired[] = {LIVE_VERSION, EMERGENCY, {.name = ""}};

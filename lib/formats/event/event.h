@@ -96,7 +96,7 @@ struct event_upgrade {
     const struct event_support {
         uint32_t member;
         uint8_t signature[SIGN_SIGNATURE_BYTES];
-    } * support; /* ascending by member, each once */
+    } *support; /* ascending by member, each once */
 };
 
 struct event_rotation {

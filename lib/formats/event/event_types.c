@@ -13,7 +13,7 @@ const struct event_type_info *const event_types[] = {
 };
 
 static const struct event_type_info *const by_number[] = {
-#define X(NAME, name, number) [(number)-EVENT_LEDGER_GENESIS] = &event_type_##name,
+#define X(NAME, name, number) [(number) - EVENT_LEDGER_GENESIS] = &event_type_##name,
     EVENT_TYPE_TABLE(X)
 #undef X
 };

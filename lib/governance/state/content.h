@@ -68,7 +68,7 @@ struct passes {
         uint64_t index;
         const char *actor;
         struct authority authority;
-    } * items;
+    } *items;
 };
 TALLY_NODISCARD enum tally_err passes_get(const struct entries *entries,
                                           const struct tally_hash *root,

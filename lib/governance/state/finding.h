@@ -13,7 +13,7 @@ struct authority {
     struct authority_scope {
         const char *prefix; /* first segments of subjects; "": all subjects */
         bool covered;
-    } * scopes;
+    } *scopes;
 };
 bool authority_covers(const struct authority *authority, const char *subject);
 /* Does `wider` cover every subject that `narrower` covers? */

@@ -32,14 +32,14 @@ struct terms {
     struct voter {
         const char *principal;
         uint64_t index; /* of the vote */
-    } * voters;
+    } *voters;
     /* The passes that the request listed, if they were recorded under the same model. */
     struct approval_pass {
         struct tally_hash event;
         uint64_t index;
         uint8_t kind; /* enum policy_evidence_kind */
         const char *suite;
-    } * passes;
+    } *passes;
     struct requirements requirements; /* that the approval met */
 };
 /* Zeros if the version was never approved there. */

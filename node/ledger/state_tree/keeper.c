@@ -107,7 +107,7 @@ struct changes {
     struct change {
         struct state_tree_leaf leaf;
         uint64_t note;
-    } * items;
+    } *items;
     size_t count, capacity;
     uint64_t next; /* note */
 };

@@ -69,18 +69,9 @@ static struct compared beside(const char *statement)
 
 /* ---- models -------------------------------------------------------------------------- */
 
-#define CONFIG                                                                                 \
-    {                                                                                          \
-        "config", "rank 8"                                                                     \
-    }
-#define SUB                                                                                    \
-    {                                                                                          \
-        "sub/config", "rank 16"                                                                \
-    }
-#define EMPTY                                                                                  \
-    {                                                                                          \
-        "sub/empty", ""                                                                        \
-    }
+#define CONFIG {"config", "rank 8"}
+#define SUB    {"sub/config", "rank 16"}
+#define EMPTY  {"sub/empty", ""}
 
 /* Each digest form, of these bytes and of others. Of an empty file there are no pieces. Pieces
  * of another length need no digest. */
@@ -249,9 +240,7 @@ END_TEST
 
 #define OLD_CONFIGS                                                                            \
     {"config", "file-sha256", "rank 8"}, {"sub/config", "file-sha256", "rank 16"},             \
-    {                                                                                          \
-        "sub/empty", "file-sha256", ""                                                         \
-    }
+        {"sub/empty", "file-sha256", ""}
 
 START_TEST(old_models)
 {

@@ -87,10 +87,7 @@ static void write_bytes(const char *name, const void *data, size_t size)
     "\000\200\001\000\000\000\000\141\056\156\160\171\120\113\005\006"                         \
     "\000\000\000\000\001\000\001\000\063\000\000\000\151\000\000\000"                         \
     "\000\000"
-#define ROW(name, content, kind)                                                               \
-    {                                                                                          \
-        name, content, sizeof(content) - 1, kind                                               \
-    }
+#define ROW(name, content, kind) {name, content, sizeof(content) - 1, kind}
 
 static const struct {
     const char *name, *content;

@@ -9,11 +9,8 @@
 #include "support/check_main.h"
 #include "support/folder.h"
 
-#define TEXT(text)                                                                             \
-    {                                                                                          \
-        (const uint8_t *)(text), sizeof(text) - 1                                              \
-    }
-#define CLASS "ctransformers.training_args\nTrainingArguments\n"
+#define TEXT(text) {(const uint8_t *)(text), sizeof(text) - 1}
+#define CLASS      "ctransformers.training_args\nTrainingArguments\n"
 /* An instance with one attribute. */
 #define WITH(value) TEXT("\x80\2" CLASS "q\0)\x81}(X\1\0\0\0a" value "ub.")
 #define PLAIN       WITH("ctorch\ndevice\nX\3\0\0\0cpu\x85R")

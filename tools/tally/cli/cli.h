@@ -108,38 +108,35 @@ enum tally_err cli_failf(struct cli *cli, enum tally_err err, const char *format
 void cli_note(struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Options that several commands share. */
-#define CLI_JSON                                                                               \
-    {                                                                                          \
-        .name = "json", .type = CLI_FLAG, .text = "print the result as JSON"                   \
-    }
+#define CLI_JSON {.name = "json", .type = CLI_FLAG, .text = "print the result as JSON"}
 #define CLI_CLUSTER                                                                            \
-    {                                                                                          \
-        .name = "cluster", .type = CLI_URLS, .required = true, .argument = "URL[,URL]",        \
-        .text = "client addresses of one or more nodes, as tls+tcp://host:port",               \
-        .variable = "TALLY_CLUSTER"                                                            \
-    }
+    {.name = "cluster",                                                                        \
+     .type = CLI_URLS,                                                                         \
+     .required = true,                                                                         \
+     .argument = "URL[,URL]",                                                                  \
+     .text = "client addresses of one or more nodes, as tls+tcp://host:port",                  \
+     .variable = "TALLY_CLUSTER"}
 #define CLI_KEY(whose)                                                                         \
-    {                                                                                          \
-        .name = "key", .type = CLI_TEXT, .required = true, .argument = "FILE", .text = (whose) \
-    }
+    {.name = "key", .type = CLI_TEXT, .required = true, .argument = "FILE", .text = (whose)}
 #define CLI_CA                                                                                 \
-    {                                                                                          \
-        .name = "ca", .type = CLI_TEXT, .argument = "FILE",                                    \
-        .text = "PEM file with the nodes' certificates, or a trust file with their keys; if "  \
-                "none is set, the file of --trust or $TALLY_TRUST is used",                    \
-        .variable = "TALLY_CA"                                                                 \
-    }
+    {.name = "ca",                                                                             \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "PEM file with the nodes' certificates, or a trust file with their keys; if "     \
+             "none is set, the file of --trust or $TALLY_TRUST is used",                       \
+     .variable = "TALLY_CA"}
 #define CLI_FRESH                                                                              \
-    {                                                                                          \
-        .name = "fresh", .type = CLI_FLAG,                                                     \
-        .text = "make the read linearizable, so that it includes every event that was "        \
-                "acknowledged before the request"                                              \
-    }
+    {.name = "fresh",                                                                          \
+     .type = CLI_FLAG,                                                                         \
+     .text = "make the read linearizable, so that it includes every event that was "           \
+             "acknowledged before the request"}
 #define CLI_TIMEOUT                                                                            \
-    {                                                                                          \
-        .name = "timeout", .type = CLI_NUMBER, .min = 1, .max = 3600, .argument = "SECONDS",   \
-        .text = "give up after this many seconds (default 30)"                                 \
-    }
+    {.name = "timeout",                                                                        \
+     .type = CLI_NUMBER,                                                                       \
+     .min = 1,                                                                                 \
+     .max = 3600,                                                                              \
+     .argument = "SECONDS",                                                                    \
+     .text = "give up after this many seconds (default 30)"}
 #define CLI_COUNT(array) (sizeof(array) / sizeof(array)[0])
 
 #endif

@@ -21,10 +21,12 @@
 
 /* The --jobs option of commands that audit. audit_threads() reads it. */
 #define AUDIT_JOBS                                                                             \
-    {                                                                                          \
-        .name = "jobs", .type = CLI_NUMBER, .min = 1, .max = POOL_THREADS_MAX,                 \
-        .argument = "N", .text = "number of worker threads (default: one per core)"            \
-    }
+    {.name = "jobs",                                                                           \
+     .type = CLI_NUMBER,                                                                       \
+     .min = 1,                                                                                 \
+     .max = POOL_THREADS_MAX,                                                                  \
+     .argument = "N",                                                                          \
+     .text = "number of worker threads (default: one per core)"}
 
 /* Callbacks that receive every record in order, after it has been replayed. Do not trust the
  * records until audit_run() returns TALLY_OK: signatures are verified after replay, and the

@@ -18,16 +18,18 @@
 
 /* The options that select a source and the trust file that it must satisfy. */
 #define SOURCE_FROM_LOG                                                                        \
-    {                                                                                          \
-        .name = "from-log", .type = CLI_TEXT, .required = true, .argument = "DIR|URL",         \
-        .text = "directory written by 'tally export', or client URLs of nodes",                \
-        .variable = "TALLY_CLUSTER"                                                            \
-    }
+    {.name = "from-log",                                                                       \
+     .type = CLI_TEXT,                                                                         \
+     .required = true,                                                                         \
+     .argument = "DIR|URL",                                                                    \
+     .text = "directory written by 'tally export', or client URLs of nodes",                   \
+     .variable = "TALLY_CLUSTER"}
 #define SOURCE_TRUST                                                                           \
-    {                                                                                          \
-        .name = "trust", .type = CLI_TEXT, .argument = "FILE",                                 \
-        .text = "trust file that the checkpoint must satisfy", .variable = "TALLY_TRUST"       \
-    }
+    {.name = "trust",                                                                          \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "trust file that the checkpoint must satisfy",                                    \
+     .variable = "TALLY_TRUST"}
 
 /* How strictly the checkpoint is checked against the trust file. */
 enum source_trust {

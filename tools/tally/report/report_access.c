@@ -421,7 +421,7 @@ static enum tally_err compromised_row(struct report *report, const struct replay
 
     if (index < compromised->since || index > compromised->revoked) return TALLY_OK;
     if (!revocation && !signed_by(&item->record, &compromised->key_id)) return TALLY_OK;
-    all->pending[index / 8] &= (uint8_t) ~(1U << index % 8); /* prevents a second row */
+    all->pending[index / 8] &= (uint8_t)~(1U << index % 8); /* prevents a second row */
     return add_row(report, item, compromised,
                    revocation ? "the revocation" : "signed in the window");
 }

@@ -27,43 +27,40 @@ struct json_t;
 
 /* Options of every command that appends. */
 #define SUBMIT_OUT                                                                             \
-    {                                                                                          \
-        .name = "out", .type = CLI_TEXT, .argument = "FILE",                                   \
-        .text = "file to write the receipt to (.tlog-proof); required unless --ack=committed"  \
-    }
+    {.name = "out",                                                                            \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "file to write the receipt to (.tlog-proof); required unless --ack=committed"}
 /* --out for commands that choose a default name with submit_name_receipt(). */
 #define SUBMIT_RECEIPT                                                                         \
-    {                                                                                          \
-        .name = "out", .type = CLI_TEXT, .argument = "FILE",                                   \
-        .text = "file to write the receipt to (default: a new .tlog-proof file named after "   \
-                "the subject and event type)"                                                  \
-    }
+    {.name = "out",                                                                            \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "file to write the receipt to (default: a new .tlog-proof file named after "      \
+             "the subject and event type)"}
 #define SUBMIT_ACK                                                                             \
-    {                                                                                          \
-        .name = "ack", .type = CLI_TEXT, .argument = "proof|committed",                        \
-        .text =                                                                                \
-            "wait for the receipt (proof, the default), or only until the event is committed"  \
-    }
+    {.name = "ack",                                                                            \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "proof|committed",                                                            \
+     .text =                                                                                   \
+         "wait for the receipt (proof, the default), or only until the event is committed"}
 #define SUBMIT_TRUST                                                                           \
-    {                                                                                          \
-        .name = "trust", .type = CLI_TEXT, .argument = "FILE",                                 \
-        .text = "trust file against which the receipt is verified before it is written",       \
-        .variable = "TALLY_TRUST"                                                              \
-    }
+    {.name = "trust",                                                                          \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "trust file against which the receipt is verified before it is written",          \
+     .variable = "TALLY_TRUST"}
 
 #define SUBMIT_DENIAL                                                                          \
-    {                                                                                          \
-        .name = "record-denial", .type = CLI_FLAG,                                             \
-        .text = "record the denial even if only a precondition failed (default: print it and " \
-                "record nothing)"                                                              \
-    }
+    {.name = "record-denial",                                                                  \
+     .type = CLI_FLAG,                                                                         \
+     .text = "record the denial even if only a precondition failed (default: print it and "    \
+             "record nothing)"}
 
 /* The exit status entry for a denied event. */
 #define SUBMIT_DENIED                                                                          \
-    {                                                                                          \
-        TALLY_E_DENIED, "the rules denied the event, and the output names them; the denial "   \
-                        "is recorded unless only a precondition failed"                        \
-    }
+    {TALLY_E_DENIED, "the rules denied the event, and the output names them; the denial "      \
+                     "is recorded unless only a precondition failed"}
 
 struct submit {
     struct cli *cli;

@@ -48,10 +48,7 @@ EVENT_TYPE_TABLE(X)
 
 /* Define a field: its name in proto/event.proto, an example (for most forms), its description,
  * and then modifiers such as MAYBE. */
-#define FIELD(n, f, t, ...)                                                                    \
-    {                                                                                          \
-        .name = (n), .form = (f), .text = (t), __VA_ARGS__                                     \
-    }
+#define FIELD(n, f, t, ...)   {.name = (n), .form = (f), .text = (t), __VA_ARGS__}
 #define FIELD_HASH(n, t, ...) FIELD(n, FORM_HASH, t, __VA_ARGS__)
 #define FIELD_KEY(n, t, ...)  FIELD(n, FORM_KEY, t, __VA_ARGS__)
 #define FIELD_BYTES(n, low, high, t, ...)                                                      \
@@ -85,8 +82,6 @@ EVENT_TYPE_TABLE(X)
 
 /* The rows of a message, an array of them. */
 #define EVENT_MESSAGE(message, rows)                                                           \
-    {                                                                                          \
-        &tally__##message##__descriptor, rows, sizeof(rows) / sizeof(rows)[0]                  \
-    }
+    {&tally__##message##__descriptor, rows, sizeof(rows) / sizeof(rows)[0]}
 
 #endif

@@ -247,40 +247,39 @@ static enum tally_err run(struct cli *cli)
 
 #define COMMON_OPTIONS                                                                         \
     SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT, CLI_JSON,                  \
-    {                                                                                          \
-        .name = "csv", .type = CLI_FLAG,                                                       \
-        .text = "print CSV (RFC 4180); the coverage summary goes to standard error"            \
-    }
+        {.name = "csv",                                                                        \
+         .type = CLI_FLAG,                                                                     \
+         .text = "print CSV (RFC 4180); the coverage summary goes to standard error"}
 #define INTERVAL_OPTIONS                                                                       \
     {.name = "from",                                                                           \
      .type = CLI_TEXT,                                                                         \
      .argument = "TIME",                                                                       \
      .text = "start of the interval, inclusive, as a date or time in UTC (default: genesis)"}, \
-    {                                                                                          \
-        .name = "to", .type = CLI_TEXT, .argument = "TIME",                                    \
-        .text = "end of the interval, exclusive, as a date or time in UTC (default: the end "  \
-                "of the log)"                                                                  \
-    }
+        {.name = "to",                                                                         \
+         .type = CLI_TEXT,                                                                     \
+         .argument = "TIME",                                                                   \
+         .text = "end of the interval, exclusive, as a date or time in UTC (default: the end " \
+                 "of the log)"}
 #define AT_OPTIONS                                                                             \
     {.name = "at",                                                                             \
      .type = CLI_TEXT,                                                                         \
      .argument = "TIME",                                                                       \
      .text = "report the state just before this time in UTC; a date means the start of that "  \
              "day (default: now)"},                                                            \
-    {                                                                                          \
-        .name = "on", .type = CLI_TEXT, .argument = "DATE",                                    \
-        .text = "report the state at the end of this day in UTC, instead of --at"              \
-    }
+        {.name = "on",                                                                         \
+         .type = CLI_TEXT,                                                                     \
+         .argument = "DATE",                                                                   \
+         .text = "report the state at the end of this day in UTC, instead of --at"}
 #define MODEL_OPTION                                                                           \
-    {                                                                                          \
-        .name = "model", .type = CLI_TEXT, .argument = "NAME",                                 \
-        .text = "include only this model, its versions and their artifacts"                    \
-    }
+    {.name = "model",                                                                          \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "NAME",                                                                       \
+     .text = "include only this model, its versions and their artifacts"}
 #define ENVIRONMENT_OPTION                                                                     \
-    {                                                                                          \
-        .name = "environment", .type = CLI_TEXT, .argument = "NAME",                           \
-        .text = "include only this environment and its endpoints"                              \
-    }
+    {.name = "environment",                                                                    \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "NAME",                                                                       \
+     .text = "include only this environment and its endpoints"}
 
 static const struct cli_option compute_options[] = {INTERVAL_OPTIONS, MODEL_OPTION,
                                                     COMMON_OPTIONS};

@@ -45,15 +45,13 @@ void question_with_leftovers(struct question_artifact *artifact, question_retry 
 bool question_has_other_base(const struct tally_answer *answer);
 
 #define QUESTION_BASE(prefix)                                                                  \
-    {                                                                                          \
-        .name = "base", .type = CLI_TEXT, .argument = "DIR|ROOT",                              \
-        .text = prefix                                                                         \
-            "directory, manifest root or cached hub id of the base model; the answer is no "   \
-            "unless it is the approved base"                                                   \
-    }
+    {.name = "base",                                                                           \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "DIR|ROOT",                                                                   \
+     .text = prefix                                                                            \
+     "directory, manifest root or cached hub id of the base model; the answer is no "          \
+     "unless it is the approved base"}
 #define QUESTION_STRICT(prefix)                                                                \
-    {                                                                                          \
-        .name = "strict", .type = CLI_FLAG, .text = prefix "answer no if there is any warning" \
-    }
+    {.name = "strict", .type = CLI_FLAG, .text = prefix "answer no if there is any warning"}
 
 #endif

@@ -343,11 +343,12 @@ static enum tally_err run_update(struct cli *cli)
 /* ---- the commands -------------------------------------------------------------------- */
 
 #define STOLEN_KEYS                                                                            \
-    {                                                                                          \
-        .name = "stolen-keys", .type = CLI_NUMBER, .max = LIMIT_VOTERS - 1, .argument = "F",   \
-        .text = "number of compromised node keys that verification tolerates (default: the "   \
-                "number in the genesis)"                                                       \
-    }
+    {.name = "stolen-keys",                                                                    \
+     .type = CLI_NUMBER,                                                                       \
+     .max = LIMIT_VOTERS - 1,                                                                  \
+     .argument = "F",                                                                          \
+     .text = "number of compromised node keys that verification tolerates (default: the "      \
+             "number in the genesis)"}
 
 static const struct cli_option update_options[] = {
     {.name = "trust",
