@@ -228,6 +228,16 @@ START_TEST(a_no_that_cannot_be_stored)
 }
 END_TEST
 
+START_TEST(a_newer_no_replaces_the_proof_in_out)
+{
+    static const char question[] = "--trust=trust --environment=production";
+
+    must(0, online(&yes, "--out=p"));
+    must(TALLY_E_NOT_APPROVED, online(&no, "--out=p --model=other"));
+    must(TALLY_E_NOT_APPROVED, cli_run("verify p %s %s --root=%s", question, other, root));
+}
+END_TEST
+
 START_TEST(late_cosignatures_are_awaited)
 {
     static char text[32 * 1024];
@@ -277,6 +287,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, the_newest_proof_wins);
     tcase_add_test(all, a_lagging_node_cannot_undo_a_revocation);
     tcase_add_loop_test(all, a_no_that_cannot_be_stored, 0, 3);
+    tcase_add_test(all, a_newer_no_replaces_the_proof_in_out);
     tcase_add_test(all, late_cosignatures_are_awaited);
     tcase_add_test(all, an_unusable_directory_is_reported);
     suite_add_tcase(suite, all);

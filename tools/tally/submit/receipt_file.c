@@ -6,26 +6,36 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
-#include "formats/note/tlogproof.h"
+#include "formats/receipt/receipt.h"
 
 enum content { NO_RECEIPT, SAME_RECORD, OTHER_RECORD };
 
+static bool read_extra(struct bytes file, struct arena *arena, struct proof_extra *ret_extra)
+{
+    struct tlogproof proof;
+
+    return tlogproof_parse(file.data, file.size, &proof, NULL) == TALLY_OK &&
+           receipt_read_extra(&proof, arena, ret_extra, NULL) == TALLY_OK;
+}
+
+/* A status proof is not a receipt: a newer one must replace it, above all if it says no. */
 static enum content compare(const char *path, struct bytes proof)
 {
-    struct tlogproof old, new;
+    struct proof_extra there, ours;
     enum content content = NO_RECEIPT;
+    struct arena *arena = NULL;
     uint8_t *data = NULL;
     size_t size = 0;
     const enum tally_err err = file_read(path, LIMIT_PROOF_FILE_SIZE, &data, &size, NULL);
 
-    if (err == TALLY_E_IO) return OTHER_RECORD; /* an unreadable file may be a receipt */
-    if (err == TALLY_OK && lines_tidy(data, &size, true, NULL) == TALLY_OK &&
-        tlogproof_parse(data, size, &old, NULL) == TALLY_OK)
-        content =
-            tlogproof_parse(proof.data, proof.size, &new, NULL) == TALLY_OK &&
-                    new.index == old.index &&bytes_equal(new.extra_base64, old.extra_base64)
-                ? SAME_RECORD
-                : OTHER_RECORD;
+    if (err == TALLY_E_IO || arena_open(0, &arena) != TALLY_OK)
+        content = OTHER_RECORD; /* an unreadable file may be a receipt */
+    else if (err == TALLY_OK && lines_tidy(data, &size, true, NULL) == TALLY_OK &&
+             read_extra(bytes_of(data, size), arena, &there) && there.shown_count == 0)
+        content = read_extra(proof, arena, &ours) && bytes_equal(ours.record, there.record)
+                      ? SAME_RECORD
+                      : OTHER_RECORD;
+    arena_close(arena);
     free(data);
     return content;
 }

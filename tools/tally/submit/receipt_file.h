@@ -12,8 +12,8 @@
  * write. An existing receipt is kept, and is an error unless it is for the same record. */
 TALLY_NODISCARD enum tally_err receipt_file_create(const char *path, struct bytes receipt,
                                                    struct tally_diag *diag);
-/* Creates or replaces the file. It replaces a receipt only if `proof` is a receipt of the same
- * record. */
+/* Creates or replaces the file. It replaces any status proof, but a receipt only if `proof` is
+ * for the same record. */
 TALLY_NODISCARD enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
                                                     struct tally_diag *diag);
 
