@@ -90,6 +90,7 @@ static enum tally_err verify(const struct slot *slot, struct bytes proof, uint64
     if (err == TALLY_OK) err = check_time(to->status, now_ms, max_age_ms, diag);
     if (err != TALLY_OK) {
         tally_cache_result_free(&to->result);
+        /* cppcheck-suppress memleak ; the result is the first member, so `to` is freed */
         return err;
     }
     to->result = (struct tally_cache_result){

@@ -93,7 +93,7 @@ static void slowest(void)
 
         for (int k = 0; k < SLOW_REPEATS; k++)
             policy_decide(&file.policy, &cases.cases[i].view, &decision, NULL);
-        const double each = (now_us() - begin) / SLOW_REPEATS;
+        const double each = (now_us() - begin) / (double)SLOW_REPEATS;
         if (each <= most) continue;
         most = each;
         which = i;

@@ -102,7 +102,7 @@ static struct figures measure(void (*step)(void *, uint64_t, size_t), void *cont
         figures.seconds = now() - start;
     } while (figures.seconds < seconds_each);
     figures.written_per_byte = (double)(written_bytes() - written) /
-                               ((double)figures.steps * (double)blocks_count * BLOCK_SIZE);
+                               ((double)figures.steps * (double)(blocks_count * BLOCK_SIZE));
     return figures;
 }
 

@@ -29,6 +29,11 @@ CPPCHECK_LEAVES = [
     "unknownMacro",
     "uninitvar",  # takes writing through a pointer for reading
     "nullPointer",  # knows neither ASSERT nor Check
+    "nullPointerOutOfMemory",  # cppcheck 2.17 reports the same under these names
+    "nullPointerOutOfResources",
+    "nullPointerArithmeticOutOfMemory",
+    "ctunullpointerOutOfMemory",
+    f"deallocuse:{ROOT}/tests/*",  # takes ck_assert_int_eq(fclose(file), 0) for a use after fclose
     "internalAstError",  # cannot parse `c ? (struct s){0} : x`
     "readdirCalled",  # readdir is safe on a directory stream of one's own
     "normalCheckLevelMaxBranches",  # a notice about the depth of analysis, which cppcheck 2.17 counts as a failure

@@ -30,6 +30,7 @@ static enum tally_err scan_genesis(const struct scan *scan, struct bytes body,
     enum tally_err err = record_decode(body, scan->arena, &record, diag);
 
     if (err == TALLY_OK) err = record_event(&record, scan->arena, &event, diag);
+    /* cppcheck-suppress uninitStructMember ; record_event has filled it */
     if (err != TALLY_OK || event.type != EVENT_LEDGER_GENESIS) return err;
     hash_leaf(body.data, body.size, &identity->ledger_id);
     (void)snprintf(identity->name, sizeof identity->name, "%s", event.genesis.name);

@@ -53,6 +53,7 @@ static const struct event *registration(const char *subject)
                                   ledger_cluster.run.fixture.arena, &history, NULL),
                      0);
     ck_assert_uint_gt(history.count, 0);
+    /* cppcheck-suppress returnDanglingLifetime ; the events are in the arena */
     return &history.events[0].event;
 }
 

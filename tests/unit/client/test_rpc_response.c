@@ -51,6 +51,7 @@ START_TEST(append_response)
     const struct tally_bytes proofs[] = {{(const uint8_t *)"p", 1}, {(const uint8_t *)"qq", 2}};
     const struct rpc_response response = {
         .kind = RPC_APPEND,
+        /* cppcheck-suppress danglingLifetime ; `response` is local, too */
         .append = {
             .outcomes = outcomes, .outcomes_count = 2, .proofs = proofs, .proofs_count = 2}};
     const struct tally_append_result again = response_again(&response).append;

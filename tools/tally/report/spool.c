@@ -37,6 +37,7 @@ static enum tally_err open_file(struct spool *spool, struct tally_diag *diag)
     const int fd = mkstemp(path);
     if (fd < 0) return failed("create", errno, diag);
     if (unlink(path) == 0) spool->file = fdopen(fd, "w+b");
+    /* cppcheck-suppress resourceLeak ; the stream owns the descriptor */
     if (spool->file != NULL) return TALLY_OK;
     const int cause = errno;
     (void)close(fd);
