@@ -11,6 +11,7 @@
 
 bool subject_parent(const struct event *event, char ret_path[LIMIT_SUBJECT_SIZE + 1])
 {
+    /* NOLINTNEXTLINE(clang-analyzer-deadcode.DeadStores): a default for the switch */
     const char *path = "", *end = NULL;
 
     switch (event->type) {

@@ -83,6 +83,7 @@ static enum tally_err add_item(const struct change *change, struct served item)
     item.time_ms = govern->time_ms;
     endpoint->items[endpoint->count++] = item;
     err = count_live(change, &item, +1);
+    /* NOLINTNEXTLINE(bugprone-swapped-arguments): the order is intended */
     return err == TALLY_OK ? update_service(change, &item.manifest_root, rollout, !rollout)
                            : err;
 }
