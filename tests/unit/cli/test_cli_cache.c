@@ -238,6 +238,14 @@ START_TEST(a_newer_no_replaces_the_proof_in_out)
 }
 END_TEST
 
+START_TEST(out_replaces_no_trust_file_or_key)
+{
+    ck_assert_int_eq(cli_run("keygen --name=k --out=k"), 0);
+    must(TALLY_E_CONFLICT, online(&yes, "--out=k"));
+    must(TALLY_E_CONFLICT, online(&yes, "--out=trust"));
+}
+END_TEST
+
 START_TEST(late_cosignatures_are_awaited)
 {
     static char text[32 * 1024];
@@ -288,6 +296,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_lagging_node_cannot_undo_a_revocation);
     tcase_add_loop_test(all, a_no_that_cannot_be_stored, 0, 3);
     tcase_add_test(all, a_newer_no_replaces_the_proof_in_out);
+    tcase_add_test(all, out_replaces_no_trust_file_or_key);
     tcase_add_test(all, late_cosignatures_are_awaited);
     tcase_add_test(all, an_unusable_directory_is_reported);
     suite_add_tcase(suite, all);

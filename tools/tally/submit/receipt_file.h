@@ -1,4 +1,5 @@
-/* receipt_file - Writes output files without ever replacing the receipt of another record.
+/* receipt_file - Writes output files without replacing another record's receipt, a key or
+ * a trust file.
  *
  * Errors: TALLY_E_CONFLICT if the file must be kept, and TALLY_E_IO. Thread-safe. */
 #ifndef SUBMIT_RECEIPT_FILE_H

@@ -367,8 +367,8 @@ static const struct cli_option options[] = {
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_CONFLICT,
-     "with --copy: TO already contains other files; with --out: FILE is a receipt"},
+    {TALLY_E_CONFLICT, "with --copy: TO already contains other files; with --out: FILE is a "
+                       "receipt, a key or a trust file"},
     {TALLY_E_MISMATCH, "with --copy: a file changed after it was checked; TO is left empty"},
     {TALLY_E_STALE,
      "with --out or --cache: the node's proof is too old, or the trust file is out of date "
