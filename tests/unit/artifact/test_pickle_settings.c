@@ -41,7 +41,7 @@ static const struct {
 static void put_little(struct bytes_writer *out, size_t value, size_t width)
 {
     for (size_t i = 0; i < width; i++) {
-        const uint8_t byte = i < sizeof value ? (uint8_t)(value >> 8 * i) : 0;
+        const uint8_t byte = (uint8_t)(i < sizeof value ? value >> 8 * i : 0);
 
         bytes_put(out, &byte, 1);
     }
