@@ -276,7 +276,7 @@ const struct cli_command command_cluster_remove = {
         "steps down.\n\n"
         "The removed member still holds the ledger's log key, but a signature by that key "
         "proves nothing without cosignatures. With --new-log-key, the leader generates a new "
-        "log key, and every trust file must then be updated with 'tally trust update'.",
+        "log key. A trust file accepts the old one until 'tally trust update' is run on it.",
     .examples = "tally cluster remove n2 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--key=admin --ack=committed",
     .exits = exits,
