@@ -125,6 +125,7 @@ START_TEST(copied)
     ask(0, CHECK " --copy=live --quiet");
     cli_run_write_text("live/other", "x");
     ask(TALLY_E_CONFLICT, CHECK " --copy=live");
+    ck_assert_str_eq(cli_run_out, ""); /* no yes without a complete copy */
     ask(TALLY_E_INVALID, "check --environment=production --version=m/2 --copy=live");
 }
 END_TEST

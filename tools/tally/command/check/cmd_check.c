@@ -199,21 +199,6 @@ static enum tally_err print(const struct check *check, const struct tally_answer
     return answer->check.answer;
 }
 
-static enum tally_err tell(struct check *check)
-{
-    const struct tally_cache_result *verified = check->reply.verified;
-    struct tally_status *status = NULL;
-    enum tally_err err = TALLY_OK;
-
-    if (check->question.asked.check.proof)
-        err = verified != NULL ? write_proof(check->cli, verified->proof)
-                               : keep_proof(check, &status);
-    if (err == TALLY_OK)
-        err = print(check, status != NULL ? status->details : check->reply.answer, status);
-    tally_status_free(status);
-    return err;
-}
-
 /* Copy exactly the files that were checked to the folder that the option names. */
 static enum tally_err copy(struct cli *cli, const char *option,
                            const struct question_artifact *artifact)
@@ -231,6 +216,28 @@ static enum tally_err copy(struct cli *cli, const char *option,
         cli_note(cli, "%s was not copied, because it is not part of the artifact",
                  artifact->manifest.ignored[i]);
     return TALLY_OK;
+}
+
+/* A yes is printed last, so that its reader finds the proof and the complete copies. */
+static enum tally_err tell(struct check *check)
+{
+    const struct tally_cache_result *verified = check->reply.verified;
+    struct tally_status *status = NULL;
+    enum tally_err err = TALLY_OK;
+
+    if (check->question.asked.check.proof)
+        err = verified != NULL ? write_proof(check->cli, verified->proof)
+                               : keep_proof(check, &status);
+    const struct tally_answer *answer = status != NULL ? status->details : check->reply.answer;
+
+    if (err == TALLY_OK && answer->check.answer == TALLY_OK) {
+        /* The base comes first, so that a server never finds the adapter without it. */
+        err = copy(check->cli, "copy-base", &check->question.base);
+        if (err == TALLY_OK) err = copy(check->cli, "copy", &check->question.artifact);
+    }
+    if (err == TALLY_OK) err = print(check, answer, status);
+    tally_status_free(status);
+    return err;
 }
 
 /* ---- the command ---- */
@@ -294,9 +301,6 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = cluster_open(cli, true, &check.client);
     if (err == TALLY_OK) err = ask(&check);
     if (err == TALLY_OK) err = tell(&check);
-    /* The base comes first, so that a server never finds the adapter without it. */
-    if (err == TALLY_OK) err = copy(cli, "copy-base", &check.question.base);
-    if (err == TALLY_OK) err = copy(cli, "copy", &check.question.artifact);
     reply_free(check.reply);
     if (check.client != NULL) cluster_calls->close(check.client);
     question_free(&check.question);
