@@ -312,6 +312,16 @@ class Model(State):
         inputs = frozenset(each.name for each in self.declared(version))
         return Answer("", version.name, valid_until, frozenset(warnings), inputs)
 
+    def reason_without_version(self, root: str) -> str:
+        first = self.lineage.first.get(root)
+        reasons = [
+            each.reason
+            for each in (self.concerns(first) if first else ())
+            if each.reason in ("revoked", "quarantined")
+            or (each.binding and each.reason in ("input_revoked", "input_quarantined"))
+        ]
+        return min(reasons, key=REASONS.index, default="unknown")
+
     def answer(self, question: Question) -> Answer:
         answers = [self.answer_for(each, question) for each in self.candidates(question)]
         if answers:  # the first yes, or else the first version that is not retired
@@ -320,7 +330,7 @@ class Model(State):
         versions = (each for each in subjects.values() if each.is_version and each.root == question.root)
         version = subjects.get(question.version) or next(versions, None)
         if version is None:
-            return Answer("unknown", "")
+            return Answer(self.reason_without_version(question.root), "")
         reasons = self.obstacles(version) | {"retired" if version.name in self.ended else "not_approved"}
         fits = question.model in ("", version.model)
         return Answer(min(reasons, key=REASONS.index), version.name if fits else "")

@@ -135,6 +135,22 @@ def strict_proof_chooses_another_version(script: Script) -> None:
     script.expect(Question("files", "production", strict=True), "")
 
 
+def base_without_a_version(script: Script) -> None:
+    """The answer for a base reports findings against its weights, and against their source."""
+    script.set_up()
+    script.do("base register", "base/b2", artifact=Artifact("repackaged", FILES.primary))
+    script.do("base register", "base/b3", artifact=Artifact("base"))
+    base, repackaged = Question("base", "production"), Question("repackaged", "production")
+    script.expect(base, "unknown")
+    revocation = script.do("base status", "base/b3", REVIEWERS, word="revoked")
+    script.expect(base, "revoked")
+    script.expect(repackaged, "input_revoked")
+    script.do("set aside", "base/b3", REVIEWERS, word="plain", target=revocation)
+    script.expect(base, "unknown")
+    script.do("quarantine", A1)
+    script.expect(repackaged, "quarantined")
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -143,4 +159,5 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (4, Policy(), one_finding_through_two_inputs),
     (4, Policy(valid_for=(10 * DAY, 0, 0)), deadline_after_the_expiry),
     (4, Policy(), strict_proof_chooses_another_version),
+    (4, Policy(), base_without_a_version),
 ]

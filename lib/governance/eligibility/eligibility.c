@@ -166,6 +166,35 @@ static enum tally_err judge_unapproved(struct inquiry *inquiry,
                  ret_candidate);
 }
 
+/* An artifact that is not a version, such as a base, never gets a yes. A server that loads
+ * adapters on it must still learn that it is revoked or in quarantine. `first` is the first
+ * subject with its root, whose weights every later one shares. */
+static enum tally_err judge_other(struct inquiry *inquiry, const char *first,
+                                  struct candidate *candidate)
+{
+    const uint32_t own = REASON(REVOKED) | REASON(QUARANTINED);
+    const uint32_t inherited = REASON(INPUT_REVOKED) | REASON(INPUT_QUARANTINED);
+    const struct concern *cause = NULL;
+    struct registration registration;
+    struct concerns concerns;
+    enum tally_err err = registration_get(inquiry->entries, first, &registration);
+
+    if (err == TALLY_OK) err = concerns_find(inquiry, first, &registration, &concerns);
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < concerns.count; i++) {
+        const struct concern *concern = &concerns.items[i];
+        const uint32_t counted = concern->binding ? own | inherited : own;
+
+        if ((counted & (UINT32_C(1) << concern->reason)) != 0 &&
+            (cause == NULL || concern->reason < cause->reason))
+            cause = concern;
+    }
+    if (cause == NULL) return TALLY_OK;
+    candidate->reason = cause->reason;
+    candidate->why = concern_text(inquiry, &concerns, cause);
+    return TALLY_OK;
+}
+
 /* Every version is judged, also after a yes, so that the entries that are read do not depend on
  * the caller's conditions. */
 static enum tally_err choose(struct inquiry *inquiry,
@@ -178,7 +207,8 @@ static enum tally_err choose(struct inquiry *inquiry,
 
     *ret_best = (struct candidate){.reason = REASON_UNKNOWN,
                                    .why = "this artifact was never registered as a version"};
-    if (err != TALLY_OK || artifact.versions.count == 0) return err;
+    if (err != TALLY_OK || artifact.first[0] == '\0') return err;
+    if (artifact.versions.count == 0) return judge_other(inquiry, artifact.first, ret_best);
     err = verdict_versions(inquiry->entries, &question->root, question->environment, &approved);
     for (uint32_t i = 0; i < approved.count && err == TALLY_OK; i++) {
         struct candidate next;

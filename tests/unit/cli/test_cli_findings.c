@@ -89,7 +89,9 @@ END_TEST
 START_TEST(a_base_is_revoked_under_another_name)
 {
     team_do("ria", "base register --base=mirror base");
+    team_answer("base", "unknown");
     team_do("ria+rob", "base status --base=mirror --status=revoked");
+    team_answer("base", "revoked");
     team_answer("a", "input_revoked");
 }
 END_TEST
