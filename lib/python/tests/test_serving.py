@@ -90,17 +90,59 @@ def test_the_cache_bridges_an_outage_up_to_its_maximum_age(gates, adapter, tmp_p
         assert "expired" in copy.refusal()
 
 
-def test_a_revoked_base_stops_its_adapters_and_itself(gates, people, cluster, tmp_path):  # noqa: F811
-    base = tmp_path / "base"
+def new_base(people, name, parent):  # noqa: F811
+    base = parent / name
     base.mkdir()
-    (base / "weights").write_text("poisoned")
-    people.author.command("base register", base, base="poisoned")
-    gate = gates(LONG, _serving.roots_of(str(base)))
-    model = gate.admit_model(str(base), as_base=True)
+    (base / "weights").write_text(name)
+    people.author.command("base register", base, base=name)
+    return str(base)
+
+
+def revoke(cluster, name):
+    with tally_ledger.connect(key=[cluster.key("admin"), cluster.key("approver")]) as two:
+        two.command("base status", base=name, status="revoked")
+
+
+@pytest.mark.parametrize("cached", [False, True])
+def test_a_revoked_base_stops_without_an_adapter(gates, people, cluster, tmp_path, cached):  # noqa: F811
+    name = f"alone-{cached}".lower()
+    base = new_base(people, name, tmp_path)
+    settings = replace(LONG, cache=str(tmp_path / "cache"), max_age=1800) if cached else LONG
+    gate = gates(settings, _serving.roots_of(base))
+    model = gate.admit_model(base, as_base=True)
+    assert (model.refusal(), gate.base_refusal()) == (None, None)
+    people.author.command("base register", base, base=f"{name}-mirror")
+    revoke(cluster, f"{name}-mirror")
+    gate.renew()
+    assert "is revoked" in model.refusal()
+    assert "is revoked" in gate.base_refusal()
+    restarted = gates(settings, _serving.roots_of(base))
+    offline = outage(restarted) if cached else contextlib.nullcontext()
+    with offline, pytest.raises(errors.RevokedError, match="mirror"):
+        restarted.admit_model(base, as_base=True)
+
+
+def test_adapters_need_a_recent_answer_about_their_base(gates, adapter, monkeypatch):
+    base = str(adapter.folder.parent / "base")
+    gate = gates(LONG, _serving.roots_of(base))
+    with outage(gate):
+        gate.admit_model(base, as_base=True)
+    assert "not answered" in gate.base_refusal()
+    gate.renew()
+    assert gate.base_refusal() is None
+    later(monkeypatch, steady=3600)
+    assert "expired" in gate.base_refusal()
+
+
+def test_below_level_4_an_adapter_reveals_a_revoked_base(gates, people, cluster, tmp_path):  # noqa: F811
+    base = new_base(people, "poisoned", tmp_path)
+    gate = gates(LONG, _serving.roots_of(base))
+    model, ask = gate.admit_model(base, as_base=True), gate._answer
+    unknown = ask(model.roots[0], (), None)  # all that such a ledger says about a base
+    gate._answer = lambda root, *rest: unknown if root in model.roots else ask(root, *rest)
     copy = gate.admit(str(approved_version(people, "victim", tmp_path, "base/poisoned")))
     assert model.refusal() is None
-    with tally_ledger.connect(key=[cluster.key("admin"), cluster.key("approver")]) as two:
-        two.command("base status", base="poisoned", status="revoked")
+    revoke(cluster, "poisoned")
     gate.renew()
     assert "revoked" in copy.refusal()
     assert "revoked" in model.refusal()

@@ -25,7 +25,15 @@ from ._calls import setting, waits
 from ._folder import manifests
 from ._ledger import connect
 from ._present import Cache, Question, is_root, refusal
-from .errors import AbsentError, BlockedError, InvalidError, MismatchError, TallyError
+from .errors import (
+    AbsentError,
+    BlockedError,
+    InvalidError,
+    MismatchError,
+    RefusedError,
+    RevokedError,
+    TallyError,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,6 +44,10 @@ log = logging.getLogger("tally_ledger")
 COPIES = "tally-adapters-"
 RENEWALS = 4  # for each lease, so that one failed renewal does not interrupt the service
 TIMEOUT_S = 5.0
+EXPIRED = (
+    "the last answer has expired and the ledger has not renewed it; restore the connection to the "
+    "ledger, or set TALLY_CACHE to serve during an outage"
+)
 UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
@@ -118,12 +130,7 @@ class Artifact:
         lease = self.lease
         if lease.refused is not None:
             return str(lease.refused)
-        if lease.asked.elapsed() >= lease.length:
-            return (
-                "the last positive answer has expired and the ledger has not renewed it; restore "
-                "the connection to the ledger, or set TALLY_CACHE to serve during an outage"
-            )
-        return None
+        return EXPIRED if lease.asked.elapsed() >= lease.length else None
 
 
 @waits
@@ -284,16 +291,35 @@ class Gate:
         """Watch the served model itself. The result's `refusal()` gives the answer.
 
         The ledger approves versions and not bases, so with `as_base` a model that is not a
-        registered version may be served, unless the settings require an approval.
+        registered version may be served, unless a finding stops it or the settings require an
+        approval. The method raises the refusal if the server must not start: if the model is
+        revoked, or if it may not be served and is not a base for adapters.
         """
         self._unregistered_model = as_base and not self.settings.require_approved_model
         unanswered = TallyError(f"{name}: the ledger has not answered", "check TALLY_CLUSTER")
         self._model = Artifact(name, self._base_roots, Lease(Moment.now(), 0, unanswered))
         self._renew(self._model, self._cache())
+        refused = self._model.lease.refused
+        if refused is not None and (not as_base or isinstance(refused, RevokedError)):
+            raise refused
         return self._model
 
+    def base_refusal(self) -> str | None:
+        """Return why not even an approved adapter may run on the model, or None. It never waits."""
+        if self._model is None:
+            return None
+        lease = self._model.lease
+        if isinstance(lease.refused, RevokedError):
+            return str(lease.refused)
+        if lease.refused is not None and not isinstance(lease.refused, RefusedError):
+            return str(lease.refused)  # the ledger has not answered yet
+        return EXPIRED if lease.asked.elapsed() >= self.settings.stop_within else None
+
     def _stopped_base(self) -> TallyError | None:
-        """Return an adapter's refusal that must be due to the base, which has no answer itself."""
+        """Return an adapter's refusal that must be due to the base.
+
+        Below feature level 4, the answer for a base is `unknown` even if the base is revoked.
+        """
         for adapter in self._adapters.copy().values():
             refused = adapter.lease.refused
             answer = refused.answer if isinstance(refused, BlockedError) else None

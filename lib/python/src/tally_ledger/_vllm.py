@@ -126,6 +126,8 @@ class Engine:
         if lora is None:
             why = self.model.refusal()
             return why and f"the model may not be served: {why}"
+        if why := self.gate.base_refusal():
+            return f"the base of the adapter '{lora.lora_name}' may not be served: {why}"
         adapter = self._adapters.get(lora.lora_int_id)
         known = adapter is not None and adapter.path == lora.lora_path
         why = adapter.refusal() if adapter and known else "it was not checked against the ledger"
@@ -156,8 +158,6 @@ def _start(original: Any, executor: Any, vllm_config: Any, *args: Any, **kwargs:
     gate = Gate(installed, _served_roots(model.model, folder))
     try:
         served = gate.admit_model(model.model, as_base=with_lora)
-        if served.lease.refused is not None and not with_lora:
-            raise served.lease.refused
         gate.watch()
         original(executor, vllm_config, *args, **kwargs)
         if folder and (_served_folder(model) != folder or file_states(folder) != before):
