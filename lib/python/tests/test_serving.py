@@ -110,28 +110,15 @@ def test_a_revoked_base_stops_without_an_adapter(gates, people, cluster, tmp_pat
     settings = replace(LONG, cache=str(tmp_path / "cache"), max_age=1800) if cached else LONG
     gate = gates(settings, _serving.roots_of(base))
     model = gate.admit_model(base, as_base=True)
-    assert (model.refusal(), gate.base_refusal()) == (None, None)
+    assert model.refusal() is None
     people.author.command("base register", base, base=f"{name}-mirror")
     revoke(cluster, f"{name}-mirror")
     gate.renew()
     assert "is revoked" in model.refusal()
-    assert "is revoked" in gate.base_refusal()
     restarted = gates(settings, _serving.roots_of(base))
     offline = outage(restarted) if cached else contextlib.nullcontext()
-    with offline, pytest.raises(errors.RevokedError, match="mirror"):
-        restarted.admit_model(base, as_base=True)
-
-
-def test_adapters_need_a_recent_answer_about_their_base(gates, adapter, monkeypatch):
-    base = str(adapter.folder.parent / "base")
-    gate = gates(LONG, _serving.roots_of(base))
-    with outage(gate):
-        gate.admit_model(base, as_base=True)
-    assert "not answered" in gate.base_refusal()
-    gate.renew()
-    assert gate.base_refusal() is None
-    later(monkeypatch, steady=3600)
-    assert "expired" in gate.base_refusal()
+    with offline:
+        assert "mirror" in restarted.admit_model(base, as_base=True).refusal()
 
 
 def test_below_level_4_an_adapter_reveals_a_revoked_base(gates, people, cluster, tmp_path):  # noqa: F811

@@ -133,14 +133,14 @@ def test_an_expired_answer_ends_requests(vllm, adapter, step):
     submit(core, None)
 
 
-def test_a_revoked_base_stops_approved_adapters_too(vllm, adapter):
+def test_an_adapter_on_a_revoked_base_follows_its_own_answer(vllm, adapter):
     core, lora = vllm.start(), LoRARequest("a", 9, str(adapter.folder))
     submit(core, lora)
     model = core.model_executor.tally_engine.model
     model.lease = replace(model.lease, refused=errors.RevokedError("it is revoked"))
-    for request in (lora, None):
-        with pytest.raises(ValidationError, match="revoked"):
-            submit(core, request)
+    with pytest.raises(ValidationError, match="revoked"):
+        submit(core, None)
+    submit(core, lora)
 
 
 def test_the_served_model_is_checked(vllm, adapter, tmp_path, monkeypatch):

@@ -25,15 +25,7 @@ from ._calls import setting, waits
 from ._folder import manifests
 from ._ledger import connect
 from ._present import Cache, Question, is_root, refusal
-from .errors import (
-    AbsentError,
-    BlockedError,
-    InvalidError,
-    MismatchError,
-    RefusedError,
-    RevokedError,
-    TallyError,
-)
+from .errors import AbsentError, BlockedError, InvalidError, MismatchError, TallyError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -44,10 +36,6 @@ log = logging.getLogger("tally_ledger")
 COPIES = "tally-adapters-"
 RENEWALS = 4  # for each lease, so that one failed renewal does not interrupt the service
 TIMEOUT_S = 5.0
-EXPIRED = (
-    "the last answer has expired and the ledger has not renewed it; restore the connection to the "
-    "ledger, or set TALLY_CACHE to serve during an outage"
-)
 UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
@@ -130,7 +118,12 @@ class Artifact:
         lease = self.lease
         if lease.refused is not None:
             return str(lease.refused)
-        return EXPIRED if lease.asked.elapsed() >= lease.length else None
+        if lease.asked.elapsed() >= lease.length:
+            return (
+                "the last positive answer has expired and the ledger has not renewed it; restore "
+                "the connection to the ledger, or set TALLY_CACHE to serve during an outage"
+            )
+        return None
 
 
 @waits
@@ -292,28 +285,17 @@ class Gate:
 
         The ledger approves versions and not bases, so with `as_base` a model that is not a
         registered version may be served, unless a finding stops it or the settings require an
-        approval. The method raises the refusal if the server must not start: if the model is
-        revoked, or if it may not be served and is not a base for adapters.
+        approval. Without `as_base` the server has nothing else to serve, so a refusal is raised.
+        Adapters follow their own answers, which cover the findings against their base.
         """
         self._unregistered_model = as_base and not self.settings.require_approved_model
         unanswered = TallyError(f"{name}: the ledger has not answered", "check TALLY_CLUSTER")
         self._model = Artifact(name, self._base_roots, Lease(Moment.now(), 0, unanswered))
         self._renew(self._model, self._cache())
         refused = self._model.lease.refused
-        if refused is not None and (not as_base or isinstance(refused, RevokedError)):
+        if refused is not None and not as_base:
             raise refused
         return self._model
-
-    def base_refusal(self) -> str | None:
-        """Return why not even an approved adapter may run on the model, or None. It never waits."""
-        if self._model is None:
-            return None
-        lease = self._model.lease
-        if isinstance(lease.refused, RevokedError):
-            return str(lease.refused)
-        if lease.refused is not None and not isinstance(lease.refused, RefusedError):
-            return str(lease.refused)  # the ledger has not answered yet
-        return EXPIRED if lease.asked.elapsed() >= self.settings.stop_within else None
 
     def _stopped_base(self) -> TallyError | None:
         """Return an adapter's refusal that must be due to the base.

@@ -126,8 +126,6 @@ class Engine:
         if lora is None:
             why = self.model.refusal()
             return why and f"the model may not be served: {why}"
-        if why := self.gate.base_refusal():
-            return f"the base of the adapter '{lora.lora_name}' may not be served: {why}"
         adapter = self._adapters.get(lora.lora_int_id)
         known = adapter is not None and adapter.path == lora.lora_path
         why = adapter.refusal() if adapter and known else "it was not checked against the ledger"
