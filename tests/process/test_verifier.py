@@ -30,7 +30,8 @@ def modules(folder: pathlib.Path) -> pathlib.Path:
 
 def by_modules(script: str, *arguments: object, lines: Iterable[str] = ()) -> list[str]:
     """What the modules say of each line."""
-    done = subprocess.run(["node", RUNNER / script, *map(str, arguments)], input="".join(line + "\n" for line in lines),
+    command = ["node", "--require", RUNNER / "webcrypto.cjs", RUNNER / script, *map(str, arguments)]
+    done = subprocess.run(command, input="".join(line + "\n" for line in lines),
                           stdout=subprocess.PIPE, text=True, check=False)
     check(done.returncode == 0, "%s: exit %d" % (script, done.returncode))
     return done.stdout.splitlines()
