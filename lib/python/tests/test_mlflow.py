@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pwd
+import re
 import shutil
 import signal
 import socket
@@ -28,6 +29,7 @@ from mlflow.store.model_registry.sqlalchemy_store import SqlAlchemyStore  # noqa
 from sqlalchemy import update  # noqa: E402
 
 from tally_ledger import Ledger  # noqa: E402
+from tally_ledger._mlflow.gate import BANS  # noqa: E402
 from tally_ledger.mlflow import CHANGES, Store, environments, segment  # noqa: E402
 from tally_ledger.mlflow_import import main  # noqa: E402
 
@@ -266,7 +268,8 @@ def test_no_name_resolves_to_a_revoked_version(server, logged, cluster):
     client.rename_registered_model(name, "renamed")
     refused("revoked", client.get_model_version_by_alias, "renamed", "champion")
     client.delete_registered_model_alias("renamed", "champion")
-    refused("bytes_revoked", client.set_registered_model_alias, "renamed", "champion", "2")
+    one_remedy = r"ledger: [^;]*\(bytes_revoked\): use another version$"
+    refused(one_remedy, client.set_registered_model_alias, "renamed", "champion", "2")
     assert "alias_set" in recorded(f"model/{name}")[-1]  # the denial
     client.delete_registered_model("renamed")
 
@@ -368,6 +371,64 @@ def test_a_copy_has_a_record_of_its_own(server, source):
     assert recorded("model/copy")[1]["version_registered"]["base_model"] == "base/tiny-llama"
     with pytest.raises(MlflowException, match="only the registry store writes"):
         server.client.set_model_version_tag("copy", "1", "tally.record", "1")
+
+
+def quarantine(cluster, version):
+    with tally_ledger.connect(key=[cluster.key("approver"), cluster.key("admin")]) as ledger:
+        ledger.command("quarantine", version=version, cause="safety")
+
+
+@pytest.mark.parametrize(("stop", "cause"), [(revoke, "revoked"), (quarantine, "in quarantine")])
+@pytest.mark.usefixtures("adapter")  # for its environments
+def test_a_stopped_artifact_gets_no_usable_version(server, logged, cluster, stop, cause):
+    client, name, files = server.client, f"copied-{stop.__name__[0]}", logged()
+    add_version(client, name, files)
+    stop(cluster, f"{name}/1")
+    original = client.get_model_version(name, "1")
+    refused(cause, server.store.copy_model_version, original, f"{name}-2")
+    assert not client.search_registered_models(f"name = '{name}-2'")
+    for to in (name, f"{name}-2"):
+        with pytest.raises(MlflowException, match=cause):
+            client.copy_model_version(f"models:/{name}/1", to)
+    assert client.search_model_versions(f"name LIKE '{name}%'")[:] == [original]
+    with pytest.raises(MlflowException, match=cause):
+        add_version(client, f"{name}-2", files)
+    assert client.get_model_version(f"{name}-2", "1").status == "FAILED_REGISTRATION"
+    refused(cause, client.set_registered_model_alias, f"{name}-2", "good", "1")
+    assert not recorded(f"model/{name}-2/version/1")
+    assert add_version(client, f"{name}-2", logged()).status == "READY"
+
+
+@pytest.mark.parametrize(
+    ("stop", "cause", "remedy"),
+    [(revoke, "revoked", "revoked"), (quarantine, "in quarantine", "quarantined")],
+)
+@pytest.mark.usefixtures("adapter")
+def test_a_stopped_name_gives_the_cause_and_one_remedy(
+    server, logged, cluster, stop, cause, remedy
+):
+    client, name, files = server.client, f"explained-{stop.__name__[0]}", logged()
+    add_version(client, name, files)
+    approve(cluster, f"{name}/1")
+    for alias in ("champion", "good"):
+        client.set_registered_model_alias(name, alias, "1")
+    with pytest.raises(MlflowException):  # a newer version that has failed must not hide the cause
+        client.create_model_version(name, f"{files.uri}-not", files.run)
+    stop(cluster, f"{name}/1")
+    calls = [(client.get_model_version_by_alias, one) for one in ("champion", "good", "latest")]
+    calls += [
+        (client.get_latest_versions,),
+        (client.transition_model_version_stage, "1", "Staging"),
+    ]
+    calls += [
+        (client.set_registered_model_alias, one, "1") for one in ("champion", "good", "other")
+    ]
+    for call, *arguments in calls:
+        with pytest.raises(MlflowException, match=cause) as refusal:
+            call(name, *arguments)
+        assert refusal.value.get_http_status_code() == 403
+        assert str(refusal.value).endswith(BANS[remedy])
+        assert not re.search("approv|tally.base|override", str(refusal.value))
 
 
 def test_an_adapter_must_have_a_base(server, source):

@@ -12,18 +12,16 @@ only after the ledger has allowed them.
 from __future__ import annotations
 
 import threading
-import urllib.parse
 from typing import TYPE_CHECKING, Any
 
 from mlflow.entities.model_registry import ModelVersionTag
 from mlflow.entities.model_registry.model_version_stages import ALL_STAGES, get_canonical_stage
 from mlflow.exceptions import MlflowException
-from mlflow.store.artifact.utils.models import _parse_model_uri
 from mlflow.store.model_registry.dbmodels.models import SqlModelVersion
 from sqlalchemy import update
 
 from ._calls import background
-from ._mlflow.gate import PROMPT_SOURCES, Refused, Unavailable
+from ._mlflow.gate import PROMPT_SOURCES, BannedError, Refused, Unavailable
 from ._mlflow.names import environments, segment, stages
 from ._mlflow.outbox import Outbox, log
 from ._mlflow.tables import BASE_TAG, CHANGES, ERROR_TAG, MODELS, RECORD_TAG, TIER_TAG
@@ -65,12 +63,17 @@ class Store(Outbox):
             raise MlflowException.invalid_parameter_value(
                 f"tally: cannot add a prompt to {name}, which is a model; choose another name"
             )
+        self._refuse_copy(source)
         given = self._inherited(source) | {tag.key: tag.value for tag in tags or ()}
         tags = [ModelVersionTag(*tag) for tag in given.items() if tag[0] not in OWN_TAGS]
         with self._together(last=lambda session: self._begin(session, name, caller())):
             created = super().create_model_version(name, source, run_id, tags, *more, **named)
         self._register(name, int(created.version))
         return self.get_model_version(name, created.version)
+
+    def copy_model_version(self, src_mv: Any, dst_name: str) -> Any:
+        self._refuse_copy(f"models:/{src_mv.name}/{src_mv.version}")  # before a model is created
+        return super().copy_model_version(src_mv, dst_name)
 
     def set_model_version_tag(self, name: str, version: Any, tag: Any) -> None:
         """Set a tag. Setting `tally.base` also registers a version that is not yet recorded."""
@@ -140,14 +143,17 @@ class Store(Outbox):
         tagged = self._model(name)._is_prompt()
         return bool(tagged and not self._subject(name) and not self._numbers(name, has_files))
 
+    def _refuse_copy(self, source: str) -> None:
+        try:
+            self._refuse_banned_original(source)
+        except TallyError as error:
+            if not error.retry:  # otherwise the copy stays pending, and its registration asks again
+                raise Refused(error) from error
+
     def _inherited(self, source: str) -> dict[str, str]:
         """Return the tags that a copy needs from its original, which may be the model's tags."""
-        if urllib.parse.urlparse(source).scheme != "models":
-            return {}
-        original = _parse_model_uri(source)
-        if original.version is None:
-            return {}
-        tags = self._model(original.name).tags | self._version(original.name, original.version).tags
+        original = self._original(source)
+        tags = self._model(original.name).tags | original.tags if original else {}
         return {key: tags[key] for key in (BASE_TAG, TIER_TAG) if key in tags}
 
     def _register(self, name: str, version: int) -> None:
@@ -183,7 +189,7 @@ class Store(Outbox):
         latest, problem = self._latest(
             name, wanted, None if stages else environments().get("latest")
         )
-        if problem and stages and not latest:
+        if problem and not latest and (stages or _is_ban(problem)):
             raise problem
         return latest
 
@@ -216,7 +222,7 @@ class Store(Outbox):
     def _latest(
         self, name: str, wanted: list[str], environment: str | None
     ) -> tuple[list[Any], Refused | None]:
-        """Return the newest version that may resolve in each stage, and the first refusal."""
+        """Return the newest version that may resolve in each stage, and the main refusal."""
         self._model(name)  # it must exist
         found, first = [], None
         for stage in wanted:
@@ -230,7 +236,8 @@ class Store(Outbox):
                     problem = self._problem(version, environment)
                 if isinstance(problem, Unavailable):  # an older version would be a wrong answer
                     raise problem
-                first = first or problem
+                if not first or (_is_ban(problem) and not _is_ban(first)):
+                    first = problem
                 if not problem and self._shown(version).current_stage == stage:
                     found.append(version)
                     break
@@ -288,6 +295,10 @@ class Store(Outbox):
             except Unavailable:  # MLflow also reads a model to authorise unrelated requests
                 model.latest_versions = []
         return model
+
+
+def _is_ban(problem: Refused | None) -> bool:
+    return problem is not None and isinstance(problem.why, BannedError)
 
 
 def _refuse_own_tag(key: str) -> None:

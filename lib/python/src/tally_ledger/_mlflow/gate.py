@@ -22,10 +22,12 @@ from .._receipt import denied, failed, trusted
 from .._tally import lib
 from ..errors import (
     AbsentError,
+    DeniedError,
     MismatchError,
     NotApprovedError,
     NotFoundError,
     RefusedError,
+    RevokedError,
     TallyError,
 )
 from .names import environments, stages
@@ -40,6 +42,19 @@ TIMEOUT_S = 5  # of one question
 PAUSE_S = 2  # after a failure, questions fail at once, so that a search does not wait for each
 UNAPPROVED = ("not_approved", "approval_expired", "unknown")  # reasons that stop no version
 STOPPING = ("bytes_revoked", "bytes_quarantined", "bytes_tainted", "version_ended", "parent_ended")
+# The reasons for which no version may use an artifact, each with its remedy.
+BANS = {
+    "revoked": "use another version",
+    "quarantined": "use another version until 'tally release' ends the quarantine",
+    "input_revoked": "use a version that is not built from that input",
+    "input_quarantined": "use another version until 'tally release' ends the quarantine",
+    "data_quarantined": "use another version until 'tally dataset release' ends the quarantine",
+}
+BANNING = {  # the rules that deny an event for these reasons
+    "bytes_revoked": ("revoked", "the version's artifact is revoked"),
+    "bytes_quarantined": ("quarantined", "the version's artifact is in quarantine"),
+    "bytes_tainted": ("input_revoked", "the version's artifact is built from a revoked input"),
+}
 HOW_TO_REGISTER = "set its tag tally.base, or run `python -m tally_ledger.mlflow_import`"
 
 
@@ -48,6 +63,7 @@ class Refused(MlflowException):  # type: ignore[misc]
 
     def __init__(self, why: object) -> None:
         super().__init__(f"refused by the ledger: {why}", PERMISSION_DENIED)
+        self.why = why
 
 
 class Unavailable(MlflowException):  # type: ignore[misc]
@@ -61,6 +77,10 @@ class IneligibleError(RefusedError):
     """The ledger's answer about a version is no."""
 
 
+class BannedError(IneligibleError):
+    """The artifact, or one of its inputs, is revoked or in quarantine."""
+
+
 class NoAnswerError(TallyError):
     """A recent question to the ledger failed."""
 
@@ -70,6 +90,14 @@ class NoAnswerError(TallyError):
 class Verdict(NamedTuple):
     root: str  # the registered manifest root, or "" if the version is not registered
     refusal: str  # the reason for a no, or ""
+    ban: str = ""  # the key in BANS, if the reason is one of them
+
+    def demand(self, title: str) -> None:
+        """Raise the refusal, if there is one."""
+        if self.ban:
+            raise BannedError(f"{title}: {self.refusal}", BANS[self.ban])
+        if self.refusal:
+            raise IneligibleError(f"{title}: {self.refusal}")
 
 
 UNREGISTERED = Verdict("", "")
@@ -95,11 +123,13 @@ class Gate:
             return
         title = f"version {version.version} of {version.name}"
         if version.status != "READY":
+            self.refuse_banned(title, None, self._files.last_root(uri))
             raise NotApprovedError(f"{title} has the status {version.status}", HOW_TO_REGISTER)
         subject = model and f"{model}/{version.version}"
         verdict = self._verdict(environment, subject, None) if subject else UNREGISTERED
         registered = verdict.root
         if not registered and environment:
+            self.refuse_banned(title, None, self._files.last_root(uri))
             raise NotApprovedError(f"{title} is not registered in the ledger", HOW_TO_REGISTER)
         if not registered and (root := self._files.last_root(uri)):  # its import was refused
             verdict = self._verdict(None, None, root)
@@ -111,8 +141,14 @@ class Gate:
                     f"{root[:16]} instead of {registered[:16]})",
                     "restore the files, or create a new version",
                 )
-        if verdict.refusal:
-            raise IneligibleError(f"{title}: {verdict.refusal}")
+        verdict.demand(title)
+
+    def refuse_banned(self, title: str, version: str | None, root: str | None) -> None:
+        """Raise BannedError if a version of the ledger, or else a manifest root, is banned."""
+        if version or root:
+            verdict = self._verdict(None, version, None if version else root)
+            if verdict.ban:
+                verdict.demand(title)
 
     def _verdict(self, environment: str | None, version: str | None, root: str | None) -> Verdict:
         until, cause = self._failure
@@ -128,7 +164,7 @@ class Gate:
             raise
         if answer is None:
             return UNREGISTERED
-        return Verdict(answer.manifest_root, "" if answer.approved else _why(answer))
+        return Verdict(answer.manifest_root, "") if answer.approved else _refusal(answer)
 
     def _ungoverned(self, version: str | None, root: str | None) -> Verdict:
         """Ask in each environment, because only an approval outweighs a non-binding finding."""
@@ -143,7 +179,7 @@ class Gate:
             if answer.approved:
                 return Verdict(answer.manifest_root, "")
             if not verdict or not verdict.refusal:
-                verdict = Verdict(answer.manifest_root, _why(answer) if _stops(answer) else "")
+                verdict = _refusal(answer) if _stops(answer) else Verdict(answer.manifest_root, "")
         return verdict or (self._dry_run(version) if version else UNREGISTERED)
 
     def _ask(self, environment: str, version: str | None, root: str | None) -> Answer | None:
@@ -168,7 +204,21 @@ class Gate:
             _rules, lib.tally_client_ask, batch.events[0].data, batch.events[0].size
         )
         stopping = tuple(rule for rule in rules if text(lib.tally_rule(rule).name) in STOPPING)
-        return Verdict(event["alias_set"]["new_root"], denied(stopping).why)
+        root, denial = event["alias_set"]["new_root"], denied(stopping)
+        return _ban_in(denial, root) or Verdict(root, denial.why)
+
+
+def _ban_in(denial: DeniedError, root: str = "") -> Verdict | None:
+    for rule, (ban, cause) in BANNING.items():
+        if rule in denial.rules:
+            return Verdict(root, f"{cause} ({rule})", ban)
+    return None
+
+
+def only_ban(error: Exception) -> Exception:
+    """Reduce a denial to its ban, if any, because the remedies of its other rules cannot help."""
+    ban = _ban_in(error) if isinstance(error, DeniedError) else None
+    return BannedError(ban.refusal, BANS[ban.ban]) if ban else error
 
 
 def _rules(result: Any) -> tuple[int, ...]:
@@ -179,6 +229,11 @@ def _stops(answer: Answer) -> bool:
     if answer.reason == "unspecified":  # an older node gives only a code
         return answer.code not in (NotApprovedError.code, AbsentError.code)
     return answer.reason not in UNAPPROVED
+
+
+def _refusal(answer: Answer) -> Verdict:
+    reason = "revoked" if answer.code == RevokedError.code else answer.reason  # for older nodes
+    return Verdict(answer.manifest_root, _why(answer), reason if reason in BANS else "")
 
 
 def _why(answer: Answer) -> str:

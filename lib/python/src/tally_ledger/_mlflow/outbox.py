@@ -15,12 +15,14 @@ import json
 import logging
 import threading
 import time
+import urllib.parse
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import mlflow
 from mlflow.environment_variables import MLFLOW_ENABLE_WORKSPACES
 from mlflow.exceptions import MlflowException
+from mlflow.store.artifact.utils.models import _parse_model_uri
 from mlflow.store.model_registry.dbmodels.models import SqlModelVersion, SqlModelVersionTag
 from mlflow.store.model_registry.sqlalchemy_store import SqlAlchemyStore
 from mlflow.utils.workspace_utils import DEFAULT_WORKSPACE_NAME
@@ -40,7 +42,7 @@ from ..errors import (
 )
 from .events import behalf, draft_version, recorded_as, root_of
 from .files import Files
-from .gate import HOW_TO_REGISTER, Gate, IneligibleError, Refused, Unavailable
+from .gate import HOW_TO_REGISTER, Gate, IneligibleError, Refused, Unavailable, only_ban
 from .names import environments, segment, stages
 from .tables import CHANGES, ERROR_TAG, MODELS, RECORD_TAG, TABLES
 
@@ -120,6 +122,21 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
     def _demand(self, version: Any, environment: str | None, *, again: bool = False) -> None:
         uri = self.get_model_version_download_uri(version.name, version.version)
         self._gate.demand(version, self._subject(version.name), uri, environment, again=again)
+
+    def _original(self, source: str) -> Any:
+        """Return the version of which a source is a copy, or None."""
+        if urllib.parse.urlparse(source).scheme != "models":
+            return None
+        named = _parse_model_uri(source)
+        return None if named.version is None else self._version(named.name, named.version)
+
+    def _refuse_banned_original(self, source: str) -> None:
+        """Raise BannedError if the source is a version that is revoked or in quarantine."""
+        if original := self._original(source):
+            name, number = original.name, original.version
+            subject = f"{self._subject(name)}/{number}" if is_recorded(original) else None
+            root = self._files.last_root(self.get_model_version_download_uri(name, number))
+            self._gate.refuse_banned(f"cannot copy version {number} of {name}", subject, root)
 
     # ---- transactions ----
 
@@ -228,8 +245,8 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
                 self._tell(change, "PENDING_REGISTRATION", error)
                 why = f"the ledger has not confirmed the change, which will be retried: {error}"
                 raise Unavailable(why) from error
-            self._tell(change, "FAILED_REGISTRATION", error)
-            raise Refused(error) from error
+            self._tell(change, "FAILED_REGISTRATION", only_ban(error))
+            raise Refused(only_ban(error)) from error
 
         def end(session: Session) -> None:
             if not session.execute(delete(CHANGES).where(CHANGES.c.id == change.id)).rowcount:
@@ -364,7 +381,11 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
 
     def _draft(self, ledger: Ledger, change: Row[Any]) -> dict[str, Any] | None:
         if change.command in REGISTRATIONS:
-            return self._draft_version(ledger, change.name, change.version)
+            event = self._draft_version(ledger, change.name, change.version)
+            if change.command == "register":  # the ledger would record it, and it would be READY
+                title = f"version {change.version} of {change.name}"
+                self._gate.refuse_banned(title, None, root_of(event))
+            return event
         return self._draft_change(ledger, change.command, change.name, change.version, change.alias)
 
     def _draft_change(
@@ -388,6 +409,8 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
             if command == "alias set":
                 self._demand(self._version(name, number), options["environment"], again=True)
         except IneligibleError as error:  # the ledger decides about the event, and records a denial
+            if self._version(name, number).status != "READY":
+                raise  # a version of that name in the ledger would be someone else's
             refusal = error
         try:
             if model is None:
