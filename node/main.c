@@ -69,6 +69,7 @@ struct options {
     int member, json, accept_loss;
 };
 
+static char **restart_arguments; /* those of main() */
 static bool is_node; /* the command is `run`, which must not block on standard error */
 
 static void print_error(const char *text)
@@ -87,14 +88,18 @@ static int fail(enum tally_err err, const struct tally_diag *diag)
     /* A contradiction is not the only cause of a halt, so `diag` names the cause. */
     snprintf(line, sizeof line, "tallyd: %s: %s\n",
              err == TALLY_E_SPLIT_VIEW ? "cannot run" : tally_err_text(err), diag->text);
+    redact_shorten_words(line, restart_arguments);
     print_error(line);
     return (int)err;
 }
 
 static int wrong_usage(const char *why, const char *what)
 {
-    fprintf(stderr, "tallyd: %s%s%s\n\n%s", why, what == NULL ? "" : ": ",
-            what == NULL ? "" : what, usage);
+    char line[1024];
+
+    snprintf(line, sizeof line, "%s%s%s", why, what ? ": " : "", what ? what : "");
+    redact_shorten_words(line, restart_arguments);
+    fprintf(stderr, "tallyd: %s\n\n%s", line, usage);
     return EXIT_USAGE;
 }
 
@@ -181,8 +186,6 @@ static void wait_for_end(struct run *run, const sigset_t *signals)
     while (sigwait(signals, &got) != 0 || !run_signal(run, got)) {
     }
 }
-
-static char **restart_arguments; /* those of main() */
 
 static int run_node(const struct node_config *node)
 {

@@ -1,9 +1,10 @@
 #include "base/text/redact.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
-enum { SEED_DIGITS = 64, ENCODED_MIN = 40 };
+enum { SEED_DIGITS = 64, ENCODED_MIN = 40, SHOWN_DIGITS = 8 };
 
 static const char pem[] = "PRIVATE KEY-----";
 static const char hex[] = "0123456789abcdefABCDEF";
@@ -77,6 +78,38 @@ void redact(char *message, size_t size)
     (void)snprintf(message + at, size - at,
                    "[a secret key, not shown]: the text of a key is not accepted here; %s",
                    REDACT_REMEDY);
+}
+
+static void shorten(char *message, const char *seed)
+{
+    static const char dots[] = "...";
+
+    for (char *at = message; *at != '\0'; at++) {
+        size_t same = 0;
+
+        while (same < SEED_DIGITS &&
+               tolower((unsigned char)at[same]) == tolower((unsigned char)seed[same]))
+            same++;
+        if (same < SHOWN_DIGITS + sizeof dots - 1) continue;
+        memcpy(at + SHOWN_DIGITS, dots, sizeof dots - 1);
+        memmove(at + SHOWN_DIGITS + sizeof dots - 1, at + same, strlen(at + same) + 1);
+    }
+}
+
+void redact_shorten(char *message, const char *input, bool is_path)
+{
+    for (const char *at = input; at != NULL && *at != '\0';) {
+        const size_t digits = strspn(at, hex);
+        const bool is_file = is_path && at > input && at[-1] == '/';
+
+        if (digits == SEED_DIGITS && !is_file) shorten(message, at);
+        at += digits > 0 ? digits : 1;
+    }
+}
+
+void redact_shorten_words(char *message, char *const *words)
+{
+    for (; words != NULL && *words != NULL; words++) redact_shorten(message, *words, true);
 }
 
 int redact_find_word(int count, const char *const *words)

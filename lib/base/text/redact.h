@@ -21,6 +21,13 @@ bool redact_is_seed(const char *text);
 /* Replaces a secret key and all text after it with a notice. `message` holds `size` characters,
  * including the NUL. */
 void redact(char *message, size_t size);
+/* A bare seed cannot be told from a hash. Shortens each run of 64 hexadecimal digits that
+ * `message` repeats from `input`, even in part, to 8 digits and "...". If `is_path`, a run
+ * after a slash is a file's name and stays. `input` may be NULL, but must not overlap
+ * `message`. */
+void redact_shorten(char *message, const char *input, bool is_path);
+/* Calls redact_shorten() for each argument. `words` is NULL or ends with NULL. */
+void redact_shorten_words(char *message, char *const *words);
 /* Returns the position of the first of `count` command-line words that holds a secret key, or
  * -1. It also recognises a key that the shell has split into words. */
 int redact_find_word(int count, const char *const *words);

@@ -26,13 +26,29 @@ static void print_clean(FILE *file, const char *text)
         (void)fputc((unsigned char)*text < 0x20 || *text == 0x7f ? '?' : *text, file);
 }
 
-__attribute__((format(printf, 3, 0))) static void print_message(
-    FILE *err, const struct cli_command *command, const char *format, va_list arguments)
+/* `form` is the value's name in help, which tells whether a hash or a path is expected. */
+static void shorten_value(char *text, const char *value, const char *form)
 {
-    char text[MESSAGE_SIZE];
+    static const char *const hashes[] = {"HASH", "HEX", "ROOT", "SHA256"};
 
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    redact(text, sizeof text);
+    if (form == NULL) return;
+    for (size_t i = 0; i < sizeof hashes / sizeof hashes[0]; i++)
+        if (strstr(form, hashes[i]) != NULL) return;
+    redact_shorten(text, value, strstr(form, "FILE") != NULL || strstr(form, "DIR") != NULL);
+}
+
+/* Shorten the values that may be the seed of a key. Hashes from other sources stay whole. */
+static void shorten_values(const struct cli *cli, char *text)
+{
+    if (cli->command == NULL) return;
+    for (size_t i = 0; i < cli->command->options_count; i++)
+        shorten_value(text, cli->options[i].value, cli->command->options[i].argument);
+    for (size_t i = 0; i < cli->arguments_count; i++)
+        shorten_value(text, cli->arguments[i], cli->command->arguments);
+}
+
+static void print_message(FILE *err, const struct cli_command *command, const char *text)
+{
     (void)fprintf(err, "tally%s%s: ", command == NULL ? "" : " ",
                   command == NULL ? "" : command->name);
     print_clean(err, text);
@@ -68,11 +84,15 @@ enum tally_err cli_failf(struct cli *cli, enum tally_err err, const char *format
 
 void cli_note(struct cli *cli, const char *format, ...)
 {
+    char text[MESSAGE_SIZE];
     va_list arguments;
 
     va_start(arguments, format);
-    print_message(cli->err, cli->command, format, arguments);
+    (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    redact(text, sizeof text);
+    shorten_values(cli, text);
+    print_message(cli->err, cli->command, text);
 }
 
 /* Report an invalid command line. `command` is NULL if no command was recognised. */
@@ -80,11 +100,16 @@ __attribute__((format(printf, 3, 4))) static int usage(FILE *err,
                                                        const struct cli_command *command,
                                                        const char *format, ...)
 {
+    char text[MESSAGE_SIZE];
     va_list arguments;
 
     va_start(arguments, format);
-    print_message(err, command, format, arguments);
+    (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    redact(text, sizeof text);
+    char whole[MESSAGE_SIZE]; /* every hash in it comes from the command line */
+    redact_shorten(text, memcpy(whole, text, sizeof whole), false);
+    print_message(err, command, text);
     (void)fprintf(err, "Try 'tally help%s%s'.\n", command == NULL ? "" : " ",
                   command == NULL ? "" : command->name);
     return CLI_USAGE;
@@ -319,6 +344,11 @@ static int check_variables(struct cli *cli)
         if (variable != NULL && value != NULL && redact_find(value) != NULL)
             return usage(cli->err, cli->command, "$%s contains the text of a secret key; %s",
                          variable, REDACT_REMEDY);
+        /* A report about the nodes would list it as a URL. */
+        if (cli->command->options[i].type == CLI_URLS && value != NULL && redact_is_seed(value))
+            return usage(cli->err, cli->command,
+                         "invalid URL '%s': expected tls+tcp://HOST:PORT or tcp://HOST:PORT",
+                         value);
     }
     return 0;
 }

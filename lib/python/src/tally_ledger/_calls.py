@@ -9,6 +9,7 @@ from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from ._files import without_secret
+from ._seeds import hides_seeds
 from ._tally import ffi, lib
 from .errors import BY_CODE, ForkedError, TallyError
 
@@ -73,7 +74,11 @@ def background(function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> F
 
 
 def waits(function: Callable[P, T]) -> Callable[P, T]:
-    """Decorate a blocking function so that Ctrl-C interrupts the wait while C code runs."""
+    """Decorate a blocking function so that Ctrl-C interrupts the wait while C code runs.
+
+    It also applies `hides_seeds`.
+    """
+    function = hides_seeds(function)
 
     @functools.wraps(function)
     def wrapped(*args: P.args, **kwargs: P.kwargs) -> T:

@@ -8,6 +8,7 @@ import stat
 import threading
 from pathlib import Path
 
+from ._seeds import hides_seeds
 from .errors import _SECRET, ConflictError, InvalidError
 
 _RECEIPT = b"c2sp.org/tlog-proof@v1"
@@ -72,6 +73,7 @@ def _record(receipt: bytes) -> list[bytes]:
     return [line.rstrip() for line in receipt.splitlines()[1:3]]
 
 
+@hides_seeds
 def save_receipt(to: str | os.PathLike[str], data: bytes) -> None:
     path = Path(without_secret(to))
     try:

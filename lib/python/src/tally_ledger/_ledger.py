@@ -19,6 +19,7 @@ from ._folder import Manifest, Progress, manifest_root, manifests
 from ._present import Answer, Cache, Question, answer_of, is_root, refusal
 from ._receipt import Receipt, denied, failed, moment, record_of, trusted, verify
 from ._runs import producer
+from ._seeds import hides_seeds
 from ._service import Event, Posted, Service, Waiting
 from ._signers import Key, Meant, Signer, Signers
 from ._tally import ffi, lib
@@ -274,6 +275,7 @@ class Ledger:
         except FutureTimeoutError:  # only the wait has ended; the event may still be recorded
             raise DeadlineError(f"no receipt arrived within {self._timeout_s} s") from None
 
+    @hides_seeds
     def post(self, event: Event) -> Posted:
         """Queue an event without waiting for the ledger, and return a future for its receipt.
 
@@ -558,10 +560,12 @@ class Ledger:
 class Pages:
     """Reads the log one page at a time."""
 
+    @hides_seeds
     def __init__(
         self, ledger: Ledger, start: int, subject: str, *, wait: bool, fresh: bool = False
     ) -> None:
         self._client = ledger.open_client(fresh=fresh)
+        self._subject = subject  # for hides_seeds
         self._keep: list[Any] = []
         self._query = ffi.new("struct tally_log_query *")
         self._query.subject = chars(subject, self._keep)
@@ -633,6 +637,7 @@ def on_note(_context: Any, note: Any) -> None:
     log.warning("%s", text(note))
 
 
+@hides_seeds
 def connect(
     cluster: str | None = None,
     *,
