@@ -76,6 +76,7 @@ STORY = [
     ("principal.reinstated", "admin", {("principal_reinstated", "suspension"): "principal.suspended"}),
     ("organisation.registered", "admin", {}),
     ("principal.updated", "admin", {}),
+    ("principal.named", "admin", {}),
     ("environment.registered", "admin", {}),
     ("endpoint.registered", "deployer", {}),
     ("base_model.registered", "author", {}),

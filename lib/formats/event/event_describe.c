@@ -109,6 +109,10 @@ static json_t *example_of(const struct event_type_info *info)
 
     if (info->type == EVENT_ROOT_ROTATED) /* the root keys are the actor */
         (void)json_object_set_new(event, "actor", json_string(""));
+    if (info->type == EVENT_PRINCIPAL_NAMED)
+        (void)json_object_set_new(
+            event, "commitments",
+            json_pack("[{s:s, s:o}]", "kind", "name", "hash", example_hash("commitment", 32)));
     if (info->head == HEAD_CLAIMED) {
         (void)json_object_set_new(event, "expected_head", example_hash("expected_head", 32));
     }

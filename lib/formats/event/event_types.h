@@ -113,6 +113,8 @@ struct event_type_info {
     uint8_t policy;  /* its permanent number in policies; a new type gets the next */
     uint8_t facts;   /* of enum event_fact; the last two are implied */
     uint8_t level;   /* the feature level (level.h) that it begins with; 0: the first one */
+    /* `roles` decides even while a policy is in force, which may be older than the type. */
+    bool by_role;
     enum event_need need;
     enum event_head head;
     enum event_effect effect;

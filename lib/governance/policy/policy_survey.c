@@ -91,11 +91,10 @@ static bool subject_possible(const struct policy_match *match,
     return match->subjects_count == 0;
 }
 
-/* Genesis, recoveries and the rotation of root keys are not subject to a policy. */
+/* Genesis, recoveries, names and the rotation of root keys are not subject to a policy. */
 static bool is_asked(const struct event_type_info *info)
 {
-    return info->closed == NULL && info->type != EVENT_ROOT_ROTATED &&
-           info->type != EVENT_RECOVERY_ACKNOWLEDGED;
+    return info->closed == NULL && info->type != EVENT_ROOT_ROTATED && !info->by_role;
 }
 
 static bool can_match(const struct policy_match *match, uint32_t event)

@@ -280,7 +280,8 @@ static const struct event_field recovery_acknowledged[] = {
 };
 EVENT_TYPE(recovery_acknowledged, "recovery.acknowledged",
            "an administrator acknowledged that a recovery may have lost records",
-           .subject = SUBJECT_LEDGER, .roles = ADMIN, .policy = 72, .level = LEVEL_ELIGIBILITY);
+           .subject = SUBJECT_LEDGER, .roles = ADMIN, .policy = 72, .level = LEVEL_ELIGIBILITY,
+           .by_role = true);
 
 static const struct event_field root_rotated[] = {
     FIELD_KEY("root_keys", "the complete new set of 1 to 16 root keys, sorted", SORTED,

@@ -66,6 +66,29 @@ static const struct event_field principal_reinstated[] = {
 EVENT_TYPE(principal_reinstated, "principal.reinstated", "a suspended principal was reinstated",
            .subject = SUBJECT_PRINCIPAL, .roles = ADMIN, .head = HEAD_MOVES, .policy = 9);
 
+static const struct event_field principal_named[] = {
+    FIELD_HASH("commitment", "the salted hash of the document that holds the name"),
+};
+/* Only an element of `commitments` can be erased, and every name must be erasable. */
+static const char *check_named(const Tally__Event *event)
+{
+    for (size_t i = 0; i < event->n_commitments; i++) {
+        const Tally__Commitment *one = event->commitments[i];
+
+        if (strcmp(one->kind, "name") == 0)
+            return memcmp(one->hash.data, event->principal_named->commitment.data,
+                          TALLY_HASH_BYTES) == 0
+                       ? NULL
+                       : "principal_named.commitment must be the hash of the first commitment "
+                         "of the kind 'name'";
+    }
+    return "commitments must have an element of the kind 'name'; use 'tally principal name'";
+}
+EVENT_TYPE(principal_named, "principal.named",
+           "a principal's name was stored as a salted document outside the ledger",
+           .subject = SUBJECT_PRINCIPAL, .roles = ADMIN, .policy = 73,
+           .level = LEVEL_ELIGIBILITY, .by_role = true, .check = check_named);
+
 static const struct event_field key_enrolled[] = {
     FIELD_KEY("public_key", "the public key to enrol", INTO(key_enrolled.public_key)),
 };

@@ -211,8 +211,7 @@ enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
         governed->role_known = policy_role_bit(&policy->policy, event->role.role) != 0;
     }
     if (facts->facts.root.authorised) return TALLY_OK; /* the policy does not apply */
-    /* The policy of a recovered ledger may be older than this type, so the role decides. */
-    if (event->type == EVENT_RECOVERY_ACKNOWLEDGED) return TALLY_OK;
+    if (event_type_info(event->type)->by_role) return TALLY_OK;
     governed->policy = &policy->policy;
     governed->view = &facts->view.view;
     if (asks_quorum(policy, event, &facts->target)) {

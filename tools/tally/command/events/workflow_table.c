@@ -104,7 +104,7 @@ static void print_row(FILE *out, const struct policy *policy, const char *name,
 
     const bool roots = type == EVENT_ROOT_ROTATED; /* the policy does not apply */
 
-    if (type == EVENT_RECOVERY_ACKNOWLEDGED) { /* nor does it here */
+    if (info->by_role) { /* nor does it here */
         (void)fprintf(out, "| `%s` | `%s` | `%s` | author | admin | 1 |\n", name, info->name,
                       event_subject_form(info->subject));
         return;

@@ -115,6 +115,8 @@ static const struct page_words sentences[] = {
     {EVENT_PRINCIPAL_REGISTERED, PAGE_PEOPLE, "registered", "register", "{subject}, a {kind}"},
     {EVENT_PRINCIPAL_UPDATED, PAGE_PEOPLE, "updated", "update",
      "{subject}[, now in {unit}][, now at {site}]"},
+    {EVENT_PRINCIPAL_NAMED, PAGE_PEOPLE, "recorded the name of", "record the name of",
+     "{subject}"},
     {EVENT_PRINCIPAL_SUSPENDED, PAGE_PEOPLE, "suspended", "suspend", "{subject}: {cause}"},
     {EVENT_PRINCIPAL_REINSTATED, PAGE_PEOPLE, "reinstated", "reinstate", "{subject}"},
     {EVENT_KEY_ENROLLED, PAGE_PEOPLE, "enrolled", "enrol", "a key of {subject}"},
