@@ -5,54 +5,18 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/text/decimal.h"
 #include "formats/event/level.h"
+#include "formats/event/metric.h"
 
-enum {
-    DIGITS_MAX = 18,    /* significant digits; a double needs 17 */
-    EXPONENT_MAX = 400, /* doubles reach 5e-324 */
-    NUMBER_SIZE = 128,
-};
-
-/* Parses the exponent of e21, e+21 or e-03; `text` starts after the "e". */
-static bool parse_power(const char *text, json_int_t *ret_power)
-{
-    const bool down = *text == '-';
-    uint64_t power = 0;
-
-    if (down || *text == '+') text++;
-    while (text[0] == '0' && text[1] != '\0') text++;
-    if (!decimal_parse(text, strlen(text), EXPONENT_MAX, &power)) return false;
-    *ret_power = down ? -(json_int_t)power : (json_int_t)power;
-    return true;
-}
+enum { NUMBER_SIZE = 128 };
 
 json_t *metrics_decimal(const char *text)
 {
-    const bool minus = *text == '-';
-    const char *first = text + (minus ? 1 : 0), *at = first;
-    json_int_t value = 0, exponent = 0, power = 0;
-    size_t digits = 0;
-    bool fraction = false;
+    struct decimal number;
 
-    for (; *at != '\0' && *at != 'e' && *at != 'E'; at++) {
-        if (*at == '.' && !fraction && at > first) {
-            fraction = true;
-            continue;
-        }
-        if (*at < '0' || *at > '9' || (digits == DIGITS_MAX && *at != '0')) return NULL;
-        exponent -= fraction ? 1 : 0;
-        if (digits == DIGITS_MAX) { /* further zeros move into the exponent */
-            exponent++;
-            continue;
-        }
-        value = value * 10 + (*at - '0');
-        digits += value > 0 ? 1 : 0;
-    }
-    if (at == first || at[-1] == '.' || (*at != '\0' && !parse_power(at + 1, &power)))
-        return NULL;
-    return json_pack("{s:I, s:I}", "value", minus ? -value : value, "exponent",
-                     exponent + power);
+    if (!metric_number_parse(text, &number)) return NULL;
+    return json_pack("{s:I, s:I}", "value", (json_int_t)number.value, "exponent",
+                     (json_int_t)number.exponent);
 }
 
 /* Copy `size` characters without the spaces around them. False: they do not fit. */
@@ -126,7 +90,7 @@ static enum tally_err add_metric(const struct command_context *context, const ch
             context, TALLY_E_INVALID,
             "--%s: %s=%s: the value must be a number of at most %d significant "
             "digits, such as accuracy=0.93 or loss=1.5e-05",
-            option, name, number, DIGITS_MAX);
+            option, name, number, METRIC_DIGITS_MAX);
     *at = equals + 1 + size + (equals[1 + size] == ',' ? 1 : 0);
     return json_array_append_new(list, json_pack("{s:s, s:o}", "name", name, "value", value)) ==
                    0

@@ -17,6 +17,7 @@
 #include "crypto/sign.h"
 #include "formats/event/event_types.h"
 #include "formats/event/ledger_config.h"
+#include "formats/event/metric.h"
 
 enum { EVENT_ID_BYTES = 16, EVENT_KEY_BYTES = 32 };
 
@@ -190,7 +191,8 @@ struct event {
     /* The payload's environment: a path segment, "" if unset, NULL if there is no such
      * field. */
     const char *environment;
-    bool free_metric_name; /* the name of some metric is not a path segment */
+    struct metrics metrics; /* of an evaluation, a monitoring report or a run */
+    const char *tool; /* that measured them; "" if unset, NULL if there is no such field */
     uint32_t signers_count, artifacts_count, refs_count, commitments_count;
     const struct event_signer *signers; /* required, ascending by key id */
     const struct event_artifact *artifacts;
@@ -248,6 +250,7 @@ struct event {
             uint32_t verdict;                /* Result of an evaluation, AttestationVerdict */
             const char *suite;               /* of an evaluation */
             struct tally_hash suite_digest;  /* of an evaluation */
+            struct tally_hash report_digest; /* of an evaluation */
             uint32_t tier;                   /* RiskTier of a risk assessment */
             const char *verifier;            /* of an attestation */
         } judged; /* evaluation.recorded, risk.assessed, attestation.attached */

@@ -18,8 +18,23 @@ static const struct event_field metric[] = {
                "the name of the metric; below feature level 4 it must be a path segment",
                .printable = true, .max = LIMIT_METRIC_NAME_SIZE),
     FIELD_PART("value", &event_part_decimal, "the measured value"),
+    FIELD_TEXT("group", NULL,
+               "the group that was measured, such as sex=female; absent for the overall value; "
+               "needs feature level 4",
+               MAYBE, .printable = true, .max = LIMIT_METRIC_NAME_SIZE),
 };
 const struct event_message event_part_metric = EVENT_MESSAGE(metric, metric);
+
+/* A payload with a list of these must also check it with thresholds_fault(). */
+static const struct event_field threshold[] = {
+    FIELD_TEXT("name", "accuracy", "the name of the metric", .printable = true,
+               .max = LIMIT_METRIC_NAME_SIZE),
+    FIELD_TEXT("group", NULL, "the group whose value is limited; absent for the overall value",
+               MAYBE, .printable = true, .max = LIMIT_METRIC_NAME_SIZE),
+    FIELD_ENUM("kind", "how the value is compared with the limit"),
+    FIELD_PART("limit", &event_part_decimal, "the limit"),
+};
+const struct event_message event_part_threshold = EVENT_MESSAGE(threshold, threshold);
 
 static const struct event_field effort[] = {
     FIELD_PART("compute_flop", &event_part_decimal,

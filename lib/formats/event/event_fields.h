@@ -70,6 +70,6 @@ const char *event_field_value(const struct event_message *message,
 
 /* Messages that several payloads have. */
 extern const struct event_message event_part_decimal, event_part_metric, event_part_effort,
-    event_part_artifact, event_part_ref, event_part_commitment;
+    event_part_artifact, event_part_ref, event_part_commitment, event_part_threshold;
 
 #endif

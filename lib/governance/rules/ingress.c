@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/rules/people/roots.h"
 #include "governance/state/governance.h"
@@ -57,6 +58,21 @@ static enum tally_err all_by_roots(const struct entries *entries, const struct b
     return err;
 }
 
+/* Does the event use a part of measured results that begins with feature level 4? */
+static bool has_new_measurement(const struct event *event)
+{
+    for (uint32_t i = 0; i < event->metrics.count; i++)
+        if (!event_segment_valid(event->metrics.items[i].name) ||
+            event->metrics.items[i].group[0] != '\0')
+            return true;
+    if (event->tool != NULL && event->tool[0] != '\0') return true;
+    if (event->type == EVENT_MONITORING_REPORTED)
+        return event->monitoring.outcome == METRIC_MEASURED;
+    return event->type == EVENT_EVALUATION_RECORDED &&
+           (event->judged.verdict == METRIC_MEASURED ||
+            !hash_is_zero(&event->judged.report_digest));
+}
+
 /* The first feature level that supports this event. The type of a truncated event is
  * unknown. */
 static uint32_t event_begins(const struct event *event)
@@ -74,7 +90,7 @@ static uint32_t event_begins(const struct event *event)
          event->type == EVENT_DEPLOYMENT_OBSERVED) &&
         event->deployment.mode != 0)
         return LEVEL_ELIGIBILITY;
-    if (event->free_metric_name) return LEVEL_ELIGIBILITY;
+    if (has_new_measurement(event)) return LEVEL_ELIGIBILITY;
     return info == NULL ? 0 : info->level;
 }
 

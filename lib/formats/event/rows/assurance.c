@@ -23,6 +23,9 @@ static const struct event_field evaluation_recorded[] = {
     FIELD_HASH("manifest_root",
                "the version's artifact that was tested, identified by its manifest root",
                INTO(judged.manifest_root)),
+    FIELD_TOOL,
+    FIELD_HASH("report_digest", "the report, identified by its digest; needs feature level 4",
+               MAYBE, INTO(judged.report_digest)),
 };
 EVENT_TYPE(evaluation_recorded, "evaluation.recorded", "a version was evaluated",
            .subject = SUBJECT_VERSION, .roles = EVALUATOR, .policy = 39,

@@ -114,6 +114,7 @@ static const struct event_field monitoring_reported[] = {
     FIELD_TIME("to_ms", "1790086400000", "the end of the monitored period, after from_ms"),
     FIELD_HASH("report_digest", "the report, identified by its digest"),
     FIELD_PART("metrics", &event_part_metric, "the measured metrics", MAYBE, SHOWN),
+    FIELD_TOOL,
 };
 static const char *check_monitoring(const Tally__Event *event)
 {

@@ -5,6 +5,7 @@
 #ifndef ROWS_ROWS_H
 #define ROWS_ROWS_H
 
+#include "base/limits.h"
 #include "formats/event/event.h"
 #include "formats/event/event_fields.h"
 #include "formats/event/level.h"
@@ -79,6 +80,11 @@ EVENT_TYPE_TABLE(X)
     .into = offsetof(struct event, member), .into_size = sizeof(((struct event *)0)->member)
 /* The same for a list of hashes or keys: a pointer, with the length in <member>_count. */
 #define INTO_LIST(member) INTO(member), .into_count = offsetof(struct event, member##_count)
+
+/* The field `tool` of a payload with metrics. */
+#define FIELD_TOOL                                                                             \
+    FIELD_TEXT("tool", NULL, "the measuring tool and its version; needs feature level 4",      \
+               MAYBE, .printable = true, .max = LIMIT_METRIC_NAME_SIZE, INTO(tool))
 
 /* The rows of a message, an array of them. */
 #define EVENT_MESSAGE(message, rows)                                                           \

@@ -84,16 +84,25 @@ static bool put_list(const struct event_field *row, const ProtobufCFieldDescript
     return copy != NULL;
 }
 
-static void view_metrics(const ProtobufCFieldDescriptor *field, const ProtobufCMessage *message,
-                         struct event *event)
+/* Returns false if out of memory. */
+static bool view_metrics(const ProtobufCFieldDescriptor *field, const ProtobufCMessage *message,
+                         struct arena *arena, struct event *event)
 {
     const size_t count = *(const size_t *)((const uint8_t *)message + field->quantifier_offset);
     Tally__Metric *const *metrics =
         *(Tally__Metric * *const *)((const uint8_t *)message + field->offset);
 
     ASSERT(field->label == PROTOBUF_C_LABEL_REPEATED);
+    if (count == 0) return true;
+    struct metric *items = arena_zalloc(arena, count, sizeof *items);
+
+    if (items == NULL) return false;
     for (size_t i = 0; i < count; i++)
-        if (!event_segment_valid(metrics[i]->name)) event->free_metric_name = true;
+        items[i] = (struct metric){metrics[i]->name,
+                                   metrics[i]->group,
+                                   {metrics[i]->value->value, metrics[i]->value->exponent}};
+    event->metrics = (struct metrics){(uint32_t)count, items};
+    return true;
 }
 
 static bool view_fields(const ProtobufCMessage *message, const struct event_message *rows,
@@ -104,7 +113,8 @@ static bool view_fields(const ProtobufCMessage *message, const struct event_mess
         const ProtobufCFieldDescriptor *field = &rows->descriptor->fields[i];
         const void *at = (const uint8_t *)message + field->offset;
 
-        if (row->part == &event_part_metric) view_metrics(field, message, to);
+        if (row->part == &event_part_metric && !view_metrics(field, message, arena, to))
+            return false;
         if (row->into == 0) continue;
         if (field->label == PROTOBUF_C_LABEL_REPEATED) {
             if (!put_list(row, field, message, arena, to)) return false;

@@ -1,0 +1,127 @@
+#include "config/metrics_yaml.h"
+
+#include <string.h>
+
+#include "config/policy_yaml.h"
+
+struct raw_threshold {
+    struct config_location location;
+    struct config_text name, group;
+    struct config_text limits[THRESHOLD_KIND_LAST + 1]; /* by enum threshold_kind */
+};
+#define LABEL(member, needed)                                                                  \
+    {.key = #member,                                                                           \
+     .type = CONFIG_TEXT,                                                                      \
+     .required = (needed),                                                                     \
+     .min = 1,                                                                                 \
+     .max = LIMIT_METRIC_NAME_SIZE,                                                            \
+     .offset = offsetof(struct raw_threshold, member)}
+static const struct config_field threshold_fields[] = {
+    LABEL(name, true),
+    LABEL(group, false),
+    POLICY_YAML_TEXT("at_least", struct raw_threshold, limits[THRESHOLD_AT_LEAST], false),
+    POLICY_YAML_TEXT("at_most", struct raw_threshold, limits[THRESHOLD_AT_MOST], false),
+    POLICY_YAML_TEXT("max_gap", struct raw_threshold, limits[THRESHOLD_MAX_GAP], false),
+    POLICY_YAML_TEXT("max_drop", struct raw_threshold, limits[THRESHOLD_MAX_DROP], false),
+    POLICY_YAML_TEXT("max_rise", struct raw_threshold, limits[THRESHOLD_MAX_RISE], false),
+};
+const struct config_table metrics_yaml_threshold_table =
+    POLICY_YAML_TABLE(threshold_fields, struct raw_threshold);
+
+bool metrics_yaml_number(struct config *config, const struct config_text *text,
+                         struct decimal *ret_number)
+{
+    if (!policy_yaml_given(text)) return false;
+    if (metric_number_parse(text->text, ret_number)) return true;
+    config_fault(
+        config, text->location,
+        "'%.60s' must be a finite number of at most %d significant digits, such as 0.8 "
+        "or 1.5e-05",
+        text->text, METRIC_DIGITS_MAX);
+    return false;
+}
+
+/* A list that is being built, in ascending order. */
+struct list {
+    struct config *config;
+    uint32_t count;
+    struct threshold items[THRESHOLDS_MAX];
+};
+
+static void insert(struct list *list, const struct threshold *threshold,
+                   struct config_location location)
+{
+    const char *fault = thresholds_fault(&(struct thresholds){1, threshold});
+    uint32_t at = 0;
+
+    while (at < list->count && threshold_order(&list->items[at], threshold) < 0) at++;
+    if (fault != NULL) {
+        config_fault(list->config, location, "%s", fault);
+    } else if (at < list->count && threshold_order(&list->items[at], threshold) == 0) {
+        config_fault(list->config, location, "the metric '%s' has %s twice; remove one",
+                     threshold->name, threshold_kind_name(threshold->kind));
+    } else if (list->count == THRESHOLDS_MAX) {
+        config_fault(list->config, location, "a list may have at most %d limits",
+                     THRESHOLDS_MAX);
+    } else {
+        memmove(&list->items[at + 1], &list->items[at], (list->count - at) * sizeof *threshold);
+        list->items[at] = *threshold;
+        list->count++;
+    }
+}
+
+static const char *copy_text(struct arena *arena, const struct config_text *text)
+{
+    if (!policy_yaml_given(text)) return "";
+    return (const char *)arena_copy(arena, bytes_of(text->text, strlen(text->text))).data;
+}
+
+static enum tally_err add_entry(struct list *list, const struct raw_threshold *raw,
+                                bool relative, struct arena *arena)
+{
+    struct threshold threshold = {.name = copy_text(arena, &raw->name),
+                                  .group = copy_text(arena, &raw->group)};
+    bool limited = false;
+
+    if (threshold.name == NULL || threshold.group == NULL) return TALLY_E_NO_MEMORY;
+    if (threshold.name[0] == '\0') return TALLY_OK; /* config_read() reported it */
+    for (uint32_t kind = THRESHOLD_AT_LEAST; kind <= THRESHOLD_KIND_LAST; kind++) {
+        const struct config_text *text = &raw->limits[kind];
+
+        limited |= text->location.line != 0;
+        if (!metrics_yaml_number(list->config, text, &threshold.limit)) continue;
+        threshold.kind = (enum threshold_kind)kind;
+        threshold.limit = metric_number_normal(threshold.limit);
+        if (relative || !threshold_is_relative(threshold.kind))
+            insert(list, &threshold, text->location);
+        else
+            config_fault(list->config, text->location,
+                         "%s compares with the version in use, which is not possible here; use "
+                         "at_least, at_most or max_gap",
+                         threshold_kind_name(threshold.kind));
+    }
+    if (!limited)
+        config_fault(
+            list->config, raw->location,
+            "a metric needs a limit: at_least, at_most, max_gap, max_drop or max_rise");
+    return TALLY_OK;
+}
+
+enum tally_err metrics_yaml_thresholds(struct config *config, const struct config_maps *raw,
+                                       bool relative, struct arena *arena,
+                                       struct thresholds *ret_thresholds)
+{
+    struct list list = {.config = config};
+    struct threshold *items;
+    enum tally_err err = TALLY_OK;
+
+    *ret_thresholds = (struct thresholds){0, NULL};
+    for (uint32_t i = 0; i < raw->count && err == TALLY_OK; i++)
+        err = add_entry(&list, (const struct raw_threshold *)raw->items + i, relative, arena);
+    if (err != TALLY_OK || list.count == 0) return err;
+    items = arena_zalloc(arena, list.count, sizeof *items);
+    if (items == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(items, list.items, list.count * sizeof *items);
+    *ret_thresholds = (struct thresholds){list.count, items};
+    return TALLY_OK;
+}
