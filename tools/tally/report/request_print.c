@@ -8,22 +8,15 @@
 
 enum { LINE_SIZE = 1024 };
 
-static const char *text_in(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return text == NULL ? "" : text;
-}
-
 static void print_result(struct cli *cli, const json_t *result)
 {
     const json_t *metrics = json_object_get(result, "metrics"), *value = NULL;
     const char *name = NULL;
     char line[LINE_SIZE];
     size_t at = (size_t)snprintf(
-        line, sizeof line, "%s%s%s: %s, by %s at %s", text_in(result, "kind"),
-        text_in(result, "suite")[0] == '\0' ? "" : " ", text_in(result, "suite"),
-        text_in(result, "result"), text_in(result, "by"), text_in(result, "time"));
+        line, sizeof line, "%s%s%s: %s, by %s at %s", out_text_in(result, "kind"),
+        out_text_in(result, "suite")[0] == '\0' ? "" : " ", out_text_in(result, "suite"),
+        out_text_in(result, "result"), out_text_in(result, "by"), out_text_in(result, "time"));
 
     json_object_foreach((json_t *)metrics, name, value)
     {
@@ -40,23 +33,26 @@ static void print_facts(struct cli *cli, const json_t *facts)
     const json_t *config = json_object_get(facts, "config");
     size_t i = 0;
 
-    out_line(cli, "  artifact", "%s, %s%s%s%s", text_in(facts, "manifest_root"),
-             text_in(facts, "kind"), config == NULL ? "" : " ", text_in(config, "method"),
+    out_line(cli, "  artifact", "%s, %s%s%s%s", out_text_in(facts, "manifest_root"),
+             out_text_in(facts, "kind"), config == NULL ? "" : " ",
+             out_text_in(config, "method"),
              json_is_true(json_object_get(facts, "pickle"))
                  ? "; a file can run code when it is loaded"
                  : "");
-    out_line(cli, "  author", "%s at %s", text_in(facts, "registered_by"),
-             text_in(facts, "registered"));
-    out_line(cli, "  base", "%s, %s", text_in(base, "subject"), text_in(base, "state"));
+    out_line(cli, "  author", "%s at %s", out_text_in(facts, "registered_by"),
+             out_text_in(facts, "registered"));
+    out_line(cli, "  base", "%s, %s", out_text_in(base, "subject"), out_text_in(base, "state"));
     json_array_foreach(json_object_get(facts, "sources"), i, item)
     {
-        out_line(cli, "  source", "%s, %s", text_in(item, "subject"), text_in(item, "state"));
+        out_line(cli, "  source", "%s, %s", out_text_in(item, "subject"),
+                 out_text_in(item, "state"));
     }
     if (json_array_size(json_object_get(facts, "data")) == 0)
         out_line(cli, "  data", "the version names no data set");
     json_array_foreach(json_object_get(facts, "data"), i, item)
     {
-        out_line(cli, "  data", "%s, %s", text_in(item, "subject"), text_in(item, "state"));
+        out_line(cli, "  data", "%s, %s", out_text_in(item, "subject"),
+                 out_text_in(item, "state"));
     }
     if (json_array_size(json_object_get(facts, "results")) == 0)
         out_line(cli, "  result", "no result is recorded");
@@ -75,8 +71,9 @@ static void print_active(struct cli *cli, const json_t *active)
         out_line(cli, "  in use", "no other version");
         return;
     }
-    out_line(cli, "  in use", "%s%s%s", text_in(active, "version"),
-             text_in(active, "endpoint")[0] == '\0' ? "" : " at ", text_in(active, "endpoint"));
+    out_line(cli, "  in use", "%s%s%s", out_text_in(active, "version"),
+             out_text_in(active, "endpoint")[0] == '\0' ? "" : " at ",
+             out_text_in(active, "endpoint"));
     json_array_foreach(json_object_get(active, "changes"), i, change)
     {
         out_line(cli, "  changes", "%s", json_string_value(change));
@@ -86,9 +83,11 @@ static void print_active(struct cli *cli, const json_t *active)
 /* Prints the facts of the request that need no look-up of the version. */
 static void print_asked(struct cli *cli, const json_t *row)
 {
-    out_line(cli, "request", "%s for %s", text_in(row, "version"), text_in(row, "environment"));
-    out_line(cli, "  asked", "by %s at %s%s%s", text_in(row, "by"), text_in(row, "time"),
-             text_in(row, "expires")[0] == '\0' ? "" : ", until ", text_in(row, "expires"));
+    out_line(cli, "request", "%s for %s", out_text_in(row, "version"),
+             out_text_in(row, "environment"));
+    out_line(cli, "  asked", "by %s at %s%s%s", out_text_in(row, "by"),
+             out_text_in(row, "time"), out_text_in(row, "expires")[0] == '\0' ? "" : ", until ",
+             out_text_in(row, "expires"));
 }
 
 /* An older node returns no warnings, so the version's own rejections are shown instead. */
@@ -100,18 +99,19 @@ static void print_warnings(struct cli *cli, const json_t *row)
 
     json_array_foreach(json_object_get(row, "warnings"), i, item)
     {
-        out_line(cli, "  warning", "%s: %s", text_in(item, "type"), text_in(item, "text"));
-        told = told || strcmp(text_in(item, "type"), "rejected") == 0;
+        out_line(cli, "  warning", "%s: %s", out_text_in(item, "type"),
+                 out_text_in(item, "text"));
+        told = told || strcmp(out_text_in(item, "type"), "rejected") == 0;
     }
     if (told) return;
     json_array_foreach(json_object_get(json_object_get(row, "facts"), "rejections"), i, item)
     {
-        out_line(cli, "  rejected", "earlier by %s at %s: %s", text_in(item, "by"),
-                 text_in(item, "time"), text_in(item, "cause"));
+        out_line(cli, "  rejected", "earlier by %s at %s: %s", out_text_in(item, "by"),
+                 out_text_in(item, "time"), out_text_in(item, "cause"));
     }
 }
 
-void request_print(struct cli *cli, const json_t *row)
+static void print_page(struct cli *cli, const json_t *row)
 {
     const json_t *item = NULL;
     bool lacks_more = false;
@@ -126,13 +126,14 @@ void request_print(struct cli *cli, const json_t *row)
     print_active(cli, json_object_get(row, "active"));
     json_array_foreach(json_object_get(row, "approvals"), i, item)
     {
-        out_line(cli, "  approved", "by %s at %s", text_in(item, "by"), text_in(item, "time"));
-        if (text_in(item, "lost")[0] != '\0')
-            out_line(cli, "  lost", "%s", text_in(item, "lost"));
+        out_line(cli, "  approved", "by %s at %s", out_text_in(item, "by"),
+                 out_text_in(item, "time"));
+        if (out_text_in(item, "lost")[0] != '\0')
+            out_line(cli, "  lost", "%s", out_text_in(item, "lost"));
     }
-    if (text_in(row, "tier")[0] != '\0')
+    if (out_text_in(row, "tier")[0] != '\0')
         out_line(cli, "  tier", "%s: this risk tier selects the policy's requirements",
-                 text_in(row, "tier"));
+                 out_text_in(row, "tier"));
     json_array_foreach(json_object_get(row, "policy_asks"), i, item)
     {
         const char *lacks =
@@ -145,22 +146,78 @@ void request_print(struct cli *cli, const json_t *row)
     if (json_is_true(json_object_get(row, "ready")))
         out_line(cli, "  next", "no approval is missing%s: tally promote %s",
                  lacks_more ? "; once the other requirements are met" : "",
-                 text_in(row, "options"));
-    if (text_in(row, "not_for_you")[0] != '\0') {
-        out_line(cli, "  note", "%s", text_in(row, "not_for_you"));
+                 out_text_in(row, "options"));
+    if (out_text_in(row, "not_for_you")[0] != '\0') {
+        out_line(cli, "  note", "%s", out_text_in(row, "not_for_you"));
         return;
     }
-    out_line(cli, "  answer", "tally approve %s", text_in(row, "options"));
-    out_line(cli, "  or", "tally reject %s --cause=CAUSE", text_in(row, "options"));
+    out_line(cli, "  answer", "tally approve %s", out_text_in(row, "options"));
+    out_line(cli, "  or", "tally reject %s --cause=CAUSE", out_text_in(row, "options"));
 }
 
-void request_print_stuck(struct cli *cli, const json_t *row)
+static void print_stuck(struct cli *cli, const json_t *row)
 {
     print_asked(cli, row);
-    out_line(cli, "  stuck", "%s; the request cannot be completed", text_in(row, "why"));
+    out_line(cli, "  stuck", "%s; the request cannot be completed", out_text_in(row, "why"));
     if (json_is_true(json_object_get(row, "again")))
-        out_line(cli, "  next", "request again: tally request %s", text_in(row, "options"));
+        out_line(cli, "  next", "request again: tally request %s", out_text_in(row, "options"));
     else
         out_line(cli, "  next", "the requester can withdraw it: tally withdraw %s",
-                 text_in(row, "options"));
+                 out_text_in(row, "options"));
+}
+
+/* Prints a request as an entry of a list. */
+static void print_brief(struct cli *cli, const json_t *row)
+{
+    const json_int_t missing = json_integer_value(json_object_get(row, "approvals_missing"));
+
+    print_asked(cli, row);
+    print_warnings(cli, row);
+    if (missing == 0)
+        out_line(cli, "  votes", "no approval is missing");
+    else
+        out_line(cli, "  votes", "%lld approval%s missing", (long long)missing,
+                 missing == 1 ? " is" : "s are");
+    if (out_text_in(row, "not_for_you")[0] != '\0')
+        out_line(cli, "  note", "%s", out_text_in(row, "not_for_you"));
+    out_line(cli, "  review", "tally pending %s", out_text_in(row, "options"));
+}
+
+void request_print_all(struct cli *cli, const struct review_query *query, const json_t *review)
+{
+    const json_t *requests = json_object_get(review, "requests"), *item = NULL;
+    const json_t *others = json_object_get(review, "others"),
+                 *stuck = json_object_get(review, "stuck");
+    const json_int_t hidden = json_integer_value(json_object_get(review, "hidden"));
+    size_t i = 0;
+
+    json_array_foreach(requests, i, item)
+    {
+        if (json_object_get(item, "facts") != NULL)
+            print_page(cli, item);
+        else
+            print_brief(cli, item);
+    }
+    json_array_foreach(others, i, item)
+    {
+        out_line(cli, "due", "%s of %s by %s; respond by %s", out_text_in(item, "event"),
+                 out_text_in(item, "subject"), out_text_in(item, "by"),
+                 out_text_in(item, "due"));
+        out_line(cli, "  answer", "%s", out_text_in(item, "answer"));
+    }
+    if (query->version != NULL && json_array_size(requests) + json_array_size(stuck) == 0)
+        out_line(cli, NULL, "%s has no open request%s%s", query->version,
+                 query->environment == NULL ? "" : " for ",
+                 query->environment == NULL ? "" : query->environment);
+    else if (query->version == NULL && json_array_size(requests) + json_array_size(others) == 0)
+        out_line(cli, NULL, "nothing is pending for %s",
+                 query->person == NULL || query->person[0] == '\0' ? "anyone" : query->person);
+    json_array_foreach(stuck, i, item)
+    {
+        print_stuck(cli, item);
+    }
+    if (hidden > 0)
+        out_line(cli, NULL,
+                 "%lld other requests are not waiting for you; use --all to show them",
+                 (long long)hidden);
 }

@@ -1,15 +1,15 @@
-/* request_print - Prints an approval request from its JSON form in `tally pending`. One
+/* request_print - Prints the result of review_read() as the text of `tally pending`. One
  * thread. */
 #ifndef REPORT_REQUEST_PRINT_H
 #define REPORT_REQUEST_PRINT_H
 
 #include "cli/cli.h"
+#include "report/review.h"
 
 struct json_t;
 
-/* Print an open request with the facts that an approver needs. */
-void request_print(struct cli *cli, const struct json_t *row);
-/* Print a request that cannot be completed. */
-void request_print_stuck(struct cli *cli, const struct json_t *row);
+/* Print a request that has `facts` as a review page, and any other as an entry of a list. */
+void request_print_all(struct cli *cli, const struct review_query *query,
+                       const struct json_t *review);
 
 #endif
