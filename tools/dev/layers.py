@@ -6,7 +6,7 @@ import pathlib
 import re
 import sys
 
-LIB = {"base", "crypto", "merkle", "state_tree", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "workflow",
+LIB = {"base", "crypto", "merkle", "state_tree", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "documents", "workflow",
        "config", "policy", "state", "authority", "eligibility", "proof", "rules"}
 NODE = {"fastpath", "raft", "store", "ledger", "net", "core", "run"}
 TOOL = {"cli", "log", "explain", "submit", "report", "console", "command"}
@@ -31,7 +31,8 @@ MAY = {
     "lib/governance/rules": {"crypto", "event", "record", "policy", "receipt", "state", "authority", "eligibility"},
     "lib/wire": {"crypto", "merkle", "note"},
     "lib/client": {"crypto", "merkle", "note", "event", "record", "receipt", "wire"},
-    "lib/client/workflow": {"crypto", "merkle", "note", "artifact", "event", "record", "policy", "client"},
+    "lib/client/documents": {"crypto", "event"},
+    "lib/client/workflow": {"documents", "crypto", "merkle", "note", "artifact", "event", "record", "policy", "client"},
     "lib/client/service": {"crypto", "note", "event", "record", "receipt", "client"},
     "lib/config": {"policy", "event"},  # a policy as YAML
     "lib/include": set(),

@@ -8,6 +8,7 @@
 #include "base/text/decimal.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/workflow.h"
+#include "client/workflow/workflow_documents.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
 #include "formats/event/roles.h"
@@ -54,8 +55,9 @@ static bool find_option(const struct workflow *row, const char *name,
 {
     for (size_t n = 0; workflow_option_at(row, n, ret_option); n++)
         if (strcmp(ret_option->name, name) == 0) return true;
-    if (row == &workflow_register) return false;
     *ret_option = (struct workflow_option){.flag = strcmp(name, "as-root") == 0};
+    if (strcmp(name, "documents") == 0) return true;
+    if (row == &workflow_register) return false;
     return ret_option->flag ? role_may(ROLE_ADMIN, (uint32_t)row->type)
                             : strcmp(name, "commit") == 0;
 }
@@ -114,6 +116,8 @@ static enum tally_err finish(struct workflow_run *run, char **ret_event)
 
     if (run->unchanged[0] != '\0')
         return context_failf(run->context, TALLY_E_INVALID, "%s", run->unchanged);
+    const enum tally_err err = workflow_store_staged(run);
+    if (err != TALLY_OK) return err;
     secret_random(random, sizeof random);
     event_id_make(run->now_ms, random, id);
     *ret_event = json_object_set_new(run->event, "event_id", out_json_hex(id, sizeof id)) == 0

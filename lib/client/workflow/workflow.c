@@ -5,14 +5,12 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "base/os/disk.h"
-#include "base/text/text.h"
-#include "client/workflow/commitment.h"
 #include "client/workflow/find/find.h"
 #include "client/workflow/history.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/register.h"
 #include "client/workflow/register/workflow_folder.h"
+#include "client/workflow/workflow_documents.h"
 #include "formats/event/event_describe.h"
 #include "formats/event/event_json.h"
 #include "formats/event/level.h"
@@ -84,33 +82,6 @@ static enum tally_err take_bytes(struct workflow_run *run)
                json_pack("[{s:s, s:s}]", "role", role, "manifest_root", text)) == 0
                ? TALLY_OK
                : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-}
-
-/* Commit to the files of --commit. Their salts are made once, so that the same command makes
- * the same event. */
-static enum tally_err take_commitments(struct workflow_run *run)
-{
-    const char *at = context_text(run->context, "commit");
-    json_t *list = json_array();
-    enum tally_err err = TALLY_OK;
-    char path[DISK_PATH_MAX];
-
-    while (err == TALLY_OK && text_part(&at, path, sizeof path)) {
-        struct tally_diag diag = {""};
-        struct tally_hash hash;
-
-        err = commitment_of(path, true, &hash, &diag);
-        if (err != TALLY_OK) (void)context_fail(run->context, err, &diag);
-        if (err == TALLY_OK)
-            (void)json_array_append_new(list,
-                                        json_pack("{s:s, s:o}", "kind", "file", "hash",
-                                                  out_json_hex(hash.bytes, sizeof hash.bytes)));
-    }
-    if (err == TALLY_OK && json_array_size(list) > 0 &&
-        json_object_set(run->event, "commitments", list) != 0)
-        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    json_decref(list);
-    return err;
 }
 
 /* ---- fields that are looked up ------------------------------------------------------- */
@@ -267,12 +238,13 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK) err = take_options(run);
     if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
     if (err == TALLY_OK) err = take_bytes(run);
-    if (err == TALLY_OK) err = take_commitments(run);
+    if (err == TALLY_OK) err = workflow_commit_files(run);
     return err == TALLY_OK ? find_all(run) : err;
 }
 
 void workflow_end(struct workflow_run *run)
 {
+    workflow_drop_staged(run);
     json_decref(run->payload);
     json_decref(run->event);
     json_decref(run->earlier);

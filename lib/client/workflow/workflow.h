@@ -30,6 +30,7 @@
 struct json_t;
 struct tally_approvals_result;
 struct workflow_run;
+struct workflow_staged;
 
 enum { WORKFLOW_OPTION_SIZE = 48, WORKFLOW_WORDS_SIZE = 512 };
 
@@ -78,15 +79,17 @@ struct workflow_run {
     const struct workflow *row;
     struct cluster cluster;
     struct arena *arena;
-    const struct tally_signer *signer; /* the actor; `sign` is not used */
-    const struct event *before;        /* the event of an earlier attempt, or NULL */
-    workflow_policy *policy;           /* NULL: only compiled policies are accepted */
+    const struct tally_signer *signer;  /* the actor; `sign` is not used */
+    const struct event *before;         /* the event of an earlier attempt, or NULL */
+    workflow_policy *policy;            /* NULL: only compiled policies are accepted */
+    const struct tally_hash *ledger_id; /* NULL: a node is asked if it is needed */
 
     char subject[LIMIT_SUBJECT_SIZE + 1]; /* set by workflow_begin() */
 
     struct json_t *event;           /* the result of workflow_make() */
     struct json_t *payload;         /* the event's payload */
     struct tally_manifest manifest; /* of the registered directory, if any */
+    struct workflow_staged *staged; /* the event's documents (workflow_documents.h) */
     char next[1024];                /* the suggested next step; "": use the row's */
     char unchanged[128];            /* why nothing needs recording, or "" */
 

@@ -1,6 +1,5 @@
 /* Parses option values (subjects, times, files, keys) into the JSON values of an event. */
 #include <ctype.h>
-#include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,16 +12,14 @@
 #include "base/text/duration.h"
 #include "base/text/moment.h"
 #include "base/text/text.h"
-#include "client/workflow/commitment.h"
 #include "client/workflow/find/find.h"
 #include "client/workflow/metrics.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/workflow.h"
+#include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
 #include "crypto/keyfile.h"
-
-enum { READ_SIZE = 64 * 1024 };
 
 /* ---- subjects ------------------------------------------------------------------------ */
 
@@ -182,23 +179,18 @@ static enum tally_err span_value(struct workflow_run *run, const char *option, c
 
 /* ---- files --------------------------------------------------------------------------- */
 
+/* Computes the SHA-256 of a file that is not stored, or its commitment with FILE.salt. */
 static enum tally_err hash_file(const struct command_context *context, const char *path,
-                                struct tally_hash *ret_hash)
+                                bool salted, struct tally_hash *ret_hash)
 {
-    FILE *file = fopen(path, "rb");
-    struct hash_state state;
-    uint8_t data[READ_SIZE];
-    size_t size = 0;
+    struct tally_diag diag = {""};
+    struct document document;
+    const enum tally_err err = salted ? document_load_salted(path, false, &document, &diag)
+                                      : document_load(path, NULL, &document, &diag);
 
-    if (file == NULL)
-        return context_failf(context, errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO,
-                             "%s: %s", path, strerror(errno));
-    hash_begin(&state);
-    while ((size = fread(data, 1, sizeof data, file)) > 0) hash_update(&state, data, size);
-    const bool bad = ferror(file) != 0;
-    (void)fclose(file);
-    if (bad) return context_failf(context, TALLY_E_IO, "cannot read %s", path);
-    hash_finish(&state, ret_hash);
+    if (err != TALLY_OK) return context_fail(context, err, &diag);
+    *ret_hash = document.id.hash;
+    document_free(&document);
     return TALLY_OK;
 }
 
@@ -237,15 +229,23 @@ static enum tally_err hash_directory(struct workflow_run *run, const char *path,
     return TALLY_OK;
 }
 
-/* SHA-256 of a file, the manifest root of a directory. */
-static enum tally_err hash_path(struct workflow_run *run, const char *path,
-                                struct tally_hash *ret_hash)
+/* Computes the SHA-256 of a file or the manifest root of a directory, and stages a document. */
+static enum tally_err hash_path(struct workflow_run *run, const struct event_field *field,
+                                const char *path, struct tally_hash *ret_hash)
 {
+    const struct document *document = NULL;
     struct stat info;
 
-    return stat(path, &info) == 0 && S_ISDIR(info.st_mode)
-               ? hash_directory(run, path, ret_hash)
-               : hash_file(run->context, path, ret_hash);
+    if (stat(path, &info) == 0 && S_ISDIR(info.st_mode)) {
+        if (field->document)
+            context_note(run->context,
+                         "'%s' is a directory, so it is not put into the document store", path);
+        return hash_directory(run, path, ret_hash);
+    }
+    if (!field->document) return hash_file(run->context, path, false, ret_hash);
+    const enum tally_err err = workflow_stage_file(run, path, &document);
+    if (err == TALLY_OK) *ret_hash = document->id.hash;
+    return err;
 }
 
 static enum tally_err public_key(const struct command_context *context, const char *path,
@@ -270,10 +270,10 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
         return TALLY_OK;
     }
     if (strcmp(field->name, "commitments") == 0) {
-        struct tally_diag diag = {""};
+        char salt[DISK_PATH_MAX + 8];
 
-        err = commitment_of(text, false, &hash, &diag);
-        if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+        (void)snprintf(salt, sizeof salt, "%s.salt", text);
+        err = hash_file(run->context, text, disk_exists(salt), &hash);
     } else if (workflow_word_in("from_root to_root", field->name)) {
         char subject[LIMIT_SUBJECT_SIZE + 1];
 
@@ -283,7 +283,7 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
         err = public_key(run->context, text, &key);
         if (err == TALLY_OK) sign_key_id(key.public_key, &hash);
     } else if (workflow_ends(field->name, "digest") || workflow_ends(field->name, "root")) {
-        err = hash_path(run, text, &hash);
+        err = hash_path(run, field, text, &hash);
     } else {
         err = context_failf(
             run->context, TALLY_E_INVALID,

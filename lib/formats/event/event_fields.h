@@ -37,6 +37,7 @@ struct event_field {
     bool optional;  /* may be absent: empty, zero */
     bool printable; /* a text of printable ASCII, without a space at either end */
     bool sorted;    /* a list in ascending order, without duplicates */
+    bool document;  /* a hash that is the SHA-256 of a document (event_documents.h) */
     /* The size and offsets of the value's copy in struct event; 0 if no rule uses it. */
     uint8_t into_size;
     uint16_t into, into_count;

@@ -11,7 +11,7 @@
 #include "artifact/file_list.h"
 #include "artifact/manifest.h"
 #include "base/os/disk.h"
-#include "client/workflow/commitment.h"
+#include "client/documents/document.h"
 #include "client/workflow/metrics.h"
 #include "config/config.h"
 #include "config/node_config.h"
@@ -258,11 +258,12 @@ static enum tally_err node_public(struct tally_diag *diag)
 
 static enum tally_err salt(struct tally_diag *diag)
 {
-    struct tally_hash hash;
+    struct document document;
 
     ck_assert_int_eq(rename("x", "cases.salt"), 0);
-    const enum tally_err err = commitment_of("cases", false, &hash, diag);
-    if (err == TALLY_OK) describe(hash.bytes, sizeof hash.bytes);
+    const enum tally_err err = document_load_salted("cases", false, &document, diag);
+    if (err == TALLY_OK) describe(document.id.hash.bytes, TALLY_HASH_BYTES);
+    document_free(&document);
     return err;
 }
 

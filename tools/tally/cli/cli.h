@@ -23,7 +23,7 @@
 
 enum {
     CLI_USAGE = 64, /* exit status of an invalid command line */
-    CLI_OPTIONS_MAX = 24,
+    CLI_OPTIONS_MAX = 32,
     CLI_ARGUMENTS_MAX = 7,
 };
 
@@ -125,6 +125,13 @@ void cli_note(struct cli *cli, const char *format, ...) __attribute__((format(pr
      .text = "PEM file with the nodes' certificates, or a trust file with their keys; if "     \
              "none is set, the file of --trust or $TALLY_TRUST is used",                       \
      .variable = "TALLY_CA"}
+#define CLI_DOCUMENTS                                                                          \
+    {.name = "documents",                                                                      \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "DIR",                                                                        \
+     .text = "folder of the document store (default: one for each ledger below "               \
+             "~/.local/share/tally)",                                                          \
+     .variable = "TALLY_DOCUMENTS"}
 #define CLI_FRESH                                                                              \
     {.name = "fresh",                                                                          \
      .type = CLI_FLAG,                                                                         \

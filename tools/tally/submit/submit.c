@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "cli/out.h"
+#include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
 #include "formats/note/trust.h"
@@ -207,11 +208,25 @@ static enum tally_err sign_pending(struct submit *submit, const struct sign_key 
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
-/* Runs the precondition check, then signs with the key of --key. */
+static enum tally_err store_documents(struct submit *submit)
+{
+    struct workflow_run *run = submit->run;
+
+    if (run == NULL) return TALLY_OK;
+    submit->run = NULL;
+    run->ledger_id = &submit->pending.event.ledger_id;
+    return workflow_store_staged(run);
+}
+
+/* Runs the precondition check, stores the documents, and signs with the key of --key. The
+ * documents of a denied event could not be erased through the ledger, so they are held back if
+ * a denial is expected. An event with several signers may be sent later, and may then pass. */
 static enum tally_err ask_and_sign(struct submit *submit, bool changed)
 {
-    const enum tally_err err = submit_ask(submit);
+    enum tally_err err = submit_ask(submit);
 
+    if (err == TALLY_OK && (!submit->expects_denial || submit->pending.event.signers_count > 1))
+        err = store_documents(submit);
     if (err != TALLY_OK) return err;
     return sign_pending(submit, submit->has_key ? &submit->key.key : NULL, changed);
 }
@@ -374,5 +389,5 @@ enum tally_err submit_send(struct submit *submit)
     if (err != TALLY_OK) return send_failed(submit, err, &diag);
     err = submit_receipt(submit, result, deadline_ms);
     cluster_calls->free_result(result);
-    return err;
+    return err == TALLY_OK ? store_documents(submit) : err;
 }

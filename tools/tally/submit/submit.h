@@ -24,6 +24,7 @@
 #include "crypto/keyfile.h"
 
 struct json_t;
+struct workflow_run;
 
 /* Options of every command that appends. */
 #define SUBMIT_OUT                                                                             \
@@ -78,8 +79,10 @@ struct submit {
     struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
     bool unheard;         /* the dry run timed out */
     struct tally_diag why; /* the dry run's error */
-    struct bytes files;    /* contents of OUT.files (file_list.h); empty: write no file */
-    uint64_t index;        /* of the record, after submit_send() succeeds */
+    bool expects_denial;   /* the dry run denied the event, and the denial is to be recorded */
+    struct workflow_run *run; /* whose staged documents are to be stored, or NULL */
+    struct bytes files;       /* contents of OUT.files (file_list.h); empty: write no file */
+    uint64_t index;           /* of the record, after submit_send() succeeds */
     char pending_path[DISK_PATH_MAX];
     struct pending pending; /* the event loaded from OUT.pending, or to be sent */
 };

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "cli/out.h"
+#include "client/workflow/workflow.h"
 #include "explain/denial.h"
 #include "log/cluster.h"
 
@@ -33,16 +34,18 @@ static enum tally_err refuse(struct submit *submit, const struct tally_outcome *
 enum tally_err submit_ask(struct submit *submit)
 {
     const struct bytes event = submit->pending.event.bytes;
+    const bool record_denial = cli_flag(submit->cli, "record-denial");
     const struct tally_ask_result *result = NULL;
     struct tally_diag diag = {""};
     enum tally_err err = TALLY_OK;
 
-    if (cli_flag(submit->cli, "record-denial")) return TALLY_OK;
+    if (record_denial && (submit->run == NULL || submit->run->staged == NULL)) return TALLY_OK;
     err = cluster_calls->ask(submit->client, event.data, event.size, &result, &diag);
     submit->unheard = err == TALLY_E_TIMEOUT; /* an append would time out too */
     submit->why = diag;
     if (err != TALLY_OK) return TALLY_OK;
-    if (result->slip) err = refuse(submit, &result->outcome);
+    submit->expects_denial = result->outcome.failed_rules_count > 0;
+    if (result->slip && !record_denial) err = refuse(submit, &result->outcome);
     cluster_calls->free_result(result);
     return err;
 }

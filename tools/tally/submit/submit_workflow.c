@@ -54,6 +54,8 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     run->signer = &ret_made->signer;
     run->before = submit->has_pending ? &submit->pending.event : NULL;
     run->policy = compile_policy;
+    run->ledger_id = submit->has_ledger_id ? &submit->ledger_id : NULL;
+    submit->run = run;
     err = workflow_make(run);
     if (err == TALLY_OK) list_files(ret_made);
     return err;

@@ -42,7 +42,7 @@ static const struct event_field risk_assessed[] = {
     FIELD_HASH("manifest_root",
                "the version's artifact that was assessed, identified by its manifest root",
                INTO(judged.manifest_root)),
-    FIELD_HASH("report_digest", "the report, identified by its digest"),
+    FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT),
     FIELD_NUMBER(
         "compute_ratio_ppm", 0, 0, "1500",
         "the run's compute relative to the training of the base, in parts per million"),

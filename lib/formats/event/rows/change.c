@@ -21,7 +21,7 @@ static const struct event_field base_model_status[] = {
     FIELD_ENUM("status", "the new status of the base model", INTO(bytes_changed.status)),
     FIELD_HASH("manifest_root", "the affected artifact, identified by its manifest root",
                INTO(bytes_changed.manifest_root)),
-    FIELD_HASH("advisory_digest", "the advisory, identified by its digest", MAYBE),
+    FIELD_HASH("advisory_digest", "the advisory, identified by its digest", DOCUMENT, MAYBE),
 };
 EVENT_TYPE(base_model_status, "base_model.status",
            "a base model received an advisory, or was deprecated or revoked",
@@ -37,7 +37,7 @@ static const struct event_field dataset_quarantined[] = {
     FIELD_HASH("manifest_root", "the data set, identified by its manifest root",
                INTO(bytes_changed.manifest_root)),
     FIELD_ENUM("cause", "the cause"),
-    FIELD_HASH("report_digest", "the report, identified by its digest", MAYBE),
+    FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT, MAYBE),
 };
 EVENT_TYPE(dataset_quarantined, "dataset.quarantined",
            "a data set was quarantined and may not be used until it is released",
@@ -50,7 +50,7 @@ static const struct event_field dataset_released[] = {
     FIELD_HASH("quarantine", "the hash of the quarantine event to end",
                INTO(bytes_changed.quarantine)),
     FIELD_HASH("report_digest",
-               "the report that justifies the release, identified by its digest"),
+               "the report that justifies the release, identified by its digest", DOCUMENT),
 };
 EVENT_TYPE(dataset_released, "dataset.released", "a data set was released from quarantine",
            .subject = SUBJECT_DATASET, .roles = AUTHOR, .head = HEAD_MOVES, .policy = 23);
@@ -142,7 +142,7 @@ static const struct event_field change_requested[] = {
     FIELD_ENUM("expected_tier", "the risk tier expected after the change", MAYBE),
     FIELD_ENUM("substantial_modification",
                "whether the change is expected to be a substantial modification", MAYBE),
-    FIELD_HASH("rationale_digest", "the rationale, identified by its digest"),
+    FIELD_HASH("rationale_digest", "the rationale, identified by its digest", DOCUMENT),
 };
 EVENT_TYPE(change_requested, "change.requested", "a change to a model was requested",
            .subject = SUBJECT_REQUEST, .roles = AUTHOR | DEPLOYER, .need = NEED_NEW,
@@ -152,7 +152,7 @@ EVENT_TYPE(change_requested, "change.requested", "a change to a model was reques
 static const struct event_field run_started[] = {
     FIELD_ENUM("method", "the training method"),
     FIELD_HASH("hyper_parameters_digest",
-               "the complete training configuration, identified by its digest"),
+               "the complete training configuration, identified by its digest", DOCUMENT),
     FIELD_NUMBER("seed", 0, 0, "42", "the random seed"),
     FIELD_HASH(
         "image_digest",
@@ -176,7 +176,7 @@ static const struct event_field run_completed[] = {
     FIELD_HASH("output_root", "the run's output, identified by its manifest root",
                INTO(run_completed.output_root)),
     FIELD_PART("effort", &event_part_effort, "the compute, energy and time that the run used"),
-    FIELD_HASH("log_digest", "the training log, identified by its digest", MAYBE),
+    FIELD_HASH("log_digest", "the training log, identified by its digest", DOCUMENT, MAYBE),
     FIELD_PART("metrics", &event_part_metric, "the metrics that training reported", MAYBE,
                SHOWN),
 };
@@ -198,7 +198,7 @@ static const struct event_field run_failed[] = {
     FIELD_ENUM("cause", "the cause"),
     FIELD_PART("effort", &event_part_effort,
                "the compute, energy and time that the run used before it failed"),
-    FIELD_HASH("log_digest", "the training log, identified by its digest", MAYBE),
+    FIELD_HASH("log_digest", "the training log, identified by its digest", DOCUMENT, MAYBE),
 };
 static const char *check_failed(const Tally__Event *event)
 {
@@ -300,7 +300,7 @@ EVENT_TYPE(version_registered, "version.registered",
 
 static const struct event_field attestation_attached[] = {
     FIELD_ENUM("kind", "the kind of attestation", INTO(judged.kind)),
-    FIELD_HASH("digest", "the document or bundle, identified by its digest"),
+    FIELD_HASH("digest", "the document or bundle, identified by its digest", DOCUMENT),
     FIELD_ENUM("verdict", "the verifier's verdict", INTO(judged.verdict)),
     FIELD_SEGMENT("verifier", "tally-0.1",
                   "the name and version of the verifying program; the suffix '-signature-only' "

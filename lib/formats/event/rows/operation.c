@@ -112,7 +112,7 @@ static const struct event_field monitoring_reported[] = {
                INTO(monitoring.manifest_root)),
     FIELD_TIME("from_ms", "1790000000000", "the start of the monitored period"),
     FIELD_TIME("to_ms", "1790086400000", "the end of the monitored period, after from_ms"),
-    FIELD_HASH("report_digest", "the report, identified by its digest"),
+    FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT),
     FIELD_PART("metrics", &event_part_metric, "the measured metrics", MAYBE, SHOWN),
     FIELD_TOOL,
 };
@@ -133,7 +133,7 @@ static const struct event_field incident_opened[] = {
                   INTO(incident.about)),
     FIELD_TIME("occurred_ms", "1790000000000", "when the incident occurred; 0 means unknown",
                MAYBE),
-    FIELD_HASH("report_digest", "the report, identified by its digest", MAYBE),
+    FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT, MAYBE),
 };
 EVENT_TYPE(incident_opened, "incident.opened", "an incident was opened",
            .subject = SUBJECT_INCIDENT,
@@ -144,7 +144,7 @@ EVENT_TYPE(incident_opened, "incident.opened", "an incident was opened",
 static const struct event_field incident_updated[] = {
     FIELD_ENUM("severity", "the current severity of the incident", INTO(incident.severity)),
     FIELD_ENUM("status", "the status of the incident"),
-    FIELD_HASH("report_digest", "the report, identified by its digest", MAYBE),
+    FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT, MAYBE),
 };
 EVENT_TYPE(incident_updated, "incident.updated",
            "the severity or status of an incident was updated", .subject = SUBJECT_INCIDENT,
@@ -153,7 +153,7 @@ EVENT_TYPE(incident_updated, "incident.updated",
 
 static const struct event_field incident_closed[] = {
     FIELD_ENUM("resolution", "the resolution of the incident"),
-    FIELD_HASH("report_digest", "the report, identified by its digest"),
+    FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT),
 };
 EVENT_TYPE(incident_closed, "incident.closed", "an incident was closed",
            .subject = SUBJECT_INCIDENT, .roles = APPROVER | AUDITOR, .need = NEED_LIVE,
@@ -216,7 +216,7 @@ static const struct event_field version_released[] = {
     FIELD_HASH("quarantine", "the hash of the quarantine event to end",
                INTO(bytes_changed.quarantine)),
     FIELD_HASH("report_digest",
-               "the report that justifies the release, identified by its digest"),
+               "the report that justifies the release, identified by its digest", DOCUMENT),
 };
 EVENT_TYPE(version_released, "version.released", "a version was released from quarantine",
            .subject = SUBJECT_VERSION, .roles = APPROVER, .head = HEAD_MOVES, .policy = 61,
@@ -250,7 +250,7 @@ static const struct event_field correction_recorded[] = {
                "the field that was wrong; 'set_aside' overrides the event's finding and needs "
                "the signatures of two people",
                INTO(correction_recorded.field)),
-    FIELD_HASH("digest", "the corrected statement, identified by its digest"),
+    FIELD_HASH("digest", "the corrected statement, identified by its digest", DOCUMENT),
 };
 EVENT_TYPE(correction_recorded, "correction.recorded",
            "an earlier event about the subject was corrected", .subject = SUBJECT_ANY,
@@ -260,7 +260,7 @@ EVENT_TYPE(correction_recorded, "correction.recorded",
 
 static const struct event_field annotation_added[] = {
     FIELD_SEGMENT("kind", "note", "the kind of note"),
-    FIELD_HASH("digest", "the note, identified by its digest"),
+    FIELD_HASH("digest", "the note, identified by its digest", DOCUMENT),
 };
 EVENT_TYPE(
     annotation_added, "annotation.added",
@@ -286,7 +286,7 @@ static const struct event_field erasure_executed[] = {
                INTO_LIST(erasure.commitments)),
     FIELD_ENUM("method", "the method of erasure"),
     FIELD_HASH("protocol_digest", "the written record of the erasure, identified by its digest",
-               MAYBE),
+               DOCUMENT, MAYBE),
 };
 EVENT_TYPE(erasure_executed, "erasure.executed", "data kept outside the ledger was erased",
            .subject = SUBJECT_ANY, .roles = AUTHOR | ADMIN, .meaning = MEANING_EXECUTE,
@@ -297,7 +297,7 @@ static const struct event_field hold_placed[] = {
                 "the leading segments of the subjects that the hold covers",
                 INTO(hold_placed.scope)),
     FIELD_ENUM("authority", "the authority that ordered the hold"),
-    FIELD_HASH("order_digest", "the order, identified by its digest"),
+    FIELD_HASH("order_digest", "the order, identified by its digest", DOCUMENT),
     FIELD_TIME("until_ms", "1924992000000",
                "when the hold ends, in ledger time; 0 means when it is released", MAYBE,
                INTO(hold_placed.until_ms)),
@@ -308,7 +308,8 @@ EVENT_TYPE(hold_placed, "hold.placed",
            .head = HEAD_MOVES, .effect = EFFECT_REGISTERS, .policy = 68);
 
 static const struct event_field hold_released[] = {
-    FIELD_HASH("order_digest", "the order that lifts the hold, identified by its digest"),
+    FIELD_HASH("order_digest", "the order that lifts the hold, identified by its digest",
+               DOCUMENT),
 };
 EVENT_TYPE(hold_released, "hold.released", "a legal hold was released", .subject = SUBJECT_HOLD,
            .roles = AUDITOR | ADMIN, .need = NEED_LIVE, .head = HEAD_MOVES,

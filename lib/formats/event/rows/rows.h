@@ -71,6 +71,8 @@ EVENT_TYPE_TABLE(X)
 #define SHOWN                    .example = ""    /* included in examples although optional */
 /* A list in ascending order, without duplicates. */
 #define SORTED .sorted = true
+/* A single hash, directly in a payload, that is the SHA-256 of a document. */
+#define DOCUMENT .document = true
 
 /* Copy the value into a member of struct event for rules to use. The member is a number or enum
  * (uint32_t, uint64_t), a string (const char *), a struct tally_hash, a key or a struct bytes.

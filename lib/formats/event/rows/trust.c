@@ -193,7 +193,7 @@ static const struct event_field breakglass_reviewed[] = {
     FIELD_HASH("opening", "the hash of the breakglass.opened event", INTO(breakglass.opening)),
     FIELD_ENUM("finding", "whether the emergency access was justified",
                INTO(breakglass.finding)),
-    FIELD_HASH("report_digest", "the report, identified by its digest"),
+    FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT),
 };
 EVENT_TYPE(breakglass_reviewed, "breakglass.reviewed",
            "other people reviewed the use of emergency access", .subject = SUBJECT_INCIDENT,

@@ -56,6 +56,7 @@ static const struct cli_option options[] = {
     {.name = "any-files",
      .type = CLI_FLAG,
      .text = "register DIR even if files appear to be missing; a registration is permanent"},
+    CLI_DOCUMENTS,
     SUBMIT_RECEIPT,
     SUBMIT_ACK,
     SUBMIT_TRUST,

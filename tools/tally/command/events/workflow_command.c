@@ -187,6 +187,7 @@ static const struct cli_option common[] = {
      .type = CLI_FLAG,
      .text = "print the event instead of sending it; 'tally policy explain "
              "--dry-run=EVENT.json' shows how the ledger would decide it"},
+    CLI_DOCUMENTS,
     SUBMIT_RECEIPT,
     CLI_CLUSTER,
     CLI_CA,

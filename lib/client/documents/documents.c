@@ -1,0 +1,246 @@
+#include "client/documents/documents.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os/file.h"
+#include "crypto/hash.h"
+#include "crypto/secret.h"
+
+enum { HEX_DIGITS = 2 * TALLY_HASH_BYTES };
+static const char salt_ending[] = ".salt";
+
+/* ---- paths --------------------------------------------------------------------------- */
+
+static const char *area_of(bool salted)
+{
+    return salted ? "salted" : "sha256";
+}
+
+static const char *path_of(const struct documents *store, const struct document_id *id,
+                           const char *ending, char to[DISK_PATH_MAX])
+{
+    char hex[HEX_DIGITS + 1];
+
+    bytes_hex(id->hash.bytes, TALLY_HASH_BYTES, hex);
+    (void)snprintf(to, DISK_PATH_MAX, "%s/%s/%.2s/%s%.5s", store->path, area_of(id->salted),
+                   hex, hex, ending);
+    return to;
+}
+
+const char *documents_configured(const char *folder)
+{
+    if (folder == NULL) folder = getenv(DOCUMENTS_VARIABLE);
+    return folder == NULL || folder[0] == '\0' ? NULL : folder;
+}
+
+enum tally_err documents_open(const char *folder, const struct tally_hash *ledger_id,
+                              struct documents *ret_store, struct tally_diag *diag)
+{
+    const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
+    const bool has_data = data != NULL && data[0] == '/'; /* XDG ignores a relative path */
+    char hex[HEX_DIGITS + 1];
+    int size;
+
+    folder = documents_configured(folder);
+    ret_store->configured = folder != NULL;
+    if (folder != NULL) {
+        size = snprintf(ret_store->path, sizeof ret_store->path, "%s", folder);
+    } else if (ledger_id != NULL && (has_data || (home != NULL && home[0] == '/'))) {
+        bytes_hex(ledger_id->bytes, TALLY_HASH_BYTES, hex);
+        size = snprintf(ret_store->path, sizeof ret_store->path, "%s%s/tally/documents/%s",
+                        has_data ? data : home, has_data ? "" : "/.local/share", hex);
+    } else {
+        tally_diag_set(diag, "there is no default document store, because %s; set %s",
+                       ledger_id == NULL ? "the ledger's id is unknown" : "HOME is not set",
+                       DOCUMENTS_VARIABLE);
+        return TALLY_E_INVALID;
+    }
+    if (size > 0 && (size_t)size < sizeof ret_store->path) return TALLY_OK;
+    tally_diag_set(diag, "the path of the document store is too long");
+    return TALLY_E_INVALID;
+}
+
+static enum tally_err fail_at(const char *path, struct tally_diag *diag)
+{
+    tally_diag_set(diag, "%s: %s", path, strerror(errno));
+    return TALLY_E_IO;
+}
+
+/* ---- writing ------------------------------------------------------------------------- */
+
+/* Creates a folder unless it exists. `like` is the store's folder; NULL makes a private one. */
+static enum tally_err make_folder(const char *path, const struct stat *like,
+                                  struct tally_diag *diag)
+{
+    struct stat info;
+
+    if (stat(path, &info) == 0) return TALLY_OK;
+    if (mkdir(path, like == NULL ? 0700 : like->st_mode) != 0)
+        return errno == EEXIST ? TALLY_OK : fail_at(path, diag);
+    if (like != NULL) {
+        /* Buckets and shares refuse these calls, and apply their own permissions. */
+        (void)!chown(path, (uid_t)-1, like->st_gid);
+        (void)chmod(path, like->st_mode | S_ISGID);
+    }
+    return file_sync_directory(path, diag);
+}
+
+/* Creates the folders that lead to the file `path`, and returns the mode for that file. */
+static enum tally_err make_folders(const struct documents *store, char *path,
+                                   uint32_t *ret_mode, struct tally_diag *diag)
+{
+    const char *top = path + strlen(store->path);
+    enum tally_err err = TALLY_OK;
+    struct stat like = {0};
+
+    for (char *at = path; err == TALLY_OK && (at = strchr(at + 1, '/')) != NULL;) {
+        *at = '\0';
+        err = make_folder(path, at > top ? &like : NULL, diag);
+        if (err == TALLY_OK && at == top) {
+            if (stat(path, &like) != 0) err = fail_at(path, diag);
+            like.st_mode &= (like.st_mode & S_IWOTH) != 0 ? 0777U : 0770U;
+        }
+        *at = '/';
+    }
+    *ret_mode = (uint32_t)like.st_mode & 0666U;
+    return err;
+}
+
+enum tally_err documents_put(const struct documents *store, const struct document *document,
+                             struct tally_diag *diag)
+{
+    char path[DISK_PATH_MAX], salt_path[DISK_PATH_MAX];
+    struct document stored;
+    uint32_t mode = 0;
+
+    if (document->data == NULL) {
+        tally_diag_set(diag, "the document has %llu bytes, over the limit of %d",
+                       (unsigned long long)document->size, (int)DOCUMENT_SIZE_MAX);
+        return TALLY_E_TOO_LARGE;
+    }
+    if (documents_get(store, &document->id, &stored, NULL) == TALLY_OK) {
+        document_free(&stored);
+        return TALLY_OK;
+    }
+    (void)path_of(store, &document->id, "", path);
+    enum tally_err err = make_folders(store, path, &mode, diag);
+    if (err == TALLY_OK && document->id.salted)
+        err = document_salt_write(path_of(store, &document->id, salt_ending, salt_path),
+                                  document->salt, mode, true, diag);
+    if (err != TALLY_OK) return err;
+    return file_write(path, bytes_of(document->data, (size_t)document->size), mode, diag);
+}
+
+enum tally_err documents_remove(const struct documents *store, const struct document_id *id,
+                                struct tally_diag *diag)
+{
+    char path[DISK_PATH_MAX];
+    const enum tally_err err = disk_remove(path_of(store, id, "", path), diag);
+
+    if (err != TALLY_OK || !id->salted) return err;
+    return disk_remove(path_of(store, id, salt_ending, path), diag);
+}
+
+/* ---- reading ------------------------------------------------------------------------- */
+
+bool documents_has(const struct documents *store, const struct document_id *id)
+{
+    char path[DISK_PATH_MAX];
+
+    return disk_exists(path_of(store, id, "", path)) ||
+           (id->salted && disk_exists(path_of(store, id, salt_ending, path)));
+}
+
+/* Reads the files of a document, and computes its hash from them. */
+static enum tally_err read_files(const struct documents *store, const struct document_id *id,
+                                 struct document *ret_document, struct tally_diag *diag)
+{
+    uint8_t salt[DOCUMENT_SALT_SIZE], *data = NULL;
+    char path[DISK_PATH_MAX];
+    size_t size = 0;
+    enum tally_err err =
+        file_read(path_of(store, id, "", path), DOCUMENT_SIZE_MAX, &data, &size, diag);
+
+    if (err == TALLY_OK && id->salted)
+        err = document_salt_read(path_of(store, id, salt_ending, path), salt, diag);
+    if (err == TALLY_OK)
+        err = document_of(bytes_of(data, size), id->salted ? salt : NULL, ret_document, diag);
+    secret_wipe(salt, sizeof salt);
+    free(data);
+    return err;
+}
+
+enum tally_err documents_get(const struct documents *store, const struct document_id *id,
+                             struct document *ret_document, struct tally_diag *diag)
+{
+    char hex[HEX_DIGITS + 1];
+
+    *ret_document = (struct document){0};
+    const enum tally_err err = read_files(store, id, ret_document, diag);
+    if (err == TALLY_OK && hash_equal(&ret_document->id.hash, &id->hash)) return TALLY_OK;
+    document_free(ret_document);
+    if (err == TALLY_E_IO || err == TALLY_E_NO_MEMORY) return err;
+    bytes_hex(id->hash.bytes, TALLY_HASH_BYTES, hex);
+    if (!documents_has(store, id)) {
+        tally_diag_set(diag, "document %s is not in the store %s", hex, store->path);
+        return TALLY_E_NOT_FOUND;
+    }
+    tally_diag_set(diag, "document %s is damaged: %s; restore it in the store %s", hex,
+                   err == TALLY_E_NOT_FOUND ? "its content or its salt is missing"
+                                            : "it does not match its hash",
+                   store->path);
+    return TALLY_E_CORRUPT;
+}
+
+enum tally_err documents_find(const struct documents *store, const struct tally_hash *hash,
+                              struct document *ret_document, struct tally_diag *diag)
+{
+    const enum tally_err err =
+        documents_get(store, &(struct document_id){*hash, false}, ret_document, diag);
+
+    if (err != TALLY_E_NOT_FOUND) return err;
+    return documents_get(store, &(struct document_id){*hash, true}, ret_document, diag);
+}
+
+/* Returns whether the file stands for a document. A salt does so only if it is alone. */
+static bool names_document(const struct documents *store, const char *name, unsigned prefix,
+                           struct document_id *id)
+{
+    char path[DISK_PATH_MAX];
+
+    if (strlen(name) < HEX_DIGITS ||
+        !bytes_unhex(name, HEX_DIGITS, id->hash.bytes, TALLY_HASH_BYTES) ||
+        id->hash.bytes[0] != prefix)
+        return false;
+    return name[HEX_DIGITS] == '\0' ||
+           (id->salted && strcmp(name + HEX_DIGITS, salt_ending) == 0 &&
+            !disk_exists(path_of(store, id, "", path)));
+}
+
+enum tally_err documents_list(const struct documents *store, documents_visit *visit,
+                              void *context, struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (unsigned n = 0; err == TALLY_OK && n < 2 * 256; n++) {
+        struct document_id id = {.salted = n >= 256};
+        const struct dirent *entry;
+        char path[DISK_PATH_MAX];
+
+        (void)snprintf(path, sizeof path, "%s/%s/%02x", store->path, area_of(id.salted),
+                       n % 256);
+        DIR *folder = opendir(path);
+        if (folder == NULL && errno == ENOENT) continue;
+        if (folder == NULL) return fail_at(path, diag);
+        while (err == TALLY_OK && (entry = readdir(folder)) != NULL)
+            if (names_document(store, entry->d_name, n % 256, &id)) err = visit(context, &id);
+        (void)closedir(folder);
+    }
+    return err;
+}

@@ -1,0 +1,67 @@
+/* documents - The content-addressed store of documents, which is a folder beside the ledger.
+ *
+ *   sha256/ab/<hex>        a document whose SHA-256 is <hex>
+ *   salted/ab/<hex>        a document whose commitment is <hex>
+ *   salted/ab/<hex>.salt   its salt
+ *
+ * The store has no index and no lock, so ordinary tools can copy and merge it. Every read
+ * verifies the hash. New files and subfolders get the group and the permissions of the store's
+ * folder, whatever the umask is; other users get access only if they may write to that folder.
+ * A store that does not exist is empty, and the first write creates it with mode 0700.
+ *
+ * Thread-safe: a struct documents does not change after it is opened, and needs no closing. */
+#ifndef DOCUMENTS_DOCUMENTS_H
+#define DOCUMENTS_DOCUMENTS_H
+
+#include "base/os/disk.h"
+#include "client/documents/document.h"
+
+#define DOCUMENTS_VARIABLE "TALLY_DOCUMENTS"
+
+struct documents {
+    char path[DISK_PATH_MAX - 128];
+    bool configured; /* false: it is the default folder */
+};
+
+/* Returns `folder` unless it is NULL, else $TALLY_DOCUMENTS, else NULL. */
+const char *documents_configured(const char *folder);
+/* Opens the store documents_configured(folder), or else the ledger's default store,
+ * $XDG_DATA_HOME/tally/documents/<ledger id>. `ledger_id` may be NULL if a store is configured.
+ * No file is accessed. Errors: TALLY_E_INVALID (the path is too long, or there is no home). */
+TALLY_NODISCARD enum tally_err documents_open(const char *folder,
+                                              const struct tally_hash *ledger_id,
+                                              struct documents *ret_store,
+                                              struct tally_diag *diag);
+
+/* Stores a document atomically and durably. An intact copy is left alone, and a damaged one is
+ * replaced. Errors: TALLY_E_TOO_LARGE, TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err documents_put(const struct documents *store,
+                                             const struct document *document,
+                                             struct tally_diag *diag);
+/* Reads and verifies a document; free it with document_free(). Errors: TALLY_E_NOT_FOUND (it is
+ * missing), TALLY_E_CORRUPT (it is damaged, or only one of content and salt exists),
+ * TALLY_E_IO (it cannot be read), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err documents_get(const struct documents *store,
+                                             const struct document_id *id,
+                                             struct document *ret_document,
+                                             struct tally_diag *diag);
+/* As documents_get(), for a hash that may be a SHA-256 or a commitment. */
+TALLY_NODISCARD enum tally_err documents_find(const struct documents *store,
+                                              const struct tally_hash *hash,
+                                              struct document *ret_document,
+                                              struct tally_diag *diag);
+/* Returns whether the content or the salt exists, without verifying it. */
+bool documents_has(const struct documents *store, const struct document_id *id);
+/* Deletes a document and its salt durably. A missing file is no error. Errors: TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err documents_remove(const struct documents *store,
+                                                const struct document_id *id,
+                                                struct tally_diag *diag);
+
+typedef enum tally_err documents_visit(void *context, const struct document_id *id);
+/* Calls `visit` once for each document of which documents_has() is true. Errors: TALLY_E_IO,
+ * and the first error of `visit`. */
+TALLY_NODISCARD enum tally_err documents_list(const struct documents *store,
+                                              documents_visit *visit, void *context,
+                                              struct tally_diag *diag);
+
+#endif

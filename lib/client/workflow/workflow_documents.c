@@ -1,0 +1,173 @@
+#include "client/workflow/workflow_documents.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/text/text.h"
+#include "client/workflow/out_values.h"
+#include "crypto/hash.h"
+#include "crypto/secret.h"
+
+struct workflow_staged {
+    struct workflow_staged *next;
+    struct document document;
+    const char *name; /* the path of the file, or the kind of the commitment */
+    bool only_copy;
+};
+
+enum tally_err workflow_store(struct workflow_run *run, struct documents *ret_store,
+                              struct tally_diag *diag)
+{
+    const char *folder = documents_configured(context_text(run->context, "documents"));
+    const struct tally_status_result *status = NULL;
+    struct tally_hash ledger_id;
+
+    if (folder != NULL || run->ledger_id != NULL)
+        return documents_open(folder, run->ledger_id, ret_store, diag);
+    ret_store->configured = false;
+    const enum tally_err err = run->cluster.calls->status(run->cluster.client, &status, diag);
+    if (err != TALLY_OK) return err;
+    memcpy(ledger_id.bytes, status->ledger_id, TALLY_HASH_BYTES);
+    run->cluster.calls->free_result(status);
+    return documents_open(NULL, &ledger_id, ret_store, diag);
+}
+
+/* Takes ownership of the document, which becomes run->staged->document. */
+static enum tally_err stage(struct workflow_run *run, const char *name, bool only_copy,
+                            struct document *document)
+{
+    struct workflow_staged *staged = arena_alloc(run->arena, sizeof *staged);
+    const struct bytes copy = arena_copy(run->arena, bytes_of(name, strlen(name)));
+
+    if (staged == NULL || copy.data == NULL) {
+        document_free(document);
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    }
+    *staged =
+        (struct workflow_staged){run->staged, *document, (const char *)copy.data, only_copy};
+    run->staged = staged;
+    return TALLY_OK;
+}
+
+enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
+                                   const struct document **ret_document)
+{
+    struct tally_diag diag = {""};
+    struct document document;
+
+    for (const struct workflow_staged *at = run->staged; at != NULL; at = at->next)
+        if (!at->document.id.salted && strcmp(at->name, path) == 0) {
+            *ret_document = &at->document;
+            return TALLY_OK;
+        }
+    enum tally_err err = document_load(path, NULL, &document, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    err = stage(run, path, false, &document);
+    if (err == TALLY_OK) *ret_document = &run->staged->document;
+    return err;
+}
+
+static enum tally_err add_commitment(struct workflow_run *run, const char *kind,
+                                     const struct tally_hash *hash)
+{
+    if (json_object_get(run->event, "commitments") == NULL)
+        (void)json_object_set_new(run->event, "commitments", json_array());
+    return json_array_append_new(json_object_get(run->event, "commitments"),
+                                 json_pack("{s:s, s:o}", "kind", kind, "hash",
+                                           out_json_hex(hash->bytes, TALLY_HASH_BYTES))) == 0
+               ? TALLY_OK
+               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+}
+
+enum tally_err workflow_commit_files(struct workflow_run *run)
+{
+    const char *at = context_text(run->context, "commit");
+    enum tally_err err = TALLY_OK;
+    char path[DISK_PATH_MAX];
+
+    while (err == TALLY_OK && text_part(&at, path, sizeof path)) {
+        struct tally_diag diag = {""};
+        struct document document;
+
+        err = document_load_salted(path, true, &document, &diag);
+        if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+        err = stage(run, path, false, &document);
+        if (err == TALLY_OK) err = add_commitment(run, "file", &run->staged->document.id.hash);
+    }
+    return err;
+}
+
+/* Finds the commitment of this kind in the earlier attempt, unless the store shows that it is
+ * for other content. The earlier attempt has stored the document if it could. */
+static bool find_earlier(struct workflow_run *run, const char *kind, struct bytes content,
+                         struct tally_hash *ret_hash)
+{
+    struct event_documents named;
+    struct documents store;
+    struct document stored;
+
+    if (run->earlier == NULL || event_documents(run->before, run->arena, &named) != TALLY_OK)
+        return false;
+    const struct event_document *earlier = event_document(&named, kind);
+    if (earlier == NULL) return false;
+    *ret_hash = earlier->id.hash;
+    if (workflow_store(run, &store, NULL) != TALLY_OK ||
+        documents_get(&store, &earlier->id, &stored, NULL) != TALLY_OK) {
+        context_note(run->context,
+                     "warning: the pending event's %s is not in the document store, so it "
+                     "cannot be compared with this one",
+                     kind);
+        return true;
+    }
+    const bool same = bytes_equal(content, bytes_of(stored.data, (size_t)stored.size));
+    document_free(&stored);
+    return same;
+}
+
+enum tally_err workflow_commit(struct workflow_run *run, const char *kind, struct bytes content,
+                               bool only_copy)
+{
+    uint8_t salt[DOCUMENT_SALT_SIZE];
+    struct tally_diag diag = {""};
+    struct document document;
+    struct tally_hash hash;
+
+    if (find_earlier(run, kind, content, &hash)) return add_commitment(run, kind, &hash);
+    secret_random(salt, sizeof salt);
+    enum tally_err err = document_of(content, salt, &document, &diag);
+    secret_wipe(salt, sizeof salt);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    err = stage(run, kind, only_copy, &document);
+    return err == TALLY_OK ? add_commitment(run, kind, &run->staged->document.id.hash) : err;
+}
+
+enum tally_err workflow_store_staged(struct workflow_run *run)
+{
+    struct tally_diag diag = {""};
+    struct documents store;
+
+    if (run->staged == NULL) return TALLY_OK;
+    const enum tally_err opened = workflow_store(run, &store, &diag);
+    for (const struct workflow_staged *at = run->staged; at != NULL; at = at->next) {
+        const enum tally_err err =
+            opened == TALLY_OK ? documents_put(&store, &at->document, &diag) : opened;
+
+        if (err == TALLY_OK) continue;
+        if (err != TALLY_E_TOO_LARGE && (store.configured || at->only_copy))
+            return context_failf(run->context, err,
+                                 "cannot put '%s' into the document store: %s; name a writable "
+                                 "folder with --documents or " DOCUMENTS_VARIABLE,
+                                 at->name, diag.text);
+        context_note(run->context,
+                     "warning: '%s' was not put into the document store: %s; keep the file, "
+                     "because the ledger records only its hash",
+                     at->name, diag.text);
+    }
+    return TALLY_OK;
+}
+
+void workflow_drop_staged(struct workflow_run *run)
+{
+    for (; run->staged != NULL; run->staged = run->staged->next)
+        document_free(&run->staged->document);
+}

@@ -1,0 +1,38 @@
+/* workflow_documents - Stages the documents of an event that is being built, and stores them.
+ *
+ * Building an event only stages its documents in memory, so a draft or a refused event leaves
+ * nothing in the store. The caller stores them just before the event is signed. One thread. */
+#ifndef WORKFLOW_WORKFLOW_DOCUMENTS_H
+#define WORKFLOW_WORKFLOW_DOCUMENTS_H
+
+#include "client/documents/documents.h"
+#include "client/workflow/workflow.h"
+
+/* Opens the store of the option "documents", or else the default store. Errors, not reported:
+ * those of documents_open() and of the client. */
+TALLY_NODISCARD enum tally_err workflow_store(struct workflow_run *run,
+                                              struct documents *ret_store,
+                                              struct tally_diag *diag);
+
+/* Reads a file or a pipe, and stages it under its SHA-256. A second call for the same path,
+ * such as that for a DOCUMENT field, returns the same document, which lives until
+ * workflow_end(). Its `data` is NULL if it is too large to be stored. Errors, reported: those of
+ * document_load(). */
+TALLY_NODISCARD enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
+                                                   const struct document **ret_document);
+/* Stages the files of --commit with the salts in FILE.salt, and adds their commitments to the
+ * event. Errors, reported: those of document_load_salted(). */
+TALLY_NODISCARD enum tally_err workflow_commit_files(struct workflow_run *run);
+/* Stages `content` with a new salt, and adds a commitment of this kind to the event. A retry
+ * reuses the commitment of the earlier attempt. Set `only_copy` if the user has no file with
+ * this content: failing to store it is then an error even in the default store. Errors,
+ * reported: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const char *kind,
+                                               struct bytes content, bool only_copy);
+
+/* Stores the staged documents. A file that is too large, and a default store that cannot be
+ * written, cause only a note. Errors, reported: TALLY_E_IO, TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err workflow_store_staged(struct workflow_run *run);
+void workflow_drop_staged(struct workflow_run *run);
+
+#endif
