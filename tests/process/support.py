@@ -20,6 +20,10 @@ SOURCE = os.environ.get("TALLY_SOURCE_DIR") or os.path.dirname(os.path.dirname(o
 BIN = os.environ.get("TALLY_BIN_DIR") or os.path.join(SOURCE, "build", "asan", "bin")
 # Where the nodes are sanitized and commands are not what is tested, TALLY_COMMANDS has a `tally` that starts faster.
 os.environ["PATH"] = os.pathsep.join([*filter(None, [os.environ.get("TALLY_COMMANDS")]), BIN, os.environ["PATH"]])
+# The default document store must not be in the home folder.
+DATA = tempfile.TemporaryDirectory(prefix="tally-data-")
+os.environ["XDG_DATA_HOME"] = DATA.name
+os.environ.pop("TALLY_DOCUMENTS", None)
 
 
 def fail(text):

@@ -1,15 +1,24 @@
 #include "support/check_main.h"
 
+#include <limits.h>
 #include <stdlib.h>
+
+#include "support/folder.h"
 
 int check_main(Suite *suite)
 {
     SRunner *runner = srunner_create(suite);
+    char data[PATH_MAX];
 
+    /* The default document store must not be in the home folder. */
+    folder_make(data, sizeof data);
+    (void)setenv("XDG_DATA_HOME", data, 1);
+    (void)unsetenv("TALLY_DOCUMENTS");
     if (getenv("CK_FORK") == NULL) srunner_set_fork_status(runner, CK_NOFORK);
     srunner_run_all(runner, CK_ENV);
     const int failed = srunner_ntests_failed(runner);
 
     srunner_free(runner);
+    folder_remove(data);
     return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -146,7 +146,7 @@ enum tally_err document_salt_read(const char *path, uint8_t ret_salt[DOCUMENT_SA
 enum tally_err document_salt_write(const char *path, const uint8_t salt[DOCUMENT_SALT_SIZE],
                                    uint32_t mode, bool replace, struct tally_diag *diag)
 {
-    char text[2 * DOCUMENT_SALT_SIZE + 2];
+    char text[2 * DOCUMENT_SALT_SIZE + 2] = "";
     const struct bytes line = bytes_of(text, sizeof text - 1);
 
     bytes_hex(salt, DOCUMENT_SALT_SIZE, text);

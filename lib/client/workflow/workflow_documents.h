@@ -16,8 +16,8 @@ TALLY_NODISCARD enum tally_err workflow_store(struct workflow_run *run,
 
 /* Reads a file or a pipe, and stages it under its SHA-256. A second call for the same path,
  * such as that for a DOCUMENT field, returns the same document, which lives until
- * workflow_end(). Its `data` is NULL if it is too large to be stored. Errors, reported: those of
- * document_load(). */
+ * workflow_end(). Its `data` is NULL if it is too large to be stored. Errors, reported: those
+ * of document_load(). */
 TALLY_NODISCARD enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
                                                    const struct document **ret_document);
 /* Stages the files of --commit with the salts in FILE.salt, and adds their commitments to the

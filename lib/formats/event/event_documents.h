@@ -1,7 +1,8 @@
 /* event_documents - Lists the documents that an event names.
  *
  * A document is a file that stays off the ledger, such as a report. An event names it by its
- * SHA-256, in a payload field whose row has DOCUMENT, or by a salted commitment. Thread-safe. */
+ * SHA-256, in a payload field whose row has DOCUMENT, or by a salted commitment.
+ * Thread-safe. */
 #ifndef EVENT_EVENT_DOCUMENTS_H
 #define EVENT_EVENT_DOCUMENTS_H
 

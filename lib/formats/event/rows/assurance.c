@@ -25,7 +25,7 @@ static const struct event_field evaluation_recorded[] = {
                INTO(judged.manifest_root)),
     FIELD_TOOL,
     FIELD_HASH("report_digest", "the report, identified by its digest; needs feature level 4",
-               MAYBE, INTO(judged.report_digest)),
+               DOCUMENT, MAYBE, INTO(judged.report_digest)),
 };
 EVENT_TYPE(evaluation_recorded, "evaluation.recorded", "a version was evaluated",
            .subject = SUBJECT_VERSION, .roles = EVALUATOR, .policy = 39,

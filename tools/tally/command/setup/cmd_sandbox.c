@@ -261,12 +261,14 @@ static void print_quoted(FILE *out, const char *command, const char *word)
 
 static void print_shell(const struct start *start, FILE *out)
 {
-    char trust[PATH_MAX];
+    char trust[PATH_MAX], documents[PATH_MAX];
 
     (void)sandbox_path(&start->sandbox, TRUST, trust);
+    (void)sandbox_path(&start->sandbox, "documents", documents);
     print_quoted(out, "export TALLY_CLUSTER=", start->url);
     print_quoted(out, "export TALLY_TRUST=", trust);
     print_quoted(out, "export TALLY_CA=", trust);
+    print_quoted(out, "export TALLY_DOCUMENTS=", documents);
     print_quoted(out, "export TALLY_SANDBOX=", start->sandbox.directory);
     print_quoted(out, "cd ", start->sandbox.directory);
 }
@@ -408,7 +410,8 @@ const struct cli_command command_sandbox_start = {
         "'adapter' with a sample LoRA adapter that is not registered yet. The sample weights "
         "are meaningless.\n\n"
         "Standard output holds shell commands for eval, which set TALLY_CLUSTER, TALLY_TRUST, "
-        "TALLY_CA and TALLY_SANDBOX and change into the directory. A description of the "
+        "TALLY_CA, TALLY_DOCUMENTS and TALLY_SANDBOX and change into the directory. A "
+        "description of the "
         "sandbox goes to standard error. A failed start removes everything that it created and "
         "prints the command 'false', so that eval fails too.\n\n"
         "The examples approve the adapter for production and then revoke it. The first check "
@@ -436,9 +439,9 @@ static enum tally_err run_stop(struct cli *cli)
     out_line(cli, NULL, "The node is stopped, and %s is removed.", sandbox.directory);
     const char *current = getenv("TALLY_SANDBOX");
     if (current != NULL && strcmp(current, sandbox.directory) == 0)
-        out_line(
-            cli, NULL,
-            "To reset this shell: cd; unset TALLY_CLUSTER TALLY_TRUST TALLY_CA TALLY_SANDBOX");
+        out_line(cli, NULL,
+                 "To reset this shell: cd; unset TALLY_CLUSTER TALLY_TRUST TALLY_CA "
+                 "TALLY_DOCUMENTS TALLY_SANDBOX");
     return TALLY_OK;
 }
 
