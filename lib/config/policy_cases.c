@@ -122,6 +122,11 @@ static void put_results(struct work *work, const struct config_maps *maps,
             .suite = text_or(&raw[i].suite, ""),
             .verdict = (enum policy_verdict)policy_yaml_word(
                 POLICY_WORD_VERDICT, &raw[i].verdict, POLICY_VERDICT_PASSED),
+            .names_data = policy_yaml_given(&raw[i].tested_on),
+            .training_data =
+                strcmp(text_or(&raw[i].tested_on, ""), policy_cases_test_data[0]) == 0
+                    ? "as the case states"
+                    : NULL,
             .retracted = raw[i].retracted.value != 0,
             .by = person_of(work, &raw[i].by),
             .time_ms = time_of(work, &raw[i].age),
@@ -148,6 +153,31 @@ static void put_fields(struct work *work, const struct config_maps *maps,
 }
 
 /* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err put_licences(struct work *work, const struct config_maps *maps,
+                                   struct policy_view *view)
+{
+    const struct raw_licence *raw = maps->items;
+    struct policy_licence *to = arena_zalloc(work->arena, maps->count, sizeof *to);
+
+    if (to == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < maps->count; i++) {
+        const char *input = text_or(&raw[i].input, "");
+        const enum event_subject_kind kind = event_subject_kind(input, NULL);
+
+        to[i] = (struct policy_licence){.input = input,
+                                        .is_data = kind == SUBJECT_DATASET,
+                                        .text = text_or(&raw[i].licence, ""),
+                                        .stated_by = input};
+        if (policy_yaml_given(&raw[i].input) && kind != SUBJECT_DATASET && kind != SUBJECT_BASE)
+            config_fault(work->config, raw[i].input.location,
+                         "'%.80s' must be base/NAME or dataset/NAME", input);
+    }
+    view->licences = to;
+    view->licences_count = maps->count;
+    return TALLY_OK;
+}
+
+/* Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err put_lists(struct work *work, const struct raw_case *raw,
                                 struct policy_view *view)
 {
@@ -167,7 +197,7 @@ static enum tally_err put_lists(struct work *work, const struct raw_case *raw,
     view->results = results;
     view->fields = fields;
     view->fields_count = raw->fields.count;
-    return TALLY_OK;
+    return put_licences(work, &raw->licences, view);
 }
 
 /* ---- cases --------------------------------------------------------------------------- */

@@ -4,7 +4,7 @@
 
 #include "config/policy_yaml.h"
 
-enum { CASE_NAME_SIZE = 200, FAILED_MAX = 64 };
+enum { CASE_NAME_SIZE = 200, FAILED_MAX = 64, LICENCE_SIZE = 256 };
 
 static const struct config_field person_fields[] = {
     POLICY_YAML_TEXT("id", struct raw_person, id, true),
@@ -26,17 +26,38 @@ static const struct config_field approval_fields[] = {
 static const struct config_table approval_table =
     POLICY_YAML_TABLE(approval_fields, struct raw_approval);
 
+const char *const policy_cases_test_data[] = {"training_data", "other_data", NULL};
 static const struct config_field result_fields[] = {
     POLICY_YAML_WORD("kind", struct raw_result, kind, EVIDENCE, true),
     POLICY_YAML_TEXT("suite", struct raw_result, suite, false),
     POLICY_YAML_WORD("verdict", struct raw_result, verdict, VERDICT, false),
     POLICY_YAML_TEXT("age", struct raw_result, age, false),
     POLICY_YAML_TEXT("by", struct raw_result, by, false),
+    {.key = "tested_on",
+     .type = CONFIG_CHOICE,
+     .choices = policy_cases_test_data,
+     .offset = offsetof(struct raw_result, tested_on)},
     POLICY_YAML_BOOL("retracted", struct raw_result, retracted),
     POLICY_YAML_NUMBER("index", struct raw_result, index, 0, UINT32_MAX, false),
 };
 static const struct config_table result_table =
     POLICY_YAML_TABLE(result_fields, struct raw_result);
+
+static const struct config_field licence_fields[] = {
+    {.key = "input",
+     .type = CONFIG_TEXT,
+     .required = true,
+     .min = 1,
+     .max = LIMIT_SUBJECT_SIZE,
+     .offset = offsetof(struct raw_licence, input)},
+    {.key = "licence",
+     .type = CONFIG_TEXT,
+     .min = 1,
+     .max = LICENCE_SIZE,
+     .offset = offsetof(struct raw_licence, licence)},
+};
+static const struct config_table licence_table =
+    POLICY_YAML_TABLE(licence_fields, struct raw_licence);
 
 static const struct config_field field_fields[] = {
     POLICY_YAML_TEXT("name", struct raw_field, name, true),
@@ -93,6 +114,8 @@ static const char *const environment_kinds[] = {"development", "test", "staging"
                          POLICY_RESULTS_MAX / 2, false),                                       \
         POLICY_YAML_MAPS("fields", struct raw_case, fields, field_table, POLICY_FIELDS_MAX,    \
                          false),                                                               \
+        POLICY_YAML_MAPS("licences", struct raw_case, licences, licence_table,                 \
+                         POLICY_LICENCES_MAX, false),                                          \
         POLICY_YAML_WORD("base", struct raw_case, base, INPUT, false),                         \
         POLICY_YAML_WORD("data", struct raw_case, data, INPUT, false),                         \
         POLICY_YAML_TEXTS("states", struct raw_case, states, POLICY_WORDS_MAX, false),         \

@@ -20,7 +20,13 @@ struct raw_approval {
 struct raw_result {
     struct config_location location;
     struct config_text kind, suite, verdict, age, by;
+    struct config_text tested_on;
     struct config_number retracted, index;
+};
+
+struct raw_licence {
+    struct config_location location;
+    struct config_text input, licence;
 };
 
 struct raw_field {
@@ -37,6 +43,7 @@ struct raw_case {
     struct config_texts unknown, requesters, authors, evaluators, deployers, owners, states,
         incidents, failed;
     struct config_maps approvals, more_approvals, results, more_results, fields;
+    struct config_maps licences;
 };
 
 struct raw_cases {
@@ -44,8 +51,9 @@ struct raw_cases {
     struct config_maps persons, templates, cases;
 };
 
-extern const char *const policy_cases_reviews[];  /* unreviewed, none */
-extern const char *const policy_cases_verdicts[]; /* allowed, denied */
+extern const char *const policy_cases_reviews[];   /* unreviewed, none */
+extern const char *const policy_cases_test_data[]; /* training_data, other_data */
+extern const char *const policy_cases_verdicts[];  /* allowed, denied */
 
 extern const struct config_table policy_cases_template_table; /* struct raw_case */
 extern const struct config_table policy_cases_file_table;     /* struct raw_cases */

@@ -28,7 +28,7 @@ static const struct config_table approvals_table =
 
 struct raw_evidence {
     struct config_location location;
-    struct config_text kind, suite, at_least, max_age;
+    struct config_text kind, suite, at_least, max_age, test_data;
     struct config_number count, exclude_author;
     struct config_texts by;
 };
@@ -40,6 +40,7 @@ static const struct config_field evidence_fields[] = {
     POLICY_YAML_TEXT("max_age", struct raw_evidence, max_age, false),
     POLICY_YAML_TEXTS("by", struct raw_evidence, by, POLICY_NAMES_MAX, false),
     POLICY_YAML_BOOL("exclude_author", struct raw_evidence, exclude_author),
+    POLICY_YAML_WORD("test_data", struct raw_evidence, test_data, TEST_DATA, false),
 };
 static const struct config_table evidence_table =
     POLICY_YAML_TABLE(evidence_fields, struct raw_evidence);
@@ -75,6 +76,17 @@ static const struct config_field open_fields[] = {
 };
 static const struct config_table open_table = POLICY_YAML_TABLE(open_fields, struct raw_open);
 
+struct raw_licences {
+    struct config_location location;
+    struct config_texts base, data;
+};
+static const struct config_field licences_fields[] = {
+    POLICY_YAML_TEXTS("base", struct raw_licences, base, POLICY_LICENCES_MAX, false),
+    POLICY_YAML_TEXTS("data", struct raw_licences, data, POLICY_LICENCES_MAX, false),
+};
+static const struct config_table licences_table =
+    POLICY_YAML_TABLE(licences_fields, struct raw_licences);
+
 struct raw_clause {
     struct config_location location;
     struct config_texts actor_role, state, not_state;
@@ -83,6 +95,7 @@ struct raw_clause {
     struct config_text base_ok, data_ok, delay, valid_for;
     struct raw_field field;
     struct raw_open open, not_open;
+    struct raw_licences licences;
 };
 _Static_assert(sizeof(struct raw_clause) <= POLICY_YAML_CLAUSE_SIZE, "as the header says");
 static const struct config_field clause_fields[] = {
@@ -97,6 +110,7 @@ static const struct config_field clause_fields[] = {
      .type = CONFIG_CHOICE,
      .choices = inputs,
      .offset = offsetof(struct raw_clause, data_ok)},
+    POLICY_YAML_MAP("licences", struct raw_clause, licences, licences_table),
     POLICY_YAML_MAP("field", struct raw_clause, field, field_table),
     POLICY_YAML_TEXT("delay", struct raw_clause, delay, false),
     POLICY_YAML_TEXTS("state", struct raw_clause, state, POLICY_WORDS_MAX, false),
@@ -147,10 +161,15 @@ static enum tally_err put_evidence(struct config *config, const struct raw_evide
         .count = raw->count.location.line == 0 ? 1 : (uint32_t)raw->count.value,
         .max_age_ms = policy_yaml_span(config, &raw->max_age),
         .by_roles = policy_yaml_bits(config, roles, &raw->by),
+        .test_data =
+            (enum policy_test_data)policy_yaml_word(POLICY_WORD_TEST_DATA, &raw->test_data, 0),
         .exclude_author = raw->exclude_author.value != 0};
     if (suite[0] != '\0' && !event_segment_valid(suite))
         config_fault(config, raw->suite.location,
                      "'%.60s': a name may contain only a-z 0-9 . _ -", suite);
+    if (to->test_data != 0 && to->kind > POLICY_EVIDENCE_ROBUSTNESS)
+        config_fault(config, raw->test_data.location,
+                     "only evaluations have test data; remove 'test_data' from this clause");
     if (suite[0] != '\0' && to->count > 1)
         config_fault(config, raw->count.location,
                      "a single suite counts once, not %u times; remove 'suite' or 'count'",
@@ -206,6 +225,31 @@ static enum tally_err put_field(struct config *config, const struct raw_field *r
     return TALLY_OK;
 }
 
+/* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err put_licence_list(struct config *config, const struct config_texts *raw,
+                                       struct arena *arena, struct policy_licence_list *to)
+{
+    if (raw->location.line != 0 && raw->count == 0)
+        config_fault(config, raw->location,
+                     "the list must not be empty; omit it to accept every licence");
+    to->count = raw->count;
+    to->texts = policy_yaml_sorted(config, raw, field_text_valid,
+                                   "a licence may have at most 64 characters", arena);
+    return to->texts == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err put_licences(struct config *config, const struct raw_licences *raw,
+                                   struct arena *arena, struct policy_clause *to)
+{
+    const enum tally_err err = put_licence_list(config, &raw->base, arena, &to->licences.base);
+
+    if (raw->base.location.line == 0 && raw->data.location.line == 0)
+        config_fault(config, raw->location, "a licences clause needs 'base', 'data' or both");
+    return err == TALLY_OK ? put_licence_list(config, &raw->data, arena, &to->licences.data)
+                           : err;
+}
+
 static void put_open(struct config *config, const struct raw_open *raw, bool negated,
                      struct policy_clause *to)
 {
@@ -229,6 +273,7 @@ static enum policy_clause_type type_of(struct config *config, const struct raw_c
         {raw->evidence.location, POLICY_CLAUSE_EVIDENCE},
         {raw->base_ok.location, POLICY_CLAUSE_BASE_OK},
         {raw->data_ok.location, POLICY_CLAUSE_DATA_OK},
+        {raw->licences.location, POLICY_CLAUSE_LICENCES},
         {raw->field.location, POLICY_CLAUSE_FIELD},
         {raw->delay.location, POLICY_CLAUSE_DELAY},
         {raw->state.location, POLICY_CLAUSE_STATE},
@@ -284,6 +329,8 @@ enum tally_err policy_yaml_clause(struct config *config, const struct config_map
         ret_clause->input_needed =
             policy_yaml_given(&raw->data_ok) && strcmp(raw->data_ok.text, inputs[1]) == 0;
         return TALLY_OK;
+    case POLICY_CLAUSE_LICENCES:
+        return put_licences(config, &raw->licences, arena, ret_clause);
     case POLICY_CLAUSE_FIELD:
         return put_field(config, &raw->field, arena, &ret_clause->field);
     case POLICY_CLAUSE_DELAY:

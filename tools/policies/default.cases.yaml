@@ -197,6 +197,11 @@ cases:
 
   # ---- promotion to production, medium tier --------------------------------------------------
   - {case: "production, medium tier: two persons, evaluated", from: production_medium, expect: allowed}
+  - {case: "production, medium tier: evaluated on the training data", from: production_medium,
+     evidence: [{kind: quality, suite: accuracy, age: 5d, by: eva, tested_on: training_data}], expect: denied,
+     failed: [production_medium_evaluated]}
+  - {case: "production, medium tier: evaluated on the training data and on other data", from: production_medium,
+     more_evidence: [{kind: quality, suite: fit, age: 1d, by: eva, tested_on: training_data}], expect: allowed}
   - {case: "production, medium tier: two persons of one unit are fine", from: production_medium,
      approvals: [{by: bo, age: 1h}, {by: bea, age: 1h}], expect: allowed}
   - {case: "production, medium tier: one person", from: production_medium, approvals: [{by: bo, age: 1h}], expect: denied,

@@ -217,7 +217,7 @@ rules:
     environments: [production]
     tiers: [medium]
     clauses:
-      - evidence: {kind: quality, max_age: 90d}
+      - evidence: {kind: quality, max_age: 90d, test_data: not_training}
   - id: 1640
     require: production_high_approved
     events: [stage.transitioned]
@@ -238,9 +238,9 @@ rules:
     environments: [production]
     tiers: [high]
     clauses:
-      - evidence: {kind: fairness, max_age: 30d, by: [evaluator, validator], exclude_author: true}
-      - evidence: {kind: safety, max_age: 30d, by: [evaluator, validator], exclude_author: true}
-      - evidence: {kind: security, max_age: 30d, by: [evaluator, validator], exclude_author: true}
+      - evidence: {kind: fairness, max_age: 30d, by: [evaluator, validator], exclude_author: true, test_data: not_training}
+      - evidence: {kind: safety, max_age: 30d, by: [evaluator, validator], exclude_author: true, test_data: not_training}
+      - evidence: {kind: security, max_age: 30d, by: [evaluator, validator], exclude_author: true, test_data: not_training}
   - id: 1643
     require: production_high_risk_assessed
     events: [stage.transitioned]

@@ -79,6 +79,9 @@ cases:
   # ---- the requirements of each tier ----------------------------------------------------------
   - {case: "medium tier: not tested", from: production, tier: medium, approvals: [{by: bo, age: 1h}], expect: denied,
      failed: [evaluated]}
+  - {case: "medium tier: tested on the training data", from: production, tier: medium, approvals: [{by: bo, age: 1h}],
+     evidence: [{kind: quality, suite: accuracy, age: 5d, by: ada, tested_on: training_data}], expect: denied,
+     failed: [evaluated]}
   - {case: "high tier: ada tested it herself", from: high, expect: denied, failed: [high_tier_tested_by_another],
      evidence: [{kind: quality, suite: accuracy, age: 5d, by: ada}, {kind: fairness, suite: groups, age: 5d, by: ada},
                 {kind: safety, suite: refusal, age: 5d, by: ada}, {kind: security, suite: injection, age: 5d, by: ada},

@@ -98,16 +98,16 @@ rules:
     environments: [production]
     tiers: [medium, high]
     clauses:
-      - evidence: {kind: quality, max_age: 90d}
+      - evidence: {kind: quality, max_age: 90d, test_data: not_training}
   - id: 2312
     require: high_tier_tested_by_another
     events: [stage.transitioned]
     environments: [production]
     tiers: [high]
     clauses:
-      - evidence: {kind: fairness, max_age: 30d, by: [evaluator], exclude_author: true}
-      - evidence: {kind: safety, max_age: 30d, by: [evaluator], exclude_author: true}
-      - evidence: {kind: security, max_age: 30d, by: [evaluator], exclude_author: true}
+      - evidence: {kind: fairness, max_age: 30d, by: [evaluator], exclude_author: true, test_data: not_training}
+      - evidence: {kind: safety, max_age: 30d, by: [evaluator], exclude_author: true, test_data: not_training}
+      - evidence: {kind: security, max_age: 30d, by: [evaluator], exclude_author: true, test_data: not_training}
       - evidence: {kind: risk_assessment}
       - delay: 24h
   - id: 2313

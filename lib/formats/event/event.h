@@ -241,6 +241,7 @@ struct event {
             uint32_t merged_count;
             const struct event_merged *merged; /* the sources of its merge recipe */
         } version_registered;
+        const char *licence; /* base_model.registered, dataset.registered */
         struct {
             struct tally_hash output_root;
         } run_completed;

@@ -19,7 +19,9 @@ static void add_events(const struct policy_rule *rule, uint64_t events[2])
 /* The tainted state also depends on the status of the inputs. */
 static bool asks_inputs(const struct policy_clause *clause)
 {
-    return clause->type == POLICY_CLAUSE_BASE_OK || clause->type == POLICY_CLAUSE_DATA_OK ||
+    if (clause->type == POLICY_CLAUSE_EVIDENCE) return clause->evidence.test_data != 0;
+    return clause->type == POLICY_CLAUSE_LICENCES || clause->type == POLICY_CLAUSE_BASE_OK ||
+           clause->type == POLICY_CLAUSE_DATA_OK ||
            (clause->type == POLICY_CLAUSE_STATE &&
             (clause->state.states >> POLICY_STATE_TAINTED & 1) != 0);
 }
@@ -32,6 +34,7 @@ static void survey(struct in_force *in_force)
     in_force->evidence[0] = in_force->evidence[1] = 0;
     in_force->inputs[0] = in_force->inputs[1] = 0;
     in_force->states[0] = in_force->states[1] = 0;
+    in_force->licences[0] = in_force->licences[1] = 0;
     for (uint32_t i = 0; i < in_force->policy.rules_count; i++) {
         const struct policy_rule *rule = &in_force->policy.rules[i];
 
@@ -46,6 +49,7 @@ static void survey(struct in_force *in_force)
             if (clause->type == POLICY_CLAUSE_FIELD) add_events(rule, in_force->fields);
             if (clause->type == POLICY_CLAUSE_EVIDENCE) add_events(rule, in_force->evidence);
             if (clause->type == POLICY_CLAUSE_STATE) add_events(rule, in_force->states);
+            if (clause->type == POLICY_CLAUSE_LICENCES) add_events(rule, in_force->licences);
             if (asks_inputs(clause)) add_events(rule, in_force->inputs);
         }
     }

@@ -20,7 +20,8 @@ struct in_force {
     uint64_t quorum_roles; /* role bits that may approve, or publish policies */
     uint64_t fields[2];    /* event types named by a rule with a FIELD clause */
     uint64_t evidence[2];  /* the same for EVIDENCE clauses */
-    uint64_t inputs[2];    /* the same for BASE_OK and DATA_OK clauses */
+    uint64_t inputs[2];    /* the same for all clauses that depend on inputs */
+    uint64_t licences[2];  /* the same for LICENCES clauses */
     uint64_t states[2];    /* the same for STATE clauses */
     /* The arguments and the result of the last call of in_force_stand_in(). */
     uint64_t asked, answer;

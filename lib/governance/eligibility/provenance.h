@@ -40,6 +40,18 @@ struct provenance {
     struct provenance_item *items;
 };
 
+/* Was the item declared, or named by a maker of the weights before the registration? Only
+ * those count as training data and for licences, so that others cannot block the version. */
+static inline bool provenance_by_makers(const struct provenance_item *item)
+{
+    return item->link != LINK_BY_OTHERS;
+}
+
+static inline bool provenance_is_training_data(const struct provenance_item *item)
+{
+    return item->what == ITEM_DATA && provenance_by_makers(item);
+}
+
 /* The registration need not be stored yet. */
 TALLY_NODISCARD enum tally_err provenance_read(const struct entries *entries,
                                                const char *subject,

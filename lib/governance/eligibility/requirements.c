@@ -43,6 +43,7 @@ static void take_evidence(const struct policy *policy,
     to->span_ms = clause->max_age_ms;
     to->evidence_kind = (uint8_t)clause->kind;
     to->suite = clause->suite;
+    to->test_data = (uint8_t)clause->test_data;
 }
 
 /* False for a clause that is only about the moment of the transition. */
@@ -94,6 +95,7 @@ enum tally_err requirements_of(const struct policy *policy, const struct policy_
 static bool is_as_strict(const struct requirement *met, const struct requirement *wanted)
 {
     if (met->type != wanted->type || met->fingerprint != wanted->fingerprint) return false;
+    if (met->test_data < wanted->test_data) return false;
     if (met->type == POLICY_CLAUSE_DELAY) return met->span_ms >= wanted->span_ms;
     return met->count >= wanted->count &&
            (wanted->span_ms == 0 || (met->span_ms != 0 && met->span_ms <= wanted->span_ms));

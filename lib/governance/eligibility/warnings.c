@@ -5,6 +5,7 @@
 #include "base/text/duration.h"
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/requirements.h"
+#include "governance/eligibility/training_data.h"
 
 void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
                   uint64_t index, const char *text)
@@ -170,7 +171,7 @@ enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict
         warnings_add(inquiry, warnings, "untraced", verdict->registration.index,
                      "the version is a merge or a quantised copy that names no source version, "
                      "so findings against its sources cannot be traced to it");
-    return TALLY_OK;
+    return training_data_warn(inquiry, verdict, warnings);
 }
 
 /* ---- the terms of the approval ---- */

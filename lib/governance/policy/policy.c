@@ -50,6 +50,9 @@ static uint32_t clause_level(const struct policy_clause *clause)
     const bool untraced = clause->type == POLICY_CLAUSE_STATE &&
                           (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0;
 
+    if (clause->type == POLICY_CLAUSE_LICENCES ||
+        (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.test_data != 0))
+        return LEVEL_ELIGIBILITY;
     return untraced || clause->type == POLICY_CLAUSE_VALID_FOR ? LEVEL_ELIGIBILITY : 1;
 }
 

@@ -28,6 +28,7 @@ enum {
     POLICY_NAMES_MAX = 64,      /* roles, and environments */
     POLICY_SUBJECTS_MAX = 8,    /* prefixes of one rule */
     POLICY_TEXTS_MAX = 16,      /* constants of one FIELD clause */
+    POLICY_LICENCES_MAX = 64,   /* in one list of a LICENCES clause */
     POLICY_COUNT_MAX = 16,      /* approvals or suites that one clause requires */
     POLICY_SIZE_MAX = LIMIT_EVENT_SIZE - 2048, /* leaves space for the enclosing event */
 
@@ -58,6 +59,7 @@ enum policy_clause_type {
     POLICY_CLAUSE_STATE,
     POLICY_CLAUSE_OPEN,
     POLICY_CLAUSE_VALID_FOR, /* always holds; limits the lifetime of an approval */
+    POLICY_CLAUSE_LICENCES,
 };
 
 struct policy_approvals {
@@ -78,6 +80,7 @@ struct policy_evidence_need {
     uint64_t max_age_ms;
     uint64_t by_roles;
     bool exclude_author;
+    enum policy_test_data test_data; /* 0: any; only for the kinds of evaluations */
 };
 
 struct policy_field_need {
@@ -85,6 +88,12 @@ struct policy_field_need {
     enum policy_op op;
     uint64_t number;
     uint32_t texts_count;
+    const char *const *texts; /* ascending */
+};
+
+/* The accepted licences of one kind of input (licence.h). */
+struct policy_licence_list {
+    uint32_t count;           /* 0: inputs of this kind are not restricted */
     const char *const *texts; /* ascending */
 };
 
@@ -96,6 +105,9 @@ struct policy_clause {
         struct policy_evidence_need evidence;
         bool input_needed; /* BASE_OK, DATA_OK */
         struct policy_field_need field;
+        struct {
+            struct policy_licence_list base, data;
+        } licences;
         uint64_t delay_ms;
         uint64_t valid_for_ms; /* not 0 */
         struct {

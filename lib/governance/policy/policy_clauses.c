@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "governance/policy/licence.h"
 
 /* ---- approvals ----------------------------------------------------------------------- */
 
@@ -70,6 +71,13 @@ static bool newer(const struct policy_result *a, const struct policy_result *b)
     return a->time_ms > b->time_ms || (a->time_ms == b->time_ms && a->index > b->index);
 }
 
+bool policy_test_data_accepted(enum policy_test_data need, const struct policy_result *result)
+{
+    if (need == 0) return true;
+    return result->training_data == NULL &&
+           (need != POLICY_TEST_DATA_DECLARED || result->names_data);
+}
+
 /* Does the result reach the required verdict, and does the clause accept its age and the person
  * who recorded it? */
 static bool counts(const struct policy_evidence_need *need, const struct policy_view *view,
@@ -77,6 +85,7 @@ static bool counts(const struct policy_evidence_need *need, const struct policy_
 {
     if (result->verdict < need->at_least) return false;
     if (!fresh(view->now_ms, result->time_ms, need->max_age_ms)) return false;
+    if (!policy_test_data_accepted(need->test_data, result)) return false;
     if (need->by_roles != 0 && (result->by == POLICY_NOBODY ||
                                 (view->persons[result->by].roles & need->by_roles) == 0))
         return false;
@@ -160,6 +169,21 @@ static bool input_holds(bool needed, enum policy_input worst, struct policy_miss
     return worst < POLICY_INPUT_UNPINNED ? true : lacks(miss, POLICY_LACK_INPUT);
 }
 
+static bool licences_hold(const struct policy_clause *clause, const struct policy_view *view,
+                          struct policy_miss *miss)
+{
+    for (uint32_t i = 0; i < view->licences_count; i++) {
+        const struct policy_licence *licence = &view->licences[i];
+        const struct policy_licence_list *list =
+            licence->is_data ? &clause->licences.data : &clause->licences.base;
+
+        if (list->count == 0 || licence_accepted(list, licence->text)) continue;
+        miss->have = i;
+        return lacks(miss, POLICY_LACK_LICENCE);
+    }
+    return true;
+}
+
 static bool field_compares(const struct policy_field_need *need,
                            const struct policy_field *field)
 {
@@ -236,6 +260,8 @@ bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect 
         return input_holds(clause->input_needed, view->base, miss);
     case POLICY_CLAUSE_DATA_OK:
         return input_holds(clause->input_needed, view->data, miss);
+    case POLICY_CLAUSE_LICENCES:
+        return licences_hold(clause, view, miss);
     case POLICY_CLAUSE_FIELD:
         return field_holds(&clause->field, view, miss);
     case POLICY_CLAUSE_DELAY:

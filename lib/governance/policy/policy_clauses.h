@@ -11,5 +11,7 @@ bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect 
 /* The persons with an approval that counts for the clause. */
 uint64_t policy_clause_eligible(const struct policy_approvals *clause,
                                 const struct policy_view *view);
+/* Does an evidence clause with this `test_data` accept the data of the result? */
+bool policy_test_data_accepted(enum policy_test_data need, const struct policy_result *result);
 
 #endif

@@ -59,7 +59,17 @@ struct policy_result {
     bool retracted;
     uint8_t by;      /* index in `persons`, or POLICY_NOBODY */
     uint64_t behind; /* persons on whose behalf, or under whose responsibility, it was given */
-    uint64_t time_ms, index; /* ordered by time, then by record index */
+    uint64_t time_ms, index;   /* ordered by time, then by record index */
+    const char *training_data; /* the training data that it was measured on; NULL: none */
+    bool names_data;           /* the evaluation names a data set that it was measured on */
+};
+
+/* A licence that applies to an input. An input can have several, and all must be accepted. */
+struct policy_licence {
+    const char *input;     /* its subject */
+    bool is_data;          /* otherwise it is judged as a base */
+    const char *text;      /* "": no registration states one */
+    const char *stated_by; /* the subject whose registration states it */
 };
 
 struct policy_field {
@@ -95,8 +105,10 @@ struct policy_view {
     uint64_t requesters, authors, evaluators, deployers, owners;
 
     enum policy_input base, data; /* the worst status of each kind; 0: none is named */
-    uint32_t states;              /* 1 << enum policy_state */
-    uint32_t incidents;           /* 1 << enum policy_severity, of those that are open */
+    uint32_t licences_count;
+    const struct policy_licence *licences;
+    uint32_t states;    /* 1 << enum policy_state */
+    uint32_t incidents; /* 1 << enum policy_severity, of those that are open */
     bool unreviewed_breakglass;
     uint64_t requested_ms; /* 0: there is no request */
     uint64_t now_ms;
@@ -129,6 +141,7 @@ enum policy_lack {
     POLICY_LACK_DELAY,   /* only `have` of `need` milliseconds have passed */
     POLICY_LACK_STATE,
     POLICY_LACK_OPEN,
+    POLICY_LACK_LICENCE, /* view->licences[have] is not accepted */
 };
 
 struct policy_miss {

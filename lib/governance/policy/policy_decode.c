@@ -161,12 +161,17 @@ static enum tally_err take_evidence(const struct work *work, const Tally__Policy
         return malformed(work, "the count of an evidence clause must be 1 to 16");
     if (!names_known(from->by_roles, work->policy->roles_count))
         return malformed(work, "an evidence clause names an unknown role");
+    if (from->test_data != 0 && (!word_known(POLICY_WORD_TEST_DATA, from->test_data) ||
+                                 from->kind > POLICY_EVIDENCE_ROBUSTNESS))
+        return malformed(work, "test_data must be not_training or declared, and needs the kind "
+                               "of an evaluation");
     *to = (struct policy_evidence_need){.kind = (enum policy_evidence_kind)from->kind,
                                         .suite = from->suite,
                                         .at_least = (enum policy_verdict)from->at_least,
                                         .count = from->count,
                                         .max_age_ms = from->max_age_ms,
                                         .by_roles = from->by_roles,
+                                        .test_data = (enum policy_test_data)from->test_data,
                                         .exclude_author = from->exclude_author != 0};
     return TALLY_OK;
 }
@@ -193,6 +198,23 @@ static enum tally_err take_field(const struct work *work, const Tally__PolicyFie
         work, from->texts, from->n_texts, text_valid,
         "the strings of a field clause must have 1 to 64 characters and be unique and sorted",
         &to->texts);
+}
+
+static enum tally_err take_licences(const struct work *work, const Tally__PolicyLicences *from,
+                                    struct policy_clause *to)
+{
+    static const char what[] = "licences must have 1 to 64 characters and be unique and sorted";
+
+    if (from->n_bases + from->n_data == 0 || from->n_bases > POLICY_LICENCES_MAX ||
+        from->n_data > POLICY_LICENCES_MAX)
+        return malformed(work, "a licences clause needs 1 to 64 licences for base or data");
+    to->licences.base.count = (uint32_t)from->n_bases;
+    to->licences.data.count = (uint32_t)from->n_data;
+    const enum tally_err err = take_texts(work, from->bases, from->n_bases, text_valid, what,
+                                          &to->licences.base.texts);
+    if (err != TALLY_OK) return err;
+    return take_texts(work, from->data, from->n_data, text_valid, what,
+                      &to->licences.data.texts);
 }
 
 static enum tally_err take_open(const struct work *work, const Tally__PolicyOpen *from,
@@ -229,6 +251,8 @@ static enum tally_err take_clause(struct work *work, const Tally__PolicyClause *
     case TALLY__POLICY_CLAUSE__CLAUSE_DATA_OK:
         to->input_needed = from->data_ok->needed != 0;
         return TALLY_OK;
+    case TALLY__POLICY_CLAUSE__CLAUSE_LICENCES:
+        return take_licences(work, from->licences, to);
     case TALLY__POLICY_CLAUSE__CLAUSE_FIELD:
         return take_field(work, from->field, &to->field);
     case TALLY__POLICY_CLAUSE__CLAUSE_DELAY:

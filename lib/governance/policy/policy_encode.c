@@ -17,6 +17,7 @@ struct clause_messages {
         Tally__PolicyState state;
         Tally__PolicyOpen open;
         Tally__PolicyValidFor valid_for;
+        Tally__PolicyLicences licences;
     };
 };
 
@@ -43,6 +44,7 @@ static void put_evidence(const struct policy_evidence_need *from, struct clause_
     to->evidence.max_age_ms = from->max_age_ms;
     to->evidence.by_roles = from->by_roles;
     to->evidence.exclude_author = from->exclude_author;
+    to->evidence.test_data = from->test_data;
     to->clause.evidence = &to->evidence;
 }
 
@@ -55,6 +57,16 @@ static void put_field(const struct policy_field_need *from, struct clause_messag
     to->field.n_texts = from->texts_count;
     to->field.texts = (char **)from->texts;
     to->clause.field = &to->field;
+}
+
+static void put_licences(const struct policy_clause *from, struct clause_messages *to)
+{
+    tally__policy_licences__init(&to->licences);
+    to->licences.n_bases = from->licences.base.count;
+    to->licences.bases = (char **)from->licences.base.texts;
+    to->licences.n_data = from->licences.data.count;
+    to->licences.data = (char **)from->licences.data.texts;
+    to->clause.licences = &to->licences;
 }
 
 static void put_clause(const struct policy_clause *from, struct clause_messages *to)
@@ -78,6 +90,9 @@ static void put_clause(const struct policy_clause *from, struct clause_messages 
         tally__policy_inputs__init(&to->inputs);
         to->inputs.needed = from->input_needed;
         to->clause.base_ok = &to->inputs;
+        return;
+    case POLICY_CLAUSE_LICENCES:
+        put_licences(from, to);
         return;
     case POLICY_CLAUSE_FIELD:
         put_field(&from->field, to);

@@ -4,6 +4,8 @@
 
 #include "base/text/duration.h"
 #include "base/text/text.h"
+#include "governance/policy/licence.h"
+#include "governance/policy/policy_clauses.h"
 
 static void put_names(struct text *text, uint64_t bits, const char *const *names,
                       uint32_t count)
@@ -70,6 +72,29 @@ static void put_evidence(struct text *text, const struct policy *policy,
         put_names(text, clause->by_roles, policy->roles, policy->roles_count);
     }
     if (clause->exclude_author) text_put(text, ", not recorded by an author");
+    if (clause->test_data == POLICY_TEST_DATA_DECLARED)
+        text_put(text, ", measured on a named data set other than the training data");
+    if (clause->test_data == POLICY_TEST_DATA_NOT_TRAINING)
+        text_put(text, ", not measured on the training data");
+}
+
+static void put_licence_list(struct text *text, const char *inputs,
+                             const struct policy_licence_list *list)
+{
+    enum { SHOWN_MAX = 8 };
+
+    if (list->count > 0) text_put(text, "every %s to have the licence", inputs);
+    for (uint32_t i = 0; i < list->count && i < SHOWN_MAX; i++)
+        text_put(text, "%s %s", i == 0 ? "" : " or", list->texts[i]);
+    if (list->count > SHOWN_MAX) text_put(text, " or one of %u more", list->count - SHOWN_MAX);
+}
+
+static void put_licences(struct text *text, const struct policy_clause *clause)
+{
+    put_licence_list(text, "base", &clause->licences.base);
+    if (clause->licences.base.count > 0 && clause->licences.data.count > 0)
+        text_put(text, ", and ");
+    put_licence_list(text, "data set", &clause->licences.data);
 }
 
 static void put_field(struct text *text, const struct policy_field_need *clause)
@@ -130,6 +155,9 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
         text_put(&text, "every data set to be registered, pinned and usable%s",
                  clause->input_needed ? ", and at least one to be named" : "");
         break;
+    case POLICY_CLAUSE_LICENCES:
+        put_licences(&text, clause);
+        break;
     case POLICY_CLAUSE_FIELD:
         put_field(&text, &clause->field);
         break;
@@ -176,6 +204,45 @@ static void put_field_value(struct text *text, const struct policy_clause *claus
     }
 }
 
+static void put_licence_lack(struct text *text, const struct policy_licence *licence)
+{
+    if (licence->text[0] == '\0') {
+        text_put(text, "no licence is recorded for %s; register its files again with --licence",
+                 licence->input);
+        return;
+    }
+    text_put(text, "%s has ", licence->input);
+    if (strcmp(licence->input, licence->stated_by) != 0)
+        text_put(text, "content that was registered as %s with ", licence->stated_by);
+    text_put(text, "the licence '%s'%s", licence->text,
+             licence_valid(licence->text) ? "" : ", which is not an SPDX expression");
+}
+
+/* Name the newest result that the clause refuses for the data that it was measured on. */
+static void put_test_data_lack(struct text *text, const struct policy_evidence_need *need,
+                               const struct policy_view *view)
+{
+    const struct policy_result *refused = NULL;
+
+    for (uint32_t i = 0; i < view->results_count; i++) {
+        const struct policy_result *result = &view->results[i];
+
+        if (result->retracted || result->kind != need->kind ||
+            (need->suite[0] != '\0' && strcmp(need->suite, result->suite) != 0) ||
+            policy_test_data_accepted(need->test_data, result))
+            continue;
+        if (refused == NULL || result->index > refused->index) refused = result;
+    }
+    if (refused == NULL) return;
+    text_put(text, "; the result%s%s ", refused->suite[0] == '\0' ? "" : " of suite ",
+             refused->suite);
+    if (refused->training_data != NULL)
+        text_put(text, "was measured on the training data (%s), so evaluate on other data",
+                 refused->training_data);
+    else
+        text_put(text, "names no data set, so evaluate with --tested-on");
+}
+
 const char *policy_text_lack(const struct policy_clause *clause, const struct policy_view *view,
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE])
 {
@@ -202,6 +269,7 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
         break;
     case POLICY_LACK_EVIDENCE:
         put_count(&text, miss, "found");
+        put_test_data_lack(&text, &clause->evidence, view);
         break;
     case POLICY_LACK_FAILURE:
         text_put(&text, "the newest result is worse than the required verdict");
@@ -212,6 +280,9 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
     case POLICY_LACK_INPUT:
         text_put(&text, "one input has the status %s",
                  policy_word_text(POLICY_WORD_INPUT, input));
+        break;
+    case POLICY_LACK_LICENCE:
+        put_licence_lack(&text, &view->licences[miss->have]);
         break;
     case POLICY_LACK_FIELD_NONE:
         text_put(&text, "the event has no field with this name and type");
@@ -300,6 +371,7 @@ const char *policy_text_result(const struct policy_view *view,
     if (result->suite[0] != '\0') text_put(&text, ", suite %s", result->suite);
     text_put(&text, ": %s%s", policy_word_text(POLICY_WORD_VERDICT, result->verdict),
              result->retracted ? ", retracted" : "");
+    if (result->training_data != NULL) text_put(&text, ", measured on the training data");
     if (result->time_ms <= view->now_ms)
         text_put(&text, ", %s old", duration_format(view->now_ms - result->time_ms, span));
     if (result->by != POLICY_NOBODY) text_put(&text, ", by %s", view->persons[result->by].id);

@@ -104,6 +104,10 @@
     X(6, CONSENT_WITHDRAWN, "consent_withdrawn")                                               \
     X(7, TAINTED, "tainted")                                                                   \
     X(8, REVOKED, "revoked")
+/* What an evidence clause demands of the test data. DECLARED includes NOT_TRAINING. */
+#define POLICY_TEST_DATA_TABLE(X)                                                              \
+    X(1, NOT_TRAINING, "not_training")                                                         \
+    X(2, DECLARED, "declared")
 #define POLICY_OP_TABLE(X)                                                                     \
     X(1, IS, "is")                                                                             \
     X(2, IS_NOT, "is_not")                                                                     \
@@ -151,6 +155,9 @@ enum policy_severity { POLICY_SEVERITY_TABLE(X) };
 #define X(value, name, word) POLICY_INPUT_##name = (value),
 enum policy_input { POLICY_INPUT_TABLE(X) };
 #undef X
+#define X(value, name, word) POLICY_TEST_DATA_##name = (value),
+enum policy_test_data { POLICY_TEST_DATA_TABLE(X) };
+#undef X
 #define X(value, name, word) POLICY_OP_##name = (value),
 enum policy_op { POLICY_OP_TABLE(X) };
 #undef X
@@ -171,6 +178,7 @@ enum policy_word {
     POLICY_WORD_SEVERITY,
     POLICY_WORD_INPUT,
     POLICY_WORD_OP,
+    POLICY_WORD_TEST_DATA,
     POLICY_WORDS_COUNT
 };
 

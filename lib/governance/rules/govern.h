@@ -17,6 +17,7 @@
 #include "formats/record/batch.h"
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/legacy/inputs.h"
+#include "governance/eligibility/provenance.h"
 #include "governance/rules/decide.h"
 #include "governance/state/auth_chain.h"
 #include "governance/state/duty.h"
@@ -51,6 +52,7 @@ _Static_assert((int)RESULTS_MAX == (int)POLICY_RESULTS_MAX, "a policy can look a
  * 4. */
 struct usage {
     bool known;
+    struct provenance provenance;
     enum policy_input base, data; /* the worst status of each kind; 0: no such input */
     uint32_t states;              /* 1 << enum policy_state */
     uint8_t kind;                 /* VersionKind of an untraced version; otherwise 0 */

@@ -25,6 +25,7 @@ static bool is_precondition_failure(enum policy_lack lack, const struct policy_v
     case POLICY_LACK_FAILURE:
     case POLICY_LACK_INPUT:
     case POLICY_LACK_OPEN:
+    case POLICY_LACK_LICENCE:
         return false;
     }
     UNREACHABLE("enum policy_lack");

@@ -5,6 +5,7 @@
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"
 #include "governance/authority/person.h"
+#include "governance/eligibility/input_licences.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/legacy/view.h"
 
@@ -296,6 +297,7 @@ static enum tally_err find_version(struct view_maker *maker, enum event_subject_
 static enum tally_err put_findings(struct view_maker *maker)
 {
     const struct in_force *policy = &maker->govern->policy;
+    struct input_licences licences = {.count = 0};
     const struct usage *usage = &maker->facts->usage;
     struct policy_view *view = &maker->to->view;
     enum tally_err err = TALLY_OK;
@@ -306,6 +308,10 @@ static enum tally_err put_findings(struct view_maker *maker)
     }
     if (asks(policy->inputs, view->event) || asks(policy->states, view->event))
         err = usage_gather_subject(maker->govern, maker->event, maker->facts);
+    if (err == TALLY_OK && asks(policy->licences, view->event))
+        err = input_licences_find(maker->entries, &usage->provenance, &licences);
+    view->licences = licences.items;
+    view->licences_count = licences.count;
     view->base = usage->base;
     view->data = usage->data;
     view->states |= usage->states;

@@ -1,5 +1,6 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/training_data.h"
 #include "governance/rules/release/votes.h"
 #include "governance/rules/view.h"
 
@@ -30,9 +31,20 @@ static enum tally_err add_result(struct view_maker *maker, const struct result *
     return err;
 }
 
+/* Add the data of the result that was added last, which has this number. */
+static void put_test_data(struct view_maker *maker, const struct test_data_list *list,
+                          uint32_t number)
+{
+    struct policy_result *to = &maker->to->results[maker->to->view.results_count - 1];
+
+    to->training_data = training_data_of(&maker->facts->usage.provenance, list, number);
+    to->names_data = number < list->count && list->items[number].named;
+}
+
 enum tally_err view_results(struct view_maker *maker)
 {
     const struct decide_subject *subject = &maker->facts->facts.subject;
+    struct test_data_list tested;
     uint32_t count = 0;
     enum tally_err err;
 
@@ -40,15 +52,17 @@ enum tally_err view_results(struct view_maker *maker)
         !subject->registered)
         return TALLY_OK;
     err = results_count(maker->entries, &subject->manifest_root, &count);
+    if (err == TALLY_OK) err = test_data_get(maker->entries, &subject->manifest_root, &tested);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         const bool newest_first = maker->facts->governance.level >= LEVEL_STATUS_PROOFS;
+        const uint32_t number = newest_first ? count - 1 - i : i;
         struct result result;
         bool retracted;
 
         err = compromise_check_result(maker->entries, &maker->facts->compromises,
-                                      &subject->manifest_root, newest_first ? count - 1 - i : i,
-                                      &result, &retracted);
+                                      &subject->manifest_root, number, &result, &retracted);
         if (err == TALLY_OK) err = add_result(maker, &result, retracted);
+        if (err == TALLY_OK) put_test_data(maker, &tested, number);
     }
     return err;
 }

@@ -1,12 +1,5 @@
 #include "governance/state/content.h"
 
-#include "crypto/hash.h"
-
-void content_key(const struct tally_hash *digest, struct tally_hash *ret_key)
-{
-    hash_tagged("tally/content/v1", digest->bytes, sizeof digest->bytes, ret_key);
-}
-
 static void decode_content(struct value_reader *reader, void *ret)
 {
     struct content *content = ret;

@@ -10,6 +10,7 @@
 #ifndef GOVERNANCE_STATE_CONTENT_H
 #define GOVERNANCE_STATE_CONTENT_H
 
+#include "formats/event/content_key.h"
 #include "governance/state/finding.h"
 
 enum {
@@ -35,9 +36,6 @@ struct content {
     struct findings findings;
 };
 
-/* The key of a weight digest. It cannot equal a manifest root, so an author cannot attach
- * findings to somebody else's artifact by listing its root as a digest. */
-void content_key(const struct tally_hash *digest, struct tally_hash *ret_key);
 /* Empty if nothing is recorded. */
 TALLY_NODISCARD enum tally_err content_get(const struct entries *entries,
                                            const struct tally_hash *key,

@@ -15,6 +15,8 @@
  *   B I N O        registration.h     what subjects were registered with
  *   F P W          content.h          findings about weights and data, and passes
  *   C T            terms.h            the terms of approvals
+ *   K              licences.h         the licences of bases and data sets
+ *   S              test_data.h        the data on which artifacts were evaluated
  *   U d j          serving.h          endpoints, aliases, and since when artifacts serve
  *   c q V x X      stage.h            requests, votes, stages
  *   e i m r s t w  subject.h          subjects, types, events

@@ -45,6 +45,7 @@ uint32_t shown_since(struct bytes key)
     case 'T':
         return LEVEL_ELIGIBILITY;
     case 'P':
+    case 'S':
     case 'U':
     case 'W':
         return key.size >= HASH ? LEVEL_ELIGIBILITY : 0;
@@ -96,6 +97,7 @@ static struct bytes group_of(struct bytes key)
     case 'l':
     case 'v':
     case 'P':
+    case 'S':
     case 'U':
     case 'W':
         return bytes_of(name.data, TALLY_HASH_BYTES);

@@ -37,6 +37,7 @@ static void decode_terms(struct value_reader *reader, void *ret)
         required->items[i].span_ms = bytes_get_u64(bytes);
         required->items[i].evidence_kind = bytes_get_u8(bytes);
         required->items[i].suite = value_string(reader);
+        required->items[i].test_data = bytes_get_u8(bytes);
     }
 }
 
@@ -69,6 +70,7 @@ static void encode_terms(struct bytes_writer *writer, const void *from)
         bytes_put_u64(writer, required->items[i].span_ms);
         bytes_put_u8(writer, required->items[i].evidence_kind);
         value_put_string(writer, required->items[i].suite);
+        bytes_put_u8(writer, required->items[i].test_data);
     }
 }
 

@@ -11,12 +11,13 @@
 /* One clause that a policy requires of an approval, in a form that can be compared with the
  * clauses of another policy. */
 struct requirement {
-    uint64_t fingerprint;  /* of everything in the clause but the two numbers below */
+    uint64_t fingerprint;  /* of everything in the clause but count, span_ms and test_data */
     uint8_t type;          /* enum policy_clause_type */
     uint8_t count;         /* of approvals or suites */
     uint64_t span_ms;      /* max_age, delay or valid_for; 0: none */
     uint8_t evidence_kind; /* of an evidence clause; otherwise 0 */
     const char *suite;     /* of an evidence clause; "": any */
+    uint8_t test_data;     /* of an evidence clause: enum policy_test_data, or 0 */
 };
 struct requirements {
     uint32_t count;

@@ -411,6 +411,19 @@ struct tally_duty {
     uint64_t due_ms;
 };
 
+/* A licence that applies to an input of a version. An input can have several. */
+struct tally_input_licence {
+    const char *input;     /* The subject of the input. */
+    const char *licence;   /* The licence as it was recorded; "" if none was. */
+    const char *stated_by; /* The subject whose registration states it; "" if none does. */
+};
+
+/* A hash that identifies a data set on which a version was trained. */
+struct tally_training_content {
+    const char *data_set; /* The subject of the data set. */
+    uint8_t hash[32];     /* Its manifest root, or the content key of one of its digests. */
+};
+
 /* The result of tally_client_approvals(). */
 struct tally_approvals_result {
     /* One entry for each request, in no particular order. If the query names a version and an
@@ -430,6 +443,13 @@ struct tally_approvals_result {
     /* At most 256 pending tasks, on the first page of a query for all open requests. */
     const struct tally_duty *duties;
     size_t duties_count;
+    /* If the query names a version, at most 512 licences of its bases and data sets, including
+     * those of its sources. */
+    const struct tally_input_licence *licences;
+    size_t licences_count;
+    /* If the query names a version, at most 512 hashes of its training data. */
+    const struct tally_training_content *training;
+    size_t training_count;
 };
 
 /* The result of a dry run with tally_client_ask(). */

@@ -8,6 +8,7 @@
 #include "governance/state/terms.h"
 #include "ledger/answers/duties.h"
 #include "ledger/answers/gate.h"
+#include "ledger/answers/version_inputs.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
 
@@ -330,6 +331,7 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
         return TALLY_E_NOT_FOUND;
     }
     err = put_results(asking, &subject.subject_state.manifest_root, result);
+    if (err == TALLY_OK) err = version_inputs_put(entries, version, result);
     if (err == TALLY_OK) err = add_requests(asking, version);
     if (err == TALLY_OK && environment.size > 0)
         err = add_row(asking, version, (const char *)environment.data, NULL, &subject);

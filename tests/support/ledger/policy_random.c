@@ -96,7 +96,7 @@ static void make_clause(struct policy_random *random, enum policy_effect effect,
 {
     do {
         const uint64_t type = chance(random, 30) ? POLICY_CLAUSE_APPROVALS
-                                                 : 1 + draw(random, POLICY_CLAUSE_VALID_FOR);
+                                                 : 1 + draw(random, POLICY_CLAUSE_LICENCES);
 
         *clause = (struct policy_clause){.type = (enum policy_clause_type)type};
     } while (!policy_clause_fits(effect, clause->type));
@@ -120,6 +120,10 @@ static void make_clause(struct policy_random *random, enum policy_effect effect,
     case POLICY_CLAUSE_BASE_OK:
     case POLICY_CLAUSE_DATA_OK:
         clause->input_needed = chance(random, 50);
+        return;
+    case POLICY_CLAUSE_LICENCES:
+        clause->licences.base = (struct policy_licence_list){(uint32_t)draw(random, 3), texts};
+        clause->licences.data = (struct policy_licence_list){1, texts};
         return;
     case POLICY_CLAUSE_FIELD:
         make_field(random, &clause->field);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/out.h"
+#include "report/request_licences.h"
 
 enum { LINE_SIZE = 1024 };
 
@@ -54,6 +55,7 @@ static void print_facts(struct cli *cli, const json_t *facts)
         out_line(cli, "  data", "%s, %s", out_text_in(item, "subject"),
                  out_text_in(item, "state"));
     }
+    request_licences_print(cli, facts);
     if (json_array_size(json_object_get(facts, "results")) == 0)
         out_line(cli, "  result", "no result is recorded");
     json_array_foreach(json_object_get(facts, "results"), i, item)

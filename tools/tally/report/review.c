@@ -10,6 +10,7 @@
 #include "governance/eligibility/notice.h"
 #include "log/cluster.h"
 #include "report/dossier.h"
+#include "report/request_licences.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 
@@ -225,6 +226,9 @@ static enum tally_err add_facts(struct inbox *inbox, json_t *row)
     enum tally_err err = dossier_read(inbox->client, out_text_in(row, "version"), inbox->arena,
                                       &dossier, inbox->diag);
 
+    if (err == TALLY_OK)
+        err = request_licences_read(inbox->client, out_text_in(row, "version"), dossier,
+                                    inbox->diag);
     if (err == TALLY_OK) err = add_active(inbox, dossier, row);
     (void)json_object_set_new(row, "facts", dossier);
     return err;

@@ -301,9 +301,11 @@ enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struc
 enum tally_err find_tested_on(struct workflow_run *run)
 {
     json_t *refs = json_array();
-
-    return find_set_refs(
+    const enum tally_err err = find_set_refs(
         run, refer_all(run, "tested-on", "REL_TESTED_ON", SUBJECT_DATASET, refs), refs);
+
+    if (err == TALLY_OK) find_warn_of_training_data(run);
+    return err;
 }
 
 /* Returns whether the event is an unretracted evaluation that matches --suite and --event. */

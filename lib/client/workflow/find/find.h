@@ -24,6 +24,8 @@ enum tally_err find_name(struct workflow_run *run);
 enum tally_err find_now(struct workflow_run *run);
 /* The registrations of the data sets of --tested-on. */
 enum tally_err find_tested_on(struct workflow_run *run);
+/* Warn if the evaluation in `run` used training data. A failed look-up is ignored. */
+void find_warn_of_training_data(struct workflow_run *run);
 /* The evaluation that --suite or --event selects. */
 enum tally_err find_retracted(struct workflow_run *run);
 /* The kind of an override, from --for and --entirely; and the finding that it names. */

@@ -9,7 +9,8 @@
         FIELD_TEXT("source", "https://hub.example/acme",                                       \
                    "the location that it was obtained from", MAYBE),                           \
         FIELD_TEXT("revision", "8b1f2c", "its revision at the source", MAYBE),                 \
-        FIELD_TEXT("licence", "apache-2.0", "its licence", MAYBE)
+        FIELD_TEXT("licence", "apache-2.0",                                                    \
+                   "its licence, as an SPDX identifier or expression", MAYBE, INTO(licence))
 
 static const struct event_field base_model_registered[] = {NAMED("Acme/Base-7B")};
 EVENT_TYPE(base_model_registered, "base_model.registered",

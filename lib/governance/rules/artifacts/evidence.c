@@ -2,6 +2,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/rules/artifacts/tested_data.h"
 #include "governance/rules/govern.h"
 #include "governance/state/legacy/weights.h"
 
@@ -189,6 +190,7 @@ enum tally_err evidence_change(struct govern *govern, const struct event *event,
     enum tally_err err = make_result(govern, event, facts, &result);
 
     if (err == TALLY_OK) err = result_put(entries, root, facts->result_slot, &result);
+    if (err == TALLY_OK) err = tested_data_change(entries, event, facts->result_slot);
     if (err != TALLY_OK || facts->governance.level >= LEVEL_ELIGIBILITY) return err;
     err = weights_in(entries, root, &weights);
     if (err != TALLY_OK || hash_equal(&weights, root)) return err;

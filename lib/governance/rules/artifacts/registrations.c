@@ -2,6 +2,7 @@
 
 #include "crypto/hash.h"
 #include "governance/state/content.h"
+#include "governance/state/licences.h"
 
 enum { MAKERS_MAX = ABOUT_AUTHORS_MAX };
 
@@ -422,6 +423,9 @@ enum tally_err registrations_change(const struct govern *govern, const struct ev
     if (event->type == EVENT_RUN_COMPLETED) return put_output(govern, event);
     if (!registrations_about(event->type)) return TALLY_OK;
     err = registration_put(entries, event->subject, &facts->registration);
+    if (err == TALLY_OK &&
+        (event->type == EVENT_BASE_MODEL_REGISTERED || event->type == EVENT_DATASET_REGISTERED))
+        err = licence_put(entries, event->subject, &facts->registration, event->licence);
     return err == TALLY_OK && event->type != EVENT_RUN_STARTED
                ? put_registered(govern, event, facts)
                : err;

@@ -71,7 +71,7 @@ enum tally_err usage_describe(const struct govern *govern, const struct concerns
     const struct provenance *provenance = &concerns->provenance;
     struct usage *usage = &facts->usage;
 
-    *usage = (struct usage){.known = true};
+    *usage = (struct usage){.known = true, .provenance = *provenance};
     if (registration_untraced(&provenance->items[0].registration)) {
         usage->states = 1U << POLICY_STATE_UNTRACED;
         usage->kind = provenance->items[0].registration.kind;

@@ -1,0 +1,62 @@
+#include "client/rpc_inputs.h"
+
+#include <string.h>
+
+#include "rpc.pb-c.h"
+
+bool rpc_inputs_fill(struct arena *arena, const struct tally_approvals_result *from,
+                     Tally__ApprovalsResponse *to)
+{
+    Tally__InputLicence *licences = arena_zalloc(arena, from->licences_count, sizeof *licences);
+    Tally__TrainingContent *training =
+        arena_zalloc(arena, from->training_count, sizeof *training);
+
+    to->licences = arena_zalloc(arena, from->licences_count, sizeof(void *));
+    to->training = arena_zalloc(arena, from->training_count, sizeof(void *));
+    if (licences == NULL || training == NULL || to->licences == NULL || to->training == NULL)
+        return false;
+    to->n_licences = from->licences_count;
+    to->n_training = from->training_count;
+    for (size_t i = 0; i < from->licences_count; i++) {
+        to->licences[i] = &licences[i];
+        tally__input_licence__init(&licences[i]);
+        licences[i].input = (char *)from->licences[i].input;
+        licences[i].licence = (char *)from->licences[i].licence;
+        licences[i].stated_by = (char *)from->licences[i].stated_by;
+    }
+    for (size_t i = 0; i < from->training_count; i++) {
+        to->training[i] = &training[i];
+        tally__training_content__init(&training[i]);
+        training[i].data_set = (char *)from->training[i].data_set;
+        training[i].hash = (ProtobufCBinaryData){.len = sizeof from->training[i].hash,
+                                                 .data = (uint8_t *)from->training[i].hash};
+    }
+    return true;
+}
+
+enum tally_err rpc_inputs_take(struct arena *arena, const Tally__ApprovalsResponse *from,
+                               struct tally_approvals_result *to, struct tally_diag *diag)
+{
+    struct tally_input_licence *licences =
+        arena_zalloc(arena, from->n_licences, sizeof *licences);
+    struct tally_training_content *training =
+        arena_zalloc(arena, from->n_training, sizeof *training);
+
+    if (licences == NULL || training == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < from->n_licences; i++)
+        licences[i] = (struct tally_input_licence){
+            from->licences[i]->input, from->licences[i]->licence, from->licences[i]->stated_by};
+    for (size_t i = 0; i < from->n_training; i++) {
+        if (from->training[i]->hash.len != sizeof training[i].hash) {
+            tally_diag_set(diag, "a hash must be 32 bytes long");
+            return TALLY_E_MALFORMED;
+        }
+        training[i].data_set = from->training[i]->data_set;
+        memcpy(training[i].hash, from->training[i]->hash.data, sizeof training[i].hash);
+    }
+    to->licences = licences;
+    to->licences_count = from->n_licences;
+    to->training = training;
+    to->training_count = from->n_training;
+    return TALLY_OK;
+}

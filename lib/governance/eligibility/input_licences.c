@@ -1,0 +1,73 @@
+#include "governance/eligibility/input_licences.h"
+
+#include "governance/state/licences.h"
+
+/* Add a licence of the item, unless the item has it already. */
+static enum tally_err add(struct arena *arena, const struct provenance_item *item,
+                          const struct stated_licence *stated, struct input_licences *to)
+{
+    for (uint32_t i = to->count; i > 0 && to->items[i - 1].input == item->subject; i--)
+        if (strcmp(to->items[i - 1].text, stated->text) == 0) return TALLY_OK;
+    to->items = arena_grow(arena, to->items, to->count, sizeof *to->items);
+    if (to->items == NULL) return TALLY_E_NO_MEMORY;
+    to->items[to->count++] = (struct policy_licence){.input = item->subject,
+                                                     .is_data = item->what == ITEM_DATA,
+                                                     .text = stated->text,
+                                                     .stated_by = stated->subject};
+    return TALLY_OK;
+}
+
+/* A registration without a licence is completed by later ones of all of its own content. */
+static enum tally_err add_input(const struct entries *entries,
+                                const struct provenance_item *item, struct input_licences *to)
+{
+    const struct registration *registration = &item->registration;
+    struct stated_licence own, first;
+    enum tally_err err = licence_of_subject(entries, item->subject, &own);
+
+    if (err == TALLY_OK && (own.index != 0 || registration->own_count == 0))
+        err = add(entries->arena, item, &own, to);
+    for (uint32_t i = 0; i < registration->keys.count && err == TALLY_OK; i++) {
+        const bool is_own = i < registration->own_count;
+
+        err = licence_of_content(entries, &registration->keys.items[i], &first);
+        if (err == TALLY_OK &&
+            (is_own || (first.index != 0 && first.index < registration->index)))
+            err = add(entries->arena, item, &first, to);
+    }
+    return err;
+}
+
+/* The weights of a base keep their licence when they are registered again as a version. */
+static enum tally_err add_version(const struct entries *entries,
+                                  const struct provenance_item *item, struct input_licences *to)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < item->registration.keys.count && err == TALLY_OK; i++) {
+        struct stated_licence first;
+
+        err = licence_of_content(entries, &item->registration.keys.items[i], &first);
+        if (err == TALLY_OK && first.index < item->registration.index &&
+            bytes_begin_with(text_bytes(first.subject), text_bytes("base/")))
+            err = add(entries->arena, item, &first, to);
+    }
+    return err;
+}
+
+enum tally_err input_licences_find(const struct entries *entries,
+                                   const struct provenance *provenance,
+                                   struct input_licences *ret_licences)
+{
+    enum tally_err err = TALLY_OK;
+
+    *ret_licences = (struct input_licences){.count = 0};
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+
+        if (!provenance_by_makers(item)) continue;
+        err = item->what == ITEM_VERSION ? add_version(entries, item, ret_licences)
+                                         : add_input(entries, item, ret_licences);
+    }
+    return err;
+}

@@ -1,0 +1,94 @@
+#include "governance/eligibility/training_data.h"
+
+#include <inttypes.h>
+
+#include "governance/policy/policy_clauses.h"
+
+const char *training_data_of(const struct provenance *provenance,
+                             const struct test_data_list *list, uint32_t number)
+{
+    for (uint32_t i = 0; i < provenance->count && number < list->count; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+        const struct hashes *keys = &item->registration.keys;
+
+        if (!provenance_is_training_data(item)) continue;
+        if (test_data_has(&list->items[number], &item->registration.root)) return item->subject;
+        for (uint32_t k = 0; k < keys->count; k++)
+            if (test_data_has(&list->items[number], &keys->items[k])) return item->subject;
+    }
+    return NULL;
+}
+
+bool training_data_accepted(const struct provenance *provenance,
+                            const struct test_data_list *list, uint32_t number,
+                            enum policy_test_data need)
+{
+    const struct policy_result result = {
+        .training_data = training_data_of(provenance, list, number),
+        .names_data = number < list->count && list->items[number].named};
+
+    return policy_test_data_accepted(need, &result);
+}
+
+/* ---- the warning ---- */
+
+/* Is there a newer result of the same model, category and suite that counts? If that is on
+ * training data too, it has its own warning. */
+static enum tally_err is_replaced(struct inquiry *inquiry, const struct test_data_list *list,
+                                  const struct result *older, bool *ret_replaced)
+{
+    enum tally_err err = TALLY_OK;
+
+    *ret_replaced = false;
+    for (uint32_t i = list->count; i > 0 && err == TALLY_OK && !*ret_replaced; i--) {
+        struct result newer;
+
+        err = result_get(inquiry->entries, &older->root, i - 1, &newer);
+        if (err == TALLY_OK && newer.index > older->index && newer.kind == older->kind &&
+            newer.owning_subject == older->owning_subject &&
+            bytes_equal(newer.suite, older->suite))
+            err = inquiry_pass_counts(inquiry, &newer.event, newer.index, ret_replaced);
+    }
+    return err;
+}
+
+static enum tally_err warn_of(struct inquiry *inquiry, const struct verdict *verdict,
+                              const struct test_data_list *list, uint32_t number,
+                              struct warnings *warnings)
+{
+    const char *data = training_data_of(&verdict->concerns.provenance, list, number);
+    bool counts = false, replaced = false;
+    struct result result;
+    enum tally_err err;
+
+    if (data == NULL) return TALLY_OK;
+    err = result_get(inquiry->entries, &verdict->registration.root, number, &result);
+    if (err == TALLY_OK)
+        err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
+    if (err == TALLY_OK && counts) err = is_replaced(inquiry, list, &result, &replaced);
+    if (err != TALLY_OK || !counts || replaced) return err;
+    warnings_add(inquiry, warnings, "tested_on_training_data", result.index,
+                 inquiry_text(inquiry,
+                              "the %s evaluation %.*s was measured on %s, on which the version "
+                              "was trained (record %" PRIu64 ")",
+                              policy_word_text(POLICY_WORD_EVIDENCE, result.kind),
+                              (int)result.suite.size, (const char *)result.suite.data, data,
+                              result.index));
+    return TALLY_OK;
+}
+
+enum tally_err training_data_warn(struct inquiry *inquiry, const struct verdict *verdict,
+                                  struct warnings *warnings)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+    struct test_data_list list = {.count = 0};
+    bool trained = false;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < provenance->count; i++)
+        trained = trained || provenance_is_training_data(&provenance->items[i]);
+    if (trained) err = test_data_get(inquiry->entries, &verdict->registration.root, &list);
+    for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++)
+        err = warn_of(inquiry, verdict, &list, i, warnings);
+    return err;
+}

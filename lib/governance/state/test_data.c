@@ -1,0 +1,90 @@
+#include "governance/state/test_data.h"
+
+static uint64_t prefix_of(const struct tally_hash *hash)
+{
+    struct bytes_reader reader = bytes_reader(hash->bytes, sizeof hash->bytes);
+
+    return bytes_get_u64(&reader);
+}
+
+bool test_data_has(const struct test_data *data, const struct tally_hash *hash)
+{
+    const uint64_t prefix = prefix_of(hash);
+
+    for (uint32_t i = 0; i < data->count; i++)
+        if (data->prefixes[i] == prefix) return true;
+    return data->truncated;
+}
+
+enum tally_err test_data_add(struct arena *arena, struct test_data *data,
+                             const struct tally_hash *hash)
+{
+    if (test_data_has(data, hash)) return TALLY_OK;
+    if (data->count == TEST_DATA_PREFIXES_MAX) {
+        data->truncated = true;
+        return TALLY_OK;
+    }
+    data->prefixes = arena_grow(arena, data->prefixes, data->count, sizeof *data->prefixes);
+    if (data->prefixes == NULL) return TALLY_E_NO_MEMORY;
+    data->prefixes[data->count++] = prefix_of(hash);
+    return TALLY_OK;
+}
+
+static void decode_list(struct value_reader *reader, void *ret)
+{
+    struct test_data_list *list = ret;
+
+    list->items = value_list(reader, sizeof *list->items, &list->count);
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct test_data *data = &list->items[i];
+
+        data->named = value_flag(reader);
+        data->truncated = value_flag(reader);
+        data->prefixes = value_list(reader, sizeof *data->prefixes, &data->count);
+        for (uint32_t k = 0; k < data->count; k++)
+            data->prefixes[k] = bytes_get_u64(&reader->bytes);
+    }
+}
+
+static void encode_list(struct bytes_writer *writer, const void *from)
+{
+    const struct test_data_list *list = from;
+
+    value_put_count(writer, list->count);
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct test_data *data = &list->items[i];
+
+        bytes_put_u8(writer, data->named ? 1 : 0);
+        bytes_put_u8(writer, data->truncated ? 1 : 0);
+        value_put_count(writer, data->count);
+        for (uint32_t k = 0; k < data->count; k++) bytes_put_u64(writer, data->prefixes[k]);
+    }
+}
+
+enum tally_err test_data_get(const struct entries *entries, const struct tally_hash *root,
+                             struct test_data_list *ret_list)
+{
+    struct entry_key key;
+
+    *ret_list = (struct test_data_list){.count = 0};
+    entry_key_make('S', root->bytes, sizeof root->bytes, &key);
+    return value_get(entries, &key, "list of test data", decode_list, ret_list);
+}
+
+enum tally_err test_data_put(const struct entries *entries, const struct tally_hash *root,
+                             uint32_t number, const struct test_data *data)
+{
+    struct test_data_list list;
+    struct entry_key key;
+    const enum tally_err err = test_data_get(entries, root, &list);
+
+    if (err != TALLY_OK || (number >= list.count && data->count == 0)) return err;
+    while (list.count <= number) {
+        list.items = arena_grow(entries->arena, list.items, list.count, sizeof *list.items);
+        if (list.items == NULL) return TALLY_E_NO_MEMORY;
+        list.items[list.count++] = (struct test_data){.count = 0};
+    }
+    list.items[number] = *data;
+    entry_key_make('S', root->bytes, sizeof root->bytes, &key);
+    return value_put(entries, &key, encode_list, &list);
+}

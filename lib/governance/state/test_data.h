@@ -1,0 +1,42 @@
+/* test_data - Stores the data on which each result of an artifact was measured (entry.h).
+ *
+ *   key                 value
+ *   'S' manifest root   a list of struct test_data; item n belongs to result n (results.h)
+ *
+ * Whether these are training data is decided when it is needed, because the inputs of an
+ * artifact can be declared after its evaluation. Status proofs contain the entry, so it keeps
+ * only the first 8 bytes of each hash. A collision can only mark a result as measured on
+ * training data. */
+#ifndef GOVERNANCE_STATE_TEST_DATA_H
+#define GOVERNANCE_STATE_TEST_DATA_H
+
+#include "governance/state/value.h"
+
+enum { TEST_DATA_PREFIXES_MAX = 80 };
+
+/* Zeros for a result that is not an evaluation. */
+struct test_data {
+    bool named;     /* the evaluation names a data set */
+    bool truncated; /* it has more prefixes than the limit, so it may include any data */
+    uint32_t count;
+    uint64_t *prefixes; /* of manifest roots and content keys (content.h) */
+};
+/* Add a root or a key. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err test_data_add(struct arena *arena, struct test_data *data,
+                                             const struct tally_hash *hash);
+bool test_data_has(const struct test_data *data, const struct tally_hash *hash);
+
+/* The list can be shorter than that of the results; the missing items are zeros. */
+struct test_data_list {
+    uint32_t count;
+    struct test_data *items;
+};
+TALLY_NODISCARD enum tally_err test_data_get(const struct entries *entries,
+                                             const struct tally_hash *root,
+                                             struct test_data_list *ret_list);
+/* Store the data of the result with this number. */
+TALLY_NODISCARD enum tally_err test_data_put(const struct entries *entries,
+                                             const struct tally_hash *root, uint32_t number,
+                                             const struct test_data *data);
+
+#endif

@@ -1,0 +1,62 @@
+#include "ledger/answers/version_inputs.h"
+
+#include "governance/eligibility/input_licences.h"
+
+enum { LISTED_MAX = 512 };
+
+static enum tally_err put_licences(const struct entries *entries,
+                                   const struct provenance *provenance,
+                                   struct tally_approvals_result *result)
+{
+    struct input_licences found;
+    const enum tally_err err = input_licences_find(entries, provenance, &found);
+
+    if (err != TALLY_OK) return err;
+    const uint32_t count = found.count < LISTED_MAX ? found.count : LISTED_MAX;
+    struct tally_input_licence *list = arena_zalloc(entries->arena, count, sizeof *list);
+
+    if (list == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count; i++)
+        list[i] = (struct tally_input_licence){found.items[i].input, found.items[i].text,
+                                               found.items[i].stated_by};
+    result->licences = list;
+    result->licences_count = count;
+    return TALLY_OK;
+}
+
+static enum tally_err put_training(struct arena *arena, const struct provenance *provenance,
+                                   struct tally_approvals_result *result)
+{
+    struct tally_training_content *list = NULL;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < provenance->count; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+        const struct registration *data = &item->registration;
+
+        if (!provenance_is_training_data(item)) continue;
+        for (uint32_t k = 0; k <= data->keys.count && count < LISTED_MAX; k++) {
+            const struct tally_hash *hash = k == 0 ? &data->root : &data->keys.items[k - 1];
+
+            list = arena_grow(arena, list, count, sizeof *list);
+            if (list == NULL) return TALLY_E_NO_MEMORY;
+            list[count].data_set = item->subject;
+            memcpy(list[count++].hash, hash->bytes, sizeof hash->bytes);
+        }
+    }
+    result->training = list;
+    result->training_count = count;
+    return TALLY_OK;
+}
+
+enum tally_err version_inputs_put(const struct entries *entries, const char *version,
+                                  struct tally_approvals_result *result)
+{
+    struct registration registration;
+    struct provenance provenance;
+    enum tally_err err = registration_get(entries, version, &registration);
+
+    if (err == TALLY_OK) err = provenance_read(entries, version, &registration, &provenance);
+    if (err == TALLY_OK) err = put_licences(entries, &provenance, result);
+    return err == TALLY_OK ? put_training(entries->arena, &provenance, result) : err;
+}
