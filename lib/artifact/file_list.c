@@ -83,9 +83,9 @@ static bool take_line(char *line, struct tally_manifest_file *file)
     return strlen(path + 1) <= MANIFEST_PATH_MAX && take_path(path + 1);
 }
 
-static enum tally_err take_lines(struct bytes list, const uint8_t *root, struct arena *arena,
-                                 const struct tally_manifest_file **ret_files,
-                                 size_t *ret_count, struct tally_diag *diag)
+enum tally_err file_list_parse(struct bytes list, const uint8_t *root, struct arena *arena,
+                               const struct tally_manifest_file **ret_files, size_t *ret_count,
+                               struct tally_diag *diag)
 {
     char *text = arena_alloc(arena, list.size + 1);
     struct tally_manifest_file *files;
@@ -125,11 +125,11 @@ enum tally_err file_list_read(const char *path, const uint8_t *root, struct aren
     enum tally_err err = file_read(path, FILE_LIST_SIZE_MAX, &data, &size, diag);
 
     if (err != TALLY_OK) return err;
-    err = take_lines(bytes_of(data, size), root, arena, ret_files, ret_count, &fault);
+    err = file_list_parse(bytes_of(data, size), root, arena, ret_files, ret_count, &fault);
     /* The list may have been saved by an editor. Normalise it only after a failure, because a
      * path may end with a space. */
     if (err != TALLY_OK && lines_tidy(data, &size, true, &fault) == TALLY_OK)
-        err = take_lines(bytes_of(data, size), root, arena, ret_files, ret_count, &fault);
+        err = file_list_parse(bytes_of(data, size), root, arena, ret_files, ret_count, &fault);
     free(data);
     if (err != TALLY_OK) tally_diag_set(diag, "%s: %s", path, fault.text);
     return err;

@@ -7,6 +7,7 @@
 #include "base/os/clock.h"
 #include "client/workflow/find/find.h"
 #include "client/workflow/history.h"
+#include "client/workflow/notes.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/register.h"
 #include "client/workflow/register/workflow_folder.h"
@@ -237,6 +238,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK && run->row == &workflow_register) return register_make(run);
     if (err == TALLY_OK) err = take_options(run);
     if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
+    if (err == TALLY_OK) err = notes_take(run);
     if (err == TALLY_OK) err = take_bytes(run);
     if (err == TALLY_OK) err = workflow_commit_files(run);
     return err == TALLY_OK ? find_all(run) : err;

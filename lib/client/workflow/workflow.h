@@ -116,8 +116,8 @@ extern const struct workflow workflow_register; /* which reads a folder: registe
 const struct workflow *workflow_row(size_t n);
 size_t workflow_rows_count(void);
 
-/* Get the n-th option of a row. The subject comes first, then the options in `more`, then the
- * fields. Returns false after the last option. */
+/* Get the n-th option of a row. The subject comes first, then the options in `more`, the
+ * fields, and those of notes.h. Returns false after the last option. */
 bool workflow_option_at(const struct workflow *row, size_t n,
                         struct workflow_option *ret_option);
 /* Write the name of a field's option, such as "report" for report_digest. Returns `to`. */

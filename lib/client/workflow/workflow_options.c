@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "client/workflow/notes.h"
 #include "client/workflow/workflow.h"
 
 const struct workflow *workflow_row(size_t n)
@@ -149,5 +150,8 @@ bool workflow_option_at(const struct workflow *row, size_t n,
             *ret_option = option_of(row, &message->fields[i]);
             return true;
         }
-    return false;
+    const struct workflow_option *notes = notes_options(row->type);
+    if (notes == NULL || n >= NOTES_OPTIONS) return false;
+    *ret_option = notes[n];
+    return true;
 }

@@ -4,6 +4,7 @@
 #include <stdint.h>
 
 #include "client/workflow/find/find.h"
+#include "client/workflow/notes.h"
 #include "client/workflow/workflow.h"
 
 static const struct workflow_option tested_on[] = {
@@ -20,6 +21,14 @@ static const struct workflow_option retracted[] = {
     {.name = "event",
      .argument = "HASH",
      .text = "the hash of the event that recorded the evaluation"},
+    {.name = ""},
+};
+
+static const struct workflow_option person_name[] = {
+    {.name = "name",
+     .required = true,
+     .argument = "TEXT",
+     .text = "the name, as people write it"},
     {.name = ""},
 };
 
@@ -70,8 +79,8 @@ const struct workflow workflow_rows_making[] = {
      .next = "tally key enrol --principal={principal} --public-key=FILE.pub, and tally role "
              "grant --principal={principal} --role=ROLE",
      .summary = "register a principal: a person, service or robot",
-     .text = "The name can never be removed from the ledger, so use a random id instead of a "
-             "person's name.",
+     .text = "The id can never be removed from the ledger, so use a random id instead of a "
+             "person's name, and record the name with 'tally principal name'.",
      .example = "--principal=p7f3 --kind=human"},
     {.name = "principal update",
      .type = EVENT_PRINCIPAL_UPDATED,
@@ -81,6 +90,17 @@ const struct workflow workflow_rows_making[] = {
      .text = "An omitted option keeps its current value. --unit=none, --site=none and "
              "--responsible=none clear the value.",
      .example = "--principal=p7f3 --unit=acme/unit/credit"},
+    {.name = "principal name",
+     .type = EVENT_PRINCIPAL_NAMED,
+     .found = "commitment",
+     .more = person_name,
+     .take = notes_take_name,
+     .summary = "record the name of the person or service behind a principal",
+     .text = "The name goes into the document store, and the ledger records only a salted hash "
+             "of it. 'tally pending' and the reports then show the name beside the id. The "
+             "newest name counts, and 'tally erase request' can erase it. The role admin is "
+             "enough, whatever the policy is. The command needs feature level 4.",
+     .example = "--principal=p7f3 --name='Ada Example'"},
     {.name = "principal suspend",
      .type = EVENT_PRINCIPAL_SUSPENDED,
      .next = "tally principal reinstate --principal={principal} ends the suspension",

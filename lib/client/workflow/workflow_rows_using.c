@@ -11,6 +11,13 @@ static const struct workflow_option environment[] = {
     {.name = ""},
 };
 
+static const struct workflow_option change[] = {
+    {.name = "change",
+     .argument = "ID",
+     .text = "the change request ('tally change request') that this version implements"},
+    {.name = ""},
+};
+
 static const struct workflow_option withdrawn[] = {
     {.name = "environment",
      .argument = "NAME",
@@ -67,6 +74,7 @@ const struct workflow workflow_rows_using[] = {
     {.name = "request",
      .type = EVENT_APPROVAL_REQUESTED,
      .found = "manifest_root from_stage to_stage evidence policy_digest",
+     .more = change,
      .find = find_request,
      .summary = "request approval of a version for an environment",
      .text = "The request is bound to the version's artifact, its newest results and the "

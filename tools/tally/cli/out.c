@@ -3,7 +3,9 @@
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/text/inert.h"
 #include "governance/rules/rules.h"
 
 enum { LINE_SIZE = 4096 };
@@ -57,8 +59,7 @@ void out_line(struct cli *cli, const char *label, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    for (char *c = text; *c != '\0'; c++)
-        if ((unsigned char)*c < 0x20 || *c == 0x7f) *c = '?';
+    (void)inert_copy(bytes_of(text, strlen(text)), false, text);
     if (label != NULL) (void)fprintf(cli->out, "%-11s", label);
     (void)fprintf(cli->out, "%s\n", text);
 }

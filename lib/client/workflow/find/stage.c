@@ -118,6 +118,38 @@ static enum tally_err set_results(struct workflow_run *run)
     return find_set_hashes(run, "evidence", events, count);
 }
 
+/* Refer to the change request of --change, which must be about the version's model. */
+static enum tally_err set_change(struct workflow_run *run)
+{
+    const char *text = context_text(run->context, "change");
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    struct history history;
+
+    if (text == NULL) return TALLY_OK;
+    enum tally_err err =
+        workflow_subject(run->context, "change", SUBJECT_REQUEST, text, subject);
+    if (err == TALLY_OK) err = find_history(run, subject, EVENT_CHANGE_REQUESTED, &history);
+    if (err != TALLY_OK) return err;
+    const struct history_event *change = history_newest(&history, EVENT_CHANGE_REQUESTED);
+    if (change == NULL)
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "--change: %s is not recorded; record it with 'tally change request'", subject);
+    json_t *payload = history_payload(&change->event, run->arena);
+    const char *model = json_string_value(json_object_get(payload, "model"));
+
+    if (model == NULL)
+        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    else if (strncmp(run->subject, model, strlen(model)) != 0 ||
+             run->subject[strlen(model)] != '/')
+        err = context_failf(run->context, TALLY_E_INVALID,
+                            "--change: %s is about %s, which is not the model of %s", subject,
+                            model, run->subject);
+    json_decref(payload);
+    return find_set_refs(run, err,
+                         json_pack("[o]", find_ref("REL_CAUSED_BY", change->event.hash.bytes)));
+}
+
 enum tally_err find_request(struct workflow_run *run)
 {
     const char *environment = workflow_environment(run->context);
@@ -128,6 +160,7 @@ enum tally_err find_request(struct workflow_run *run)
         err =
             set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
     if (err == TALLY_OK) err = set_results(run);
+    if (err == TALLY_OK) err = set_change(run);
     if (err == TALLY_OK) tell_missing(run, environment, without_request(run)->votes_needed);
     return err;
 }

@@ -14,6 +14,7 @@
 #include "client/workflow/history.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/adapter_text.h"
+#include "client/workflow/register/model_card.h"
 #include "client/workflow/register/register_names.h"
 #include "client/workflow/register/workflow_folder.h"
 
@@ -430,6 +431,7 @@ enum tally_err register_make(struct workflow_run *run)
     if (err == TALLY_OK) tell(run->context, &adapter, &view);
     if (err == TALLY_OK) err = set_refs(run);
     if (err == TALLY_OK) advise_on_sources(run, kind);
+    if (err == TALLY_OK) err = model_card_take(run);
     return err == TALLY_OK ? set_payload(run, &adapter, kind) : err;
 }
 

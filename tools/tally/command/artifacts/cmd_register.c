@@ -105,6 +105,9 @@ const struct cli_command command_register = {
         "artifact that was used in training. The base model name in the configuration is "
         "recorded as a hint. The command prints it next to the base that you chose, and warns "
         "if the two appear to be different models.\n\n"
+        "If DIR has a README.md, the command puts it into the document store as the model "
+        "card, which 'tally pending' shows to approvers. This is not an attestation: a policy "
+        "that requires model_card evidence still needs 'tally attest'.\n\n"
         "The receipt, FILE.pending and retries work as in 'tally append'.",
     .examples = "tally register --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
                 "--trust=acme.trust --model=credit-scorer --version=7 "
