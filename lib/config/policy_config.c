@@ -151,8 +151,9 @@ static void check_clauses(struct work *work, const struct policy_rule *rule,
         if (rule->clauses[i].type != 0 && rule->effect != 0 &&
             !policy_clause_fits(rule->effect, rule->clauses[i].type))
             config_fault(work->config, location->clauses[i],
-                         rule->clauses[i].type == POLICY_CLAUSE_VALID_FOR
-                             ? "only a require rule may have valid_for; move the clause to one"
+                         !policy_clause_fits(POLICY_EFFECT_PERMIT, rule->clauses[i].type)
+                             ? "only a require rule may have valid_for or monitor; move the "
+                               "clause to one"
                              : "a forbid rule may have only actor_role, field, state and open "
                                "clauses; write a require rule with the opposite condition");
 }

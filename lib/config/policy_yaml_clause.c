@@ -2,6 +2,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "config/metrics_yaml.h"
 #include "config/policy_yaml.h"
 #include "formats/event/event_types.h"
 
@@ -87,6 +88,18 @@ static const struct config_field licences_fields[] = {
 static const struct config_table licences_table =
     POLICY_YAML_TABLE(licences_fields, struct raw_licences);
 
+struct raw_monitor {
+    struct config_location location;
+    struct config_text kind;
+    struct config_maps metrics;
+};
+static const struct config_field monitor_fields[] = {
+    POLICY_YAML_WORD("kind", struct raw_monitor, kind, MONITORING, true),
+    METRICS_YAML_THRESHOLDS("metrics", struct raw_monitor, metrics, true),
+};
+static const struct config_table monitor_table =
+    POLICY_YAML_TABLE(monitor_fields, struct raw_monitor);
+
 struct raw_clause {
     struct config_location location;
     struct config_texts actor_role, state, not_state;
@@ -96,6 +109,7 @@ struct raw_clause {
     struct raw_field field;
     struct raw_open open, not_open;
     struct raw_licences licences;
+    struct raw_monitor monitor;
 };
 _Static_assert(sizeof(struct raw_clause) <= POLICY_YAML_CLAUSE_SIZE, "as the header says");
 static const struct config_field clause_fields[] = {
@@ -111,6 +125,7 @@ static const struct config_field clause_fields[] = {
      .choices = inputs,
      .offset = offsetof(struct raw_clause, data_ok)},
     POLICY_YAML_MAP("licences", struct raw_clause, licences, licences_table),
+    POLICY_YAML_MAP("monitor", struct raw_clause, monitor, monitor_table),
     POLICY_YAML_MAP("field", struct raw_clause, field, field_table),
     POLICY_YAML_TEXT("delay", struct raw_clause, delay, false),
     POLICY_YAML_TEXTS("state", struct raw_clause, state, POLICY_WORDS_MAX, false),
@@ -274,6 +289,7 @@ static enum policy_clause_type type_of(struct config *config, const struct raw_c
         {raw->base_ok.location, POLICY_CLAUSE_BASE_OK},
         {raw->data_ok.location, POLICY_CLAUSE_DATA_OK},
         {raw->licences.location, POLICY_CLAUSE_LICENCES},
+        {raw->monitor.location, POLICY_CLAUSE_MONITOR},
         {raw->field.location, POLICY_CLAUSE_FIELD},
         {raw->delay.location, POLICY_CLAUSE_DELAY},
         {raw->state.location, POLICY_CLAUSE_STATE},
@@ -331,6 +347,11 @@ enum tally_err policy_yaml_clause(struct config *config, const struct config_map
         return TALLY_OK;
     case POLICY_CLAUSE_LICENCES:
         return put_licences(config, &raw->licences, arena, ret_clause);
+    case POLICY_CLAUSE_MONITOR:
+        ret_clause->monitor.kind = (enum policy_monitoring)policy_yaml_word(
+            POLICY_WORD_MONITORING, &raw->monitor.kind, 0);
+        return metrics_yaml_thresholds(config, &raw->monitor.metrics, false, arena,
+                                       &ret_clause->monitor.thresholds);
     case POLICY_CLAUSE_FIELD:
         return put_field(config, &raw->field, arena, &ret_clause->field);
     case POLICY_CLAUSE_DELAY:

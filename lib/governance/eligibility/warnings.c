@@ -87,13 +87,11 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
 static void add_report(struct inquiry *inquiry, const struct finding *finding,
                        struct warnings *warnings)
 {
-    /* RejectionCause, DeploymentFault and MonitoringKind of event.proto. */
+    /* RejectionCause and DeploymentFault of event.proto. */
     static const char *const rejections[] = {"",         "quality", "fairness", "safety",
                                              "security", "privacy", "evidence", "authority"};
     static const char *const faults[] = {"",          "mismatch", "health", "capacity",
                                          "cancelled", "quality",  "safety"};
-    static const char *const watched[] = {"",       "quality",  "drift",   "fairness",
-                                          "safety", "security", "privacy", "availability"};
     const char *type, *text;
 
     switch (finding->kind) {
@@ -110,8 +108,10 @@ static void add_report(struct inquiry *inquiry, const struct finding *finding,
         break;
     case FINDING_BREACH:
         type = "monitoring_breach";
-        text = inquiry_text(inquiry, "monitoring of %s reported a %s breach", finding->subject,
-                            WORD_OF(watched, finding->detail));
+        text =
+            inquiry_text(inquiry, "monitoring of %s reported a %s breach%s%s", finding->subject,
+                         policy_word_text(POLICY_WORD_MONITORING, finding->detail),
+                         finding->label[0] == '\0' ? "" : ": ", finding->label);
         break;
     default:
         type = "incident";

@@ -39,7 +39,8 @@ bool policy_subject_below(const char *subject, const char *prefix)
 
 bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type)
 {
-    if (type == POLICY_CLAUSE_VALID_FOR) return effect == POLICY_EFFECT_REQUIRE;
+    if (type == POLICY_CLAUSE_VALID_FOR || type == POLICY_CLAUSE_MONITOR)
+        return effect == POLICY_EFFECT_REQUIRE;
     return effect != POLICY_EFFECT_FORBID || type == POLICY_CLAUSE_ACTOR_ROLE ||
            type == POLICY_CLAUSE_FIELD || type == POLICY_CLAUSE_STATE ||
            type == POLICY_CLAUSE_OPEN;
@@ -50,7 +51,7 @@ static uint32_t clause_level(const struct policy_clause *clause)
     const bool untraced = clause->type == POLICY_CLAUSE_STATE &&
                           (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0;
 
-    if (clause->type == POLICY_CLAUSE_LICENCES ||
+    if (clause->type == POLICY_CLAUSE_LICENCES || clause->type == POLICY_CLAUSE_MONITOR ||
         (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.test_data != 0))
         return LEVEL_ELIGIBILITY;
     return untraced || clause->type == POLICY_CLAUSE_VALID_FOR ? LEVEL_ELIGIBILITY : 1;

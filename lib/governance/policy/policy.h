@@ -19,6 +19,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "formats/event/threshold.h"
 #include "governance/policy/policy_words.h"
 
 enum {
@@ -60,6 +61,7 @@ enum policy_clause_type {
     POLICY_CLAUSE_OPEN,
     POLICY_CLAUSE_VALID_FOR, /* always holds; limits the lifetime of an approval */
     POLICY_CLAUSE_LICENCES,
+    POLICY_CLAUSE_MONITOR, /* always holds; makes a monitoring report a breach */
 };
 
 struct policy_approvals {
@@ -97,6 +99,11 @@ struct policy_licence_list {
     const char *const *texts; /* ascending */
 };
 
+struct policy_monitor {
+    enum policy_monitoring kind;
+    struct thresholds thresholds; /* not empty, and none is relative */
+};
+
 struct policy_clause {
     enum policy_clause_type type;
     union {
@@ -108,6 +115,7 @@ struct policy_clause {
         struct {
             struct policy_licence_list base, data;
         } licences;
+        struct policy_monitor monitor;
         uint64_t delay_ms;
         uint64_t valid_for_ms; /* not 0 */
         struct {
@@ -171,7 +179,7 @@ const struct policy_rule *policy_rule_of(const struct policy *policy, uint32_t i
 bool policy_subject_below(const char *subject, const char *prefix);
 /* May a rule with this effect have such a clause? A FORBID may not depend on approvals,
  * evidence, inputs or a delay, because removing one of these must never allow an event. Only a
- * REQUIRE may have VALID_FOR. */
+ * REQUIRE may have VALID_FOR or MONITOR. */
 bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type);
 
 #endif

@@ -275,6 +275,7 @@ bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect 
                    ? true
                    : lacks(miss, POLICY_LACK_OPEN);
     case POLICY_CLAUSE_VALID_FOR:
+    case POLICY_CLAUSE_MONITOR:
         return true;
     case POLICY_CLAUSE_APPROVALS:
         break;

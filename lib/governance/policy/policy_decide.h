@@ -107,6 +107,8 @@ struct policy_view {
     enum policy_input base, data; /* the worst status of each kind; 0: none is named */
     uint32_t licences_count;
     const struct policy_licence *licences;
+    enum policy_monitoring report_kind; /* of a monitoring report; otherwise 0 */
+    struct metrics report_metrics;
     uint32_t states;    /* 1 << enum policy_state */
     uint32_t incidents; /* 1 << enum policy_severity, of those that are open */
     bool unreviewed_breakglass;

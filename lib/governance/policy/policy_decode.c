@@ -23,6 +23,8 @@ SAME(POLICY_MEANING_AUTHOR, TALLY__MEANING__MEANING_AUTHOR);
 SAME(POLICY_MEANING_EXECUTE, TALLY__MEANING__MEANING_EXECUTE);
 SAME(POLICY_EVIDENCE_QUALITY, TALLY__CATEGORY__CATEGORY_QUALITY);
 SAME(POLICY_EVIDENCE_ROBUSTNESS, TALLY__CATEGORY__CATEGORY_ROBUSTNESS);
+SAME(POLICY_MONITORING_QUALITY, TALLY__MONITORING_KIND__MONITORING_KIND_QUALITY);
+SAME(POLICY_MONITORING_AVAILABILITY, TALLY__MONITORING_KIND__MONITORING_KIND_AVAILABILITY);
 #undef SAME
 
 /* What event_segment_valid() accepts, for diagnostics. */
@@ -217,6 +219,26 @@ static enum tally_err take_licences(const struct work *work, const Tally__Policy
                       &to->licences.data.texts);
 }
 
+static enum tally_err take_monitor(const struct work *work, const Tally__PolicyMonitor *from,
+                                   struct policy_monitor *to)
+{
+    const enum tally_err err = thresholds_from_messages(from->thresholds, from->n_thresholds,
+                                                        work->arena, &to->thresholds);
+
+    if (err != TALLY_OK) return err;
+    const char *fault = thresholds_fault(&to->thresholds);
+
+    if (fault != NULL) return malformed(work, fault);
+    if (!word_known(POLICY_WORD_MONITORING, from->kind) || from->n_thresholds == 0)
+        return malformed(work,
+                         "a monitor clause needs a known kind and at least one threshold");
+    for (uint32_t i = 0; i < to->thresholds.count; i++)
+        if (threshold_is_relative(to->thresholds.items[i].kind))
+            return malformed(work, "a monitor clause may not have max_drop or max_rise");
+    to->kind = (enum policy_monitoring)from->kind;
+    return TALLY_OK;
+}
+
 static enum tally_err take_open(const struct work *work, const Tally__PolicyOpen *from,
                                 struct policy_clause *to)
 {
@@ -253,6 +275,8 @@ static enum tally_err take_clause(struct work *work, const Tally__PolicyClause *
         return TALLY_OK;
     case TALLY__POLICY_CLAUSE__CLAUSE_LICENCES:
         return take_licences(work, from->licences, to);
+    case TALLY__POLICY_CLAUSE__CLAUSE_MONITOR:
+        return take_monitor(work, from->monitor, &to->monitor);
     case TALLY__POLICY_CLAUSE__CLAUSE_FIELD:
         return take_field(work, from->field, &to->field);
     case TALLY__POLICY_CLAUSE__CLAUSE_DELAY:
@@ -307,8 +331,8 @@ static enum tally_err take_rule(struct work *work, const Tally__PolicyRule *from
         if (err == TALLY_OK && !policy_clause_fits(to->effect, clauses[i].type))
             err = malformed(
                 work,
-                clauses[i].type == POLICY_CLAUSE_VALID_FOR
-                    ? "only a require rule may have valid_for"
+                !policy_clause_fits(POLICY_EFFECT_PERMIT, clauses[i].type)
+                    ? "only a require rule may have valid_for or monitor"
                     : "a forbid rule may have only actor_role, field, state and open clauses");
     }
     return err;

@@ -18,6 +18,7 @@ struct clause_messages {
         Tally__PolicyOpen open;
         Tally__PolicyValidFor valid_for;
         Tally__PolicyLicences licences;
+        Tally__PolicyMonitor monitor;
     };
 };
 
@@ -94,6 +95,11 @@ static void put_clause(const struct policy_clause *from, struct clause_messages 
     case POLICY_CLAUSE_LICENCES:
         put_licences(from, to);
         return;
+    case POLICY_CLAUSE_MONITOR:
+        tally__policy_monitor__init(&to->monitor);
+        to->monitor.kind = from->monitor.kind;
+        to->clause.monitor = &to->monitor;
+        return;
     case POLICY_CLAUSE_FIELD:
         put_field(&from->field, to);
         return;
@@ -163,6 +169,22 @@ static void put_rule(const struct policy_rule *from, struct rule_messages *to)
     to->rule.clauses = to->pointers;
 }
 
+/* Add the thresholds of a rule's MONITOR clauses. Returns false if memory runs out. */
+static bool put_monitors(const struct policy_rule *from, struct arena *arena,
+                         struct rule_messages *to)
+{
+    for (uint32_t i = 0; i < from->clauses_count; i++) {
+        const struct thresholds *thresholds = &from->clauses[i].monitor.thresholds;
+        Tally__PolicyMonitor *monitor = &to->clauses[i].monitor;
+
+        if (from->clauses[i].type != POLICY_CLAUSE_MONITOR) continue;
+        monitor->n_thresholds = thresholds->count;
+        monitor->thresholds = thresholds_to_messages(thresholds, arena);
+        if (monitor->thresholds == NULL) return false;
+    }
+    return true;
+}
+
 struct bytes policy_encode(const struct policy *policy, struct arena *arena)
 {
     Tally__Policy encoded = TALLY__POLICY__INIT;
@@ -172,6 +194,7 @@ struct bytes policy_encode(const struct policy *policy, struct arena *arena)
     if (messages == NULL || pointers == NULL) return (struct bytes){0};
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         put_rule(&policy->rules[i], &messages[i]);
+        if (!put_monitors(&policy->rules[i], arena, &messages[i])) return (struct bytes){0};
         pointers[i] = &messages[i].rule;
     }
     encoded.name = (char *)policy->name;

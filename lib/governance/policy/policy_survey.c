@@ -146,17 +146,50 @@ static bool contradict(const struct policy_clause *a, const struct policy_clause
            strcmp(a->field.name, b->field.name) == 0;
 }
 
+/* Does the rule match an event about a version or a run whose inputs the policy sees? */
+static bool can_match_inputs(const struct policy_match *match)
+{
+    for (uint32_t event = 0; event < POLICY_EVENTS_COUNT; event++) {
+        const struct event_type_info *info = policy_event(event);
+        const bool uses = info->type == EVENT_RUN_STARTED || info->type == EVENT_ALIAS_SET ||
+                          info->type == EVENT_DEPLOYMENT_STARTED ||
+                          info->type == EVENT_DEPLOYMENT_ACTIVATED ||
+                          info->type == EVENT_DEPLOYMENT_ROLLED_BACK;
+
+        if ((uses || info->subject == SUBJECT_VERSION) && can_match(match, event)) return true;
+    }
+    return false;
+}
+
+/* Does the clause only have an effect on events that the rule never matches? */
+static bool is_idle(const struct policy_match *match, enum policy_clause_type type,
+                    struct policy_finding *finding)
+{
+    switch (type) {
+    case POLICY_CLAUSE_VALID_FOR:
+        finding->type = POLICY_FINDING_NO_APPROVAL;
+        return !can_match(match, policy_event_of(EVENT_STAGE_TRANSITIONED));
+    case POLICY_CLAUSE_MONITOR:
+        finding->type = POLICY_FINDING_NO_REPORT;
+        return !can_match(match, policy_event_of(EVENT_MONITORING_REPORTED));
+    case POLICY_CLAUSE_LICENCES:
+        finding->type = POLICY_FINDING_NO_INPUTS;
+        return !can_match_inputs(match);
+    default:
+        return false;
+    }
+}
+
 static void look_at_clauses(struct survey *survey, uint32_t number)
 {
     const struct policy_rule *rule = &survey->policy->rules[number];
-    const bool approves = can_match(&rule->match, policy_event_of(EVENT_STAGE_TRANSITIONED));
 
-    for (uint32_t i = 0; i < rule->clauses_count; i++)
-        if (rule->clauses[i].type == POLICY_CLAUSE_VALID_FOR && !approves)
-            policy_finding_add(survey->findings,
-                               &(struct policy_finding){.type = POLICY_FINDING_NO_APPROVAL,
-                                                        .rule = (uint16_t)number,
-                                                        .clause = (uint8_t)i});
+    for (uint32_t i = 0; i < rule->clauses_count; i++) {
+        struct policy_finding finding = {.rule = (uint16_t)number, .clause = (uint8_t)i};
+
+        if (is_idle(&rule->match, rule->clauses[i].type, &finding))
+            policy_finding_add(survey->findings, &finding);
+    }
     for (uint32_t i = 0; i < rule->clauses_count; i++)
         for (uint32_t k = 0; k < rule->clauses_count; k++)
             if (contradict(&rule->clauses[i], &rule->clauses[k]))

@@ -97,6 +97,17 @@ static void put_licences(struct text *text, const struct policy_clause *clause)
     put_licence_list(text, "data set", &clause->licences.data);
 }
 
+static void put_monitor(struct text *text, const struct policy_monitor *clause)
+{
+    char threshold[THRESHOLD_TEXT_SIZE];
+
+    text_put(text, "a %s report to count as a breach unless it has",
+             policy_word_text(POLICY_WORD_MONITORING, clause->kind));
+    for (uint32_t i = 0; i < clause->thresholds.count; i++)
+        text_put(text, "%s %s", i == 0 ? "" : " and",
+                 threshold_text(&clause->thresholds.items[i], threshold));
+}
+
 static void put_field(struct text *text, const struct policy_field_need *clause)
 {
     static const char *const comparisons[] = {
@@ -157,6 +168,9 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
         break;
     case POLICY_CLAUSE_LICENCES:
         put_licences(&text, clause);
+        break;
+    case POLICY_CLAUSE_MONITOR:
+        put_monitor(&text, &clause->monitor);
         break;
     case POLICY_CLAUSE_FIELD:
         put_field(&text, &clause->field);

@@ -108,6 +108,15 @@
 #define POLICY_TEST_DATA_TABLE(X)                                                              \
     X(1, NOT_TRAINING, "not_training")                                                         \
     X(2, DECLARED, "declared")
+/* MonitoringKind of event.proto. */
+#define POLICY_MONITORING_TABLE(X)                                                             \
+    X(1, QUALITY, "quality")                                                                   \
+    X(2, DRIFT, "drift")                                                                       \
+    X(3, FAIRNESS, "fairness")                                                                 \
+    X(4, SAFETY, "safety")                                                                     \
+    X(5, SECURITY, "security")                                                                 \
+    X(6, PRIVACY, "privacy")                                                                   \
+    X(7, AVAILABILITY, "availability")
 #define POLICY_OP_TABLE(X)                                                                     \
     X(1, IS, "is")                                                                             \
     X(2, IS_NOT, "is_not")                                                                     \
@@ -158,6 +167,9 @@ enum policy_input { POLICY_INPUT_TABLE(X) };
 #define X(value, name, word) POLICY_TEST_DATA_##name = (value),
 enum policy_test_data { POLICY_TEST_DATA_TABLE(X) };
 #undef X
+#define X(value, name, word) POLICY_MONITORING_##name = (value),
+enum policy_monitoring { POLICY_MONITORING_TABLE(X) };
+#undef X
 #define X(value, name, word) POLICY_OP_##name = (value),
 enum policy_op { POLICY_OP_TABLE(X) };
 #undef X
@@ -179,6 +191,7 @@ enum policy_word {
     POLICY_WORD_INPUT,
     POLICY_WORD_OP,
     POLICY_WORD_TEST_DATA,
+    POLICY_WORD_MONITORING,
     POLICY_WORDS_COUNT
 };
 

@@ -423,6 +423,10 @@ enum tally_err view_gather(const struct govern *govern, const struct batch *batc
                                     .fields = to->fields,
                                     .results = to->results,
                                     .now_ms = govern->time_ms};
+    if (event->type == EVENT_MONITORING_REPORTED) {
+        to->view.report_kind = (enum policy_monitoring)event->monitoring.kind;
+        to->view.report_metrics = event->metrics;
+    }
     err = gather_subject(&maker);
     if (err == TALLY_OK) err = gather_persons(&maker, batch);
     if (err == TALLY_OK && (asks(govern->policy.evidence, to->view.event) ||

@@ -32,7 +32,7 @@ enum finding_kind {
     FINDING_ASSESSMENT,  /* detail: RiskTier */
     FINDING_REJECTION,   /* detail: RejectionCause; label: the environment */
     FINDING_ROLLBACK,    /* detail: DeploymentFault */
-    FINDING_BREACH,      /* detail: MonitoringKind */
+    FINDING_BREACH,      /* detail: MonitoringKind; label: the missed threshold, or "" */
     FINDING_INCIDENT,    /* label: the subject that it is about */
     FINDING_KIND_LAST = FINDING_INCIDENT,
 };

@@ -91,12 +91,14 @@ static void make_field(struct policy_random *random, struct policy_field_need *c
                                              .texts_count = (uint32_t)(1 + draw(random, 3))};
 }
 
+static const struct threshold drift = {"psi", "", THRESHOLD_AT_MOST, {2, -1}};
+
 static void make_clause(struct policy_random *random, enum policy_effect effect,
                         struct policy_clause *clause)
 {
     do {
         const uint64_t type = chance(random, 30) ? POLICY_CLAUSE_APPROVALS
-                                                 : 1 + draw(random, POLICY_CLAUSE_LICENCES);
+                                                 : 1 + draw(random, POLICY_CLAUSE_MONITOR);
 
         *clause = (struct policy_clause){.type = (enum policy_clause_type)type};
     } while (!policy_clause_fits(effect, clause->type));
@@ -124,6 +126,9 @@ static void make_clause(struct policy_random *random, enum policy_effect effect,
     case POLICY_CLAUSE_LICENCES:
         clause->licences.base = (struct policy_licence_list){(uint32_t)draw(random, 3), texts};
         clause->licences.data = (struct policy_licence_list){1, texts};
+        return;
+    case POLICY_CLAUSE_MONITOR:
+        clause->monitor = (struct policy_monitor){POLICY_MONITORING_DRIFT, {1, &drift}};
         return;
     case POLICY_CLAUSE_FIELD:
         make_field(random, &clause->field);

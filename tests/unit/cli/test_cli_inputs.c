@@ -1,6 +1,7 @@
 /* Goal: results on training data are flagged and can be refused, and licences are restricted,
- * under whatever name the content is registered. Method: commands against a ledger in memory;
- * the node, a status proof and 'tally check' must give each answer, and an audit replays it. */
+ * under whatever name the content is registered; thresholds decide about monitoring reports.
+ * Method: commands against a ledger in memory; the node, a status proof and 'tally check' must
+ * give each answer, and an audit replays it. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -24,20 +25,24 @@ static void write_data(const char *folder, const char *file, const char *text)
     cli_run_write_text(path, text);
 }
 
-/* Publish a policy that permits everything and has this clause for promotions. */
-static void require(const char *clause)
+/* Publish a policy that permits everything and has one require rule with these keys. */
+static void publish(const char *match, const char *clause)
 {
     char text[1024];
 
-    (void)snprintf(
-        text, sizeof text,
-        "name: own\nroles: [admin]\nrules:\n"
-        "  - {id: 1100, permit: all}\n"
-        "  - {id: 1200, require: gate, events: [stage.transitioned], clauses: [%s]}\n",
-        clause);
+    (void)snprintf(text, sizeof text,
+                   "name: own\nroles: [admin]\nrules:\n"
+                   "  - {id: 1100, permit: all}\n"
+                   "  - {id: 1200, require: gate, %s, clauses: [%s]}\n",
+                   match, clause);
     cli_run_write_text("own.yaml", text);
     team_do("admin+everyone", "policy publish --policy=own --file=own.yaml");
     team_wait(2 * TEAM_DAY_MS);
+}
+
+static void require(const char *clause)
+{
+    publish("events: [stage.transitioned]", clause);
 }
 
 static void must_be_denied(const char *version, const char *reason)
@@ -199,6 +204,48 @@ START_TEST(a_base_keeps_its_licence_as_a_version)
 }
 END_TEST
 
+/* ---- monitoring ---- */
+
+#define MONITOR "monitor --endpoint=e --from=-1h --report=report "
+#define DRIFT   "{monitor: {kind: drift, metrics: [{name: psi, at_most: 0.2}]}}"
+
+static void serve(const char *match)
+{
+    team_register("m/1", "a", "");
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    publish(match, DRIFT);
+}
+
+START_TEST(thresholds_overrule_the_outcome)
+{
+    serve("events: [monitoring.reported], tiers: [low]");
+    team_do("ops", MONITOR "--kind=drift --outcome=within --metrics=psi=0.21");
+    team_answer("a", "yes monitoring_breach");
+    ck_assert_int_eq(cli_run("status --cluster=u"), 0);
+    cli_must_print("drift breach: psi is 0.21, but must be at most 0.2");
+    team_do("ops", MONITOR "--kind=drift --outcome=measured --metrics=other=0");
+    team_answer("a", "yes monitoring_breach");
+    team_do("ops", MONITOR "--kind=drift --outcome=measured --metrics=psi=0.2");
+    team_answer("a", "yes");
+    team_do("ops", MONITOR "--kind=drift --outcome=breach --metrics=psi=0.1");
+    team_answer("a", "yes monitoring_breach");
+}
+END_TEST
+
+START_TEST(a_report_that_nothing_judges_changes_nothing)
+{
+    serve("events: [monitoring.reported], tiers: [high]");
+    team_do("ops", MONITOR "--kind=drift --outcome=measured --metrics=psi=0.9");
+    team_answer("a", "yes");
+    team_do("ops", MONITOR "--kind=drift --outcome=breach");
+    team_do("ops", MONITOR "--kind=drift --outcome=measured --metrics=psi=0");
+    team_answer("a", "yes monitoring_breach");
+    team_do("ops", MONITOR "--kind=drift --outcome=within");
+    team_answer("a", "yes");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli inputs");
@@ -215,6 +262,8 @@ int main(void)
     tcase_add_test(all, another_name_does_not_change_a_licence);
     tcase_add_test(all, a_later_registration_only_fills_a_gap);
     tcase_add_test(all, a_base_keeps_its_licence_as_a_version);
+    tcase_add_test(all, thresholds_overrule_the_outcome);
+    tcase_add_test(all, a_report_that_nothing_judges_changes_nothing);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -5,6 +5,7 @@
 
 #include "cli/out.h"
 #include "explain/policy_load.h"
+#include "governance/policy/policy_monitor.h"
 #include "governance/policy/policy_text.h"
 
 enum { LOCATION_SIZE = 512 };
@@ -45,6 +46,16 @@ static bool is_told(const struct policy_why *why, uint32_t rule, uint32_t clause
 {
     return why->view == NULL || !failed(why, why->policy->rules[rule].id) ||
            miss_of(why, rule, clause) != NULL;
+}
+
+/* Returns why the clause makes a monitoring report a breach, or NULL if it does not. */
+static const char *breach_of(const struct policy_clause *clause, const struct policy_view *view,
+                             char to[THRESHOLD_TEXT_SIZE])
+{
+    struct threshold_miss miss;
+
+    if (policy_monitor_clause(clause, view, &miss) != POLICY_REPORT_BREACH) return NULL;
+    return threshold_miss_text(&miss, to);
 }
 
 /* ---- text ---------------------------------------------------------------------------- */
@@ -107,6 +118,7 @@ static void print_clause(struct cli *cli, const struct policy_why *why, uint32_t
     if (why->view == NULL) return;
     if (miss != NULL)
         out_line(cli, "  missing", "%s", policy_text_lack(clause, why->view, miss, text));
+    if (breach_of(clause, why->view, text) != NULL) out_line(cli, "  breach", "%s", text);
     if (clause->type == POLICY_CLAUSE_APPROVALS)
         print_approvals(cli, why->view, &clause->approvals);
     if (clause->type == POLICY_CLAUSE_EVIDENCE)
@@ -189,6 +201,8 @@ static json_t *json_clause(const struct policy_why *why, uint32_t rule, uint32_t
     if (miss != NULL)
         (void)json_object_set_new(object, "missing",
                                   json_string(policy_text_lack(clause, why->view, miss, text)));
+    if (breach_of(clause, why->view, text) != NULL)
+        (void)json_object_set_new(object, "breach", json_string(text));
     (void)json_object_set_new(object, "looked_at", json_facts(why->view, clause));
     return object;
 }

@@ -6,10 +6,12 @@
 #include "base/text/duration.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
+#include "governance/rules/artifacts/registrations.h"
+#include "governance/state/content.h"
 #include "governance/state/terms.h"
 #include "report/serving.h"
 
-enum { RESULT_PASSED = 1, OUTCOME_BREACH = 3, MINUTE_MS = 60 * 1000 }; /* proto/event.proto */
+enum { RESULT_PASSED = 1, MINUTE_MS = 60 * 1000 }; /* proto/event.proto */
 enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 64, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
 /* A task with a due time. */
@@ -25,7 +27,7 @@ struct duty {
 /* In report->maps, after those of serving.c: a set of marked hashes, and for each series of
  * evaluations or monitoring reports of a serving artifact, the index of its newest record. */
 enum { MARKS = 2, NEWEST = 3 };
-enum mark { RETRACTED = 'r', REVIEWED = 'v', ERASED = 'e', SERVING = 's' };
+enum mark { RETRACTED = 'r', REVIEWED = 'v', ERASED = 'e', SERVING = 's', BREACH = 'b' };
 
 struct overdue {
     struct ledger_replay *replay;
@@ -134,17 +136,37 @@ static bool series_of(const struct report *report, const struct event *event,
         !has_mark(report, SERVING, root) ||
         (evaluates && has_mark(report, RETRACTED, &event->hash)))
         return false;
-    (void)snprintf(to, SERIES_SIZE, "%d %s %u %s", evaluates, out_hex(root->bytes, hex),
+    (void)snprintf(to, SERIES_SIZE, "%d %d %s %u %s", evaluates,
+                   has_mark(report, BREACH, &event->hash), out_hex(root->bytes, hex),
                    evaluates ? (unsigned)event->judged.kind : (unsigned)event->monitoring.kind,
                    evaluates ? event->judged.suite : event->subject);
     return true;
 }
 
+/* Mark a monitoring report that is a breach which has not ended. The state knows that, because
+ * the policy's thresholds can overrule the outcome in the report. */
+static enum tally_err mark_breach(struct report *report, const struct replay_item *item)
+{
+    const struct overdue *overdue = report->state;
+    const struct entries *entries = replay_entries(overdue->replay, &report->refusal);
+    struct content content = {.first = ""};
+    struct hashes keys;
+    enum tally_err err =
+        registrations_keys_of(entries, &item->event.monitoring.manifest_root, &keys);
+
+    if (err == TALLY_OK && keys.count > 0) err = content_get(entries, &keys.items[0], &content);
+    if (err != TALLY_OK || findings_at(&content.findings, item->record.index) == NULL)
+        return err;
+    return set_mark(report, BREACH, &item->event.hash);
+}
+
 static enum tally_err note_newest(struct report *report, const struct replay_item *item)
 {
     char series[SERIES_SIZE];
+    const enum tally_err err =
+        item->event.type == EVENT_MONITORING_REPORTED ? mark_breach(report, item) : TALLY_OK;
 
-    if (!series_of(report, &item->event, series)) return TALLY_OK;
+    if (err != TALLY_OK || !series_of(report, &item->event, series)) return err;
     return json_object_set_new(report->maps[NEWEST], series,
                                json_integer((json_int_t)item->record.index)) == 0
                ? TALLY_OK
@@ -232,7 +254,6 @@ static enum tally_err check_monitoring(struct report *report,
                         .due_ms = served->time_ms + report->max_age_ms,
                         .target = target,
                         .root = &served->manifest_root};
-    uint64_t kinds = 0; /* the kinds for which a newer report was seen */
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = all->count; i > 0 && err == TALLY_OK; i--) {
@@ -243,15 +264,12 @@ static enum tally_err check_monitoring(struct report *report,
             !hash_equal(&event->monitoring.manifest_root, duty.root) ||
             strcmp(event->subject, target->endpoint) != 0)
             continue;
-        if (kinds == 0) {
+        if (duty.event == NULL) {
             duty.note = "the newest report is too old";
             duty.due_ms = item->time_ms + report->max_age_ms;
             duty.event = &event->hash;
         }
-        const uint64_t kind = UINT64_C(1) << event->monitoring.kind % 64;
-        if ((kinds & kind) == 0 && event->monitoring.outcome == OUTCOME_BREACH)
-            err = add_breach(report, duty, item);
-        kinds |= kind;
+        if (has_mark(report, BREACH, &event->hash)) err = add_breach(report, duty, item);
     }
     return err == TALLY_OK && report_moment(report) > duty.due_ms ? add_duty(report, &duty)
                                                                   : err;

@@ -1,6 +1,7 @@
 #include "governance/rules/artifacts/findings.h"
 
 #include "crypto/hash.h"
+#include "governance/policy/policy_monitor.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/scopes.h"
@@ -126,7 +127,8 @@ static bool same_series(const struct finding *older, const struct finding *newer
     if (strcmp(older->subject, newer->subject) != 0) return false;
     if (newer->kind == FINDING_ADVISORY || newer->kind == FINDING_DEPRECATION) return status;
     return older->kind == newer->kind && newer->kind >= FINDING_FAILURE &&
-           strcmp(older->label, newer->label) == 0 && hash_equal(&older->root, &newer->root) &&
+           (newer->kind == FINDING_BREACH || strcmp(older->label, newer->label) == 0) &&
+           hash_equal(&older->root, &newer->root) &&
            hash_equal(&older->test_digest, &newer->test_digest) &&
            (!personal || strcmp(older->actor, newer->actor) == 0) &&
            (!typed || older->detail == newer->detail);
@@ -254,19 +256,46 @@ static enum tally_err add_pass(const struct govern *govern, const struct event *
     return passes_put(entries, &event->judged.manifest_root, &test, &passes);
 }
 
+/* Judge a monitoring report by its outcome and by the policy. A missed threshold becomes
+ * the label of the finding, which is NULL if memory runs out. */
+static enum policy_report judge_report(struct arena *arena, const struct event *event,
+                                       const struct decide_governed *governed,
+                                       struct finding *report)
+{
+    char text[THRESHOLD_TEXT_SIZE];
+    struct threshold_miss miss;
+    const enum policy_report judged =
+        governed->policy == NULL ? POLICY_REPORT_UNJUDGED
+                                 : policy_monitor(governed->policy, governed->view, &miss);
+
+    if (judged == POLICY_REPORT_BREACH) {
+        report->label =
+            (const char *)arena_copy(arena, text_bytes(threshold_miss_text(&miss, text))).data;
+        return judged;
+    }
+    if (event->monitoring.outcome == METRIC_MEASURED) return judged;
+    return event->monitoring.outcome == OUTCOME_BREACH ? POLICY_REPORT_BREACH
+                                                       : POLICY_REPORT_WITHIN;
+}
+
 /* An endpoint's report is about an artifact, not about the event's subject. */
 static enum tally_err add_report(const struct entries *entries, const struct event *event,
-                                 struct finding *report)
+                                 const struct facts *facts, struct finding *report)
 {
     struct hashes keys;
     bool adds;
     enum tally_err err;
 
     if (event->type == EVENT_MONITORING_REPORTED) {
+        const enum policy_report judged =
+            judge_report(entries->arena, event, &facts->facts.governed, report);
+
+        if (report->label == NULL) return TALLY_E_NO_MEMORY;
+        if (judged == POLICY_REPORT_UNJUDGED) return TALLY_OK;
         report->kind = FINDING_BREACH;
         report->detail = (uint8_t)event->monitoring.kind;
         report->root = event->monitoring.manifest_root;
-        adds = event->monitoring.outcome == OUTCOME_BREACH;
+        adds = judged == POLICY_REPORT_BREACH;
     } else {
         report->kind = FINDING_ROLLBACK;
         report->detail = (uint8_t)event->deployment.cause;
@@ -340,7 +369,7 @@ enum tally_err findings_change(const struct govern *govern, const struct event *
                            facts->override);
     case EVENT_MONITORING_REPORTED:
     case EVENT_DEPLOYMENT_ROLLED_BACK:
-        return add_report(&govern->entries, event, &finding);
+        return add_report(&govern->entries, event, facts, &finding);
     default:
         break;
     }

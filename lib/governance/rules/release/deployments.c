@@ -216,6 +216,24 @@ static enum tally_err gather_verdict(struct govern *govern, const struct event *
     return usage_describe(govern, &verdict.concerns, USAGE_SEES_NONE, facts);
 }
 
+/* From feature level 4 on, the policy sees the tier and kind of a monitored version, so that
+ * thresholds can depend on them. They are known if the artifact is live as one version. */
+static enum tally_err gather_monitored(const struct entries *entries, const struct event *event,
+                                       struct facts *facts)
+{
+    uint32_t count = 0;
+    const enum tally_err err = endpoint_get(entries, event->subject, &facts->endpoint);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < facts->endpoint.count; i++) {
+        const struct served *item = &facts->endpoint.items[i];
+
+        if (item->how == SERVED_LIVE &&
+            hash_equal(&item->manifest_root, &event->monitoring.manifest_root))
+            facts->version = ++count == 1 ? item->version : NULL;
+    }
+    return err;
+}
+
 enum tally_err deployments_gather(struct govern *govern, const struct event *event,
                                   struct facts *facts)
 {
@@ -229,6 +247,9 @@ enum tally_err deployments_gather(struct govern *govern, const struct event *eve
                                                               "", &event->deployment);
         return err;
     }
+    if (event->type == EVENT_MONITORING_REPORTED &&
+        facts->governance.level >= LEVEL_ELIGIBILITY)
+        return gather_monitored(entries, event, facts);
     if (!deployments_about(event->type)) return TALLY_OK;
     if (sets || event->type == EVENT_ALIAS_REMOVED) {
         err = gather_alias(entries, event, facts);

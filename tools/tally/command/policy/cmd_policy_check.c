@@ -73,6 +73,15 @@ static const char *why_closed(const struct policy_finding *finding)
            "only once; grant the roles to more people";
 }
 
+static void describe_idle(const char *clause, const char *rule, const char *events,
+                          char to[TEXT_SIZE])
+{
+    (void)snprintf(to, TEXT_SIZE,
+                   "%s has no effect in rule '%s', because the rule never matches %s; move the "
+                   "clause to a rule that does",
+                   clause, rule, events);
+}
+
 /* Describes a problem and its remedy. */
 static void describe(const struct policy_load *load, const struct policy_finding *finding,
                      char to[TEXT_SIZE])
@@ -107,10 +116,13 @@ static void describe(const struct policy_load *load, const struct policy_finding
             name, asked);
         return;
     case POLICY_FINDING_NO_APPROVAL:
-        (void)snprintf(to, TEXT_SIZE,
-                       "valid_for has no effect in rule '%s', because the rule never matches "
-                       "stage.transitioned; move the clause to a rule that does",
-                       name);
+        describe_idle("valid_for", name, "stage.transitioned", to);
+        return;
+    case POLICY_FINDING_NO_REPORT:
+        describe_idle("monitor", name, "monitoring.reported", to);
+        return;
+    case POLICY_FINDING_NO_INPUTS:
+        describe_idle("licences", name, "an event that uses a version or starts a run", to);
         return;
     case POLICY_FINDING_NEVER_PERMITS:
         (void)snprintf(to, TEXT_SIZE,
@@ -153,6 +165,8 @@ static struct config_location location_of(const struct policy_load *load,
     const struct policy_rule_location *location = &load->file.locations[finding->rule];
     const bool is_clause = finding->type == POLICY_FINDING_CONTRADICTION ||
                            finding->type == POLICY_FINDING_NO_APPROVAL ||
+                           finding->type == POLICY_FINDING_NO_REPORT ||
+                           finding->type == POLICY_FINDING_NO_INPUTS ||
                            finding->type == POLICY_FINDING_GATE_ROLE ||
                            finding->type == POLICY_FINDING_GATE_APPROVALS ||
                            finding->type == POLICY_FINDING_GATE_EVIDENCE ||
