@@ -277,11 +277,12 @@ START_TEST(level_4_case)
 }
 END_TEST
 
+#define DRIFT(limit) "{monitor: {kind: drift, metrics: [{name: psi, " limit ": 0.2}]}}"
 static const struct {
     const char *rule;
     int status;
     const char *text;
-} lifetimes[] = {
+} checked_rules[] = {
     {"permit: x, clauses: [{valid_for: 1d}]", TALLY_E_MALFORMED,
      "only a require rule may have valid_for"},
     {"forbid: x, clauses: [{valid_for: 1d}]", TALLY_E_MALFORMED,
@@ -293,20 +294,32 @@ static const struct {
     {"require: x, subjects: [endpoint], clauses: [{valid_for: 1d}]", TALLY_E_INVALID,
      "valid_for has no effect in rule 'x'"},
     {"require: x, subjects: [model/m], clauses: [{valid_for: 1d}]", 0, "0 problems"},
+    {"permit: x, clauses: [" DRIFT("at_most") "]", TALLY_E_MALFORMED, "only a require rule"},
+    {"require: x, clauses: [" DRIFT("max_rise") "]", TALLY_E_MALFORMED, "max_rise"},
+    {"require: x, subjects: [model], clauses: [" DRIFT("at_most") "]", TALLY_E_INVALID,
+     "monitor has no effect in rule 'x'"},
+    {"require: x, clauses: [{licences: {}}]", TALLY_E_MALFORMED,
+     "needs 'base', 'data' or both"},
+    {"require: x, clauses: [{licences: {base: []}}]", TALLY_E_MALFORMED, "must not be empty"},
+    {"forbid: x, clauses: [{licences: {base: [mit]}}]", TALLY_E_MALFORMED, "a forbid rule may"},
+    {"require: x, events: [dataset.registered], clauses: [{licences: {data: [mit]}}]",
+     TALLY_E_INVALID, "licences has no effect in rule 'x'"},
+    {"require: x, clauses: [{evidence: {kind: oms, test_data: declared}}]", TALLY_E_MALFORMED,
+     "only evaluations have test data"},
 };
 
-START_TEST(check_lifetime)
+START_TEST(check_one_rule)
 {
     char yaml[256];
 
     (void)snprintf(
         yaml, sizeof yaml,
         "name: l\nroles: [admin]\nrules:\n  - {id: 1100, permit: all}\n  - {id: 1101, %s}\n",
-        lifetimes[_i].rule);
+        checked_rules[_i].rule);
     cli_run_write_text("l.yaml", yaml);
-    ck_assert_int_eq(cli_run("policy check l.yaml"), lifetimes[_i].status);
-    ck_assert_msg(said(lifetimes[_i].text) || printed(lifetimes[_i].text), "%s%s", cli_run_out,
-                  cli_run_err);
+    ck_assert_int_eq(cli_run("policy check l.yaml"), checked_rules[_i].status);
+    ck_assert_msg(said(checked_rules[_i].text) || printed(checked_rules[_i].text), "%s%s",
+                  cli_run_out, cli_run_err);
 }
 END_TEST
 
@@ -318,6 +331,11 @@ static const struct {
     {"rules: []\nkeep_withdrawn: 1d", "3"},
     {"rules: [{id: 1100, forbid: x, clauses: [{state: [held, untraced]}]}]", "4"},
     {"rules: [{id: 1100, require: x, clauses: [{valid_for: 1d}]}]\nkeep_withdrawn: 1d", "4"},
+    {"rules: [{id: 1100, require: x, clauses: [{licences: {base: [mit]}}]}]", "4"},
+    {"rules: [{id: 1100, require: x, clauses: [" DRIFT("at_most") "]}]", "4"},
+    {"rules: [{id: 1100, require: x, clauses: [{evidence: {kind: safety, test_data: "
+     "declared}}]}]",
+     "4"},
 };
 
 START_TEST(compile_states_the_level)
@@ -345,7 +363,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, check);
     tcase_add_test(all, one_away);
     tcase_add_loop_test(all, level_4_case, 0, (int)CLI_COUNT(level_4_cases));
-    tcase_add_loop_test(all, check_lifetime, 0, (int)CLI_COUNT(lifetimes));
+    tcase_add_loop_test(all, check_one_rule, 0, (int)CLI_COUNT(checked_rules));
     tcase_add_loop_test(all, compile_states_the_level, 0, (int)CLI_COUNT(levels));
     suite_add_tcase(suite, all);
     return suite;

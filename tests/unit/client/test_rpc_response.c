@@ -271,6 +271,8 @@ START_TEST(approvals_response)
                                                 .again = true}};
     const struct tally_bytes results[] = {{hash, sizeof hash}};
     const struct tally_duty duties[] = {{8, "incident/i", "principal/c", 9}};
+    const struct tally_input_licence licence = {"base/b", "mit", "base/a"};
+    const struct tally_training_content training = {"dataset/d", {7}};
     const struct rpc_response response = {.kind = RPC_APPROVALS,
                                           .approvals = {.approvals = approvals,
                                                         .approvals_count = 1,
@@ -279,6 +281,10 @@ START_TEST(approvals_response)
                                                         .results_count = 1,
                                                         .duties = duties,
                                                         .duties_count = 1,
+                                                        .licences = &licence,
+                                                        .licences_count = 1,
+                                                        .training = &training,
+                                                        .training_count = 1,
                                                         .size = 9}};
     const struct tally_approvals_result again = response_again(&response).approvals;
     const struct tally_approval *row = &again.approvals[0];
@@ -289,6 +295,11 @@ START_TEST(approvals_response)
     ck_assert_uint_eq(again.duties[0].type * 10 + again.duties[0].due_ms, 89);
     ck_assert_str_eq(again.duties[0].subject, "incident/i");
     ck_assert_str_eq(again.duties[0].by, "principal/c");
+    ck_assert_str_eq(again.licences[0].input, "base/b");
+    ck_assert_str_eq(again.licences[0].licence, "mit");
+    ck_assert_str_eq(again.licences[0].stated_by, "base/a");
+    ck_assert_str_eq(again.training[0].data_set, "dataset/d");
+    ck_assert_mem_eq(again.training[0].hash, training.hash, sizeof training.hash);
     ck_assert_str_eq(row->version, approvals[0].version);
     ck_assert_str_eq(row->environment, "production");
     ck_assert_uint_eq(row->manifest_root[0] * 10 + row->request[0], 24);
