@@ -48,8 +48,11 @@ rules:
     forbid: machines_administer
     events: [ledger.member_changed, ledger.upgraded, policy.published, organisation.registered,
              principal.registered, principal.updated, principal.reinstated, key.enrolled, role.granted, role.revoked,
-             approval.granted, breakglass.opened, breakglass.reviewed]
+             approval.granted, breakglass.opened, breakglass.reviewed, delegation.granted]
     actors: [service, robot]
+  - id: 1114
+    permit: delegations_granted           # the ledger checks that the actor is responsible for the service
+    events: [delegation.granted]
   - id: 1120
     permit: breakglass_opened_by_responder
     events: [breakglass.opened, breakglass.closed]

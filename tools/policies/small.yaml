@@ -38,8 +38,11 @@ rules:
     forbid: machines_decide
     events: [ledger.member_changed, ledger.upgraded, policy.published, organisation.registered, principal.registered,
              principal.updated, principal.reinstated, key.enrolled, role.granted, role.revoked, approval.granted,
-             breakglass.opened, breakglass.reviewed]
+             breakglass.opened, breakglass.reviewed, delegation.granted]
     actors: [service, robot]
+  - id: 2114
+    permit: delegations_granted           # the ledger checks that the actor is responsible for the service
+    events: [delegation.granted]
 
   # ---- training, evaluation and approval ------------------------------------------------------
   - id: 2200

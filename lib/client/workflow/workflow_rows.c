@@ -65,6 +65,19 @@ static const struct workflow_option effort[] = {
     {.name = ""},
 };
 
+static const struct workflow_option delegated[] = {
+    {.name = "scope",
+     .required = true,
+     .argument = "SCOPE[,...]",
+     .text = "the subjects that it covers, such as dataset, model/credit-scorer or "
+             "model/support-*"},
+    {.name = "events",
+     .required = true,
+     .argument = "TYPE[,...]",
+     .text = "event types, or the tasks train, evaluate, release, deploy, monitor and retire"},
+    {.name = ""},
+};
+
 const struct workflow workflow_rows_making[] = {
     /* ---- organisations, principals, keys and policies ---- */
     {.name = "organisation register",
@@ -145,6 +158,32 @@ const struct workflow workflow_rows_making[] = {
      .summary = "revoke a role of a principal",
      .text = "Give the role and the scope exactly as they were granted.",
      .example = "--principal=p7f3 --role=approver --scope=model/credit-scorer"},
+    {.name = "delegation grant",
+     .type = EVENT_DELEGATION_GRANTED,
+     .found = "scopes types",
+     .more = delegated,
+     .take = take_delegation,
+     .summary = "let a service record events without a person's signature",
+     .text = "Only the person responsible for the service can grant a delegation. That person "
+             "counts as an author of what the service trains. The service still needs its own "
+             "roles. The task train covers registering inputs, models, runs, versions and "
+             "attestations; evaluate covers evaluations; release covers requests, promotions "
+             "and aliases; deploy covers deployments; monitor covers observations, monitoring "
+             "reports, log anchors and opening incidents; and retire covers deprecating, "
+             "retiring and archiving. The other types that can be delegated are "
+             "endpoint.registered, dataset.quarantined, version.quarantined and "
+             "annotation.added.",
+     .example = "--principal=ci --scope=model/credit-scorer,dataset --events=train,evaluate "
+                "--expires=90d"},
+    {.name = "delegation revoke",
+     .type = EVENT_DELEGATION_REVOKED,
+     .filled = "delegation",
+     .find = find_delegation,
+     .summary = "end a delegation before it expires",
+     .text = "The person who granted it or an admin can revoke it, whatever the policy is. By "
+             "default the service's only current delegation is revoked. Events that the "
+             "delegation has already covered stay valid.",
+     .example = "--principal=ci"},
     {.name = "root rotate",
      .type = EVENT_ROOT_ROTATED,
      .filled = "previous",

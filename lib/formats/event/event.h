@@ -176,6 +176,13 @@ struct event_erasure {
     uint64_t due_ms;                      /* requested */
 };
 
+/* delegation.granted; see delegation.h. */
+struct event_delegation {
+    uint32_t scopes_count, types_count;
+    const char *const *scopes, *const *types; /* ascending */
+    uint64_t expires_ms;
+};
+
 struct event {
     struct bytes bytes;
     struct tally_hash hash; /* SHA-256(0x00 || bytes), from before any truncation */
@@ -274,6 +281,10 @@ struct event {
             uint64_t to_size;
             const char *recipient; /* organisation/<o>..., or "" */
         } audit_exported;
+        struct event_delegation delegation_granted;
+        struct {
+            struct tally_hash delegation; /* the hash of the event to end */
+        } delegation_revoked;
         struct event_upgrade upgraded;
         struct event_rotation root_rotated;
         struct event_recovery recovered;

@@ -91,6 +91,7 @@ static bool is_looked_at(const struct event *event)
     case EVENT_KEY_ENROLLED:
     case EVENT_KEY_ROTATED:
     case EVENT_ROLE_GRANTED:
+    case EVENT_DELEGATION_GRANTED:
     case EVENT_APPROVAL_GRANTED:
     case EVENT_STAGE_TRANSITIONED:
     case EVENT_CORRECTION_RECORDED:
@@ -142,6 +143,10 @@ enum tally_err authorisation_gather(struct govern *govern, const struct batch *b
         err = add_signer(rest, &batch->signers[i].key_id);
     for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++)
         err = add_record(rest, facts->approvals[i].index); /* the votes of a transition */
+    if (err == TALLY_OK && facts->facts.delegation.used_index != 0)
+        err = add_record(rest, facts->facts.delegation.used_index);
+    if (err == TALLY_OK && event->type == EVENT_DELEGATION_GRANTED)
+        err = add_record(rest, facts->target.updated_index); /* it named the giver */
     if (is_early_release(event, facts) ||
         (!was_looked_at(event) && facts->governance.level < LEVEL_STATUS_PROOFS))
         facts->facts.trust = trust;

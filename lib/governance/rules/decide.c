@@ -55,6 +55,7 @@ void decide(const struct decide_facts *facts, const struct event *event,
     emergencies_decide(&facts->emergency, event, &failures);
     erasures_decide(&facts->erasure, event, &failures);
     people_decide(facts, event, &failures);
+    delegations_decide(&facts->delegation, &failures);
     if (event->type == EVENT_LEDGER_MEMBER_CHANGED) members_decide(&facts->change, &failures);
     if (event->type == EVENT_POLICY_PUBLISHED)
         policies_decide_publish(&facts->publish, &failures);

@@ -18,6 +18,7 @@
 #include "governance/rules/artifacts/artifacts.h"
 #include "governance/rules/artifacts/endings.h"
 #include "governance/rules/erasures.h"
+#include "governance/rules/people/delegations.h"
 #include "governance/rules/people/members.h"
 #include "governance/rules/people/people.h"
 #include "governance/rules/people/policies.h"
@@ -49,6 +50,7 @@ struct decide_facts {
     struct decide_key key;     /* key.*: the key it is about; key.rotated: the old one */
     struct decide_root root;
     struct decide_trust trust;
+    struct decide_delegation delegation;
     struct decide_change change;
     struct decide_publish publish;
     struct decide_governed governed;

@@ -101,6 +101,7 @@ static enum tally_err gather_modules(struct govern *govern, const struct batch *
     const struct entries *entries = &govern->entries;
     enum tally_err err = references_gather(entries, event, facts);
 
+    if (err == TALLY_OK) err = delegations_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = people_gather(entries, event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_gather(govern, event, facts);
     if (err == TALLY_OK) err = stages_gather(govern, event, facts);
@@ -202,6 +203,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (err == TALLY_OK) err = subjects_change(govern, event, facts);
     if (err == TALLY_OK) err = artifacts_change(govern, event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(govern, event, facts);
+    if (err == TALLY_OK) err = delegations_change(govern, event, facts);
     if (err == TALLY_OK) err = people_change(govern, event, facts);
     return err == TALLY_OK ? change_ledger(govern, event, facts) : err;
 }

@@ -133,10 +133,11 @@ static const struct rule_info rules[] = {
      .text = "the policy would have to consider more than 64 principals, which is the limit "
              "below feature level 3"},
     {RULE_RESPONSIBILITY, "responsibility", PRECONDITION,
-     .text = "the actor is a service or robot, and no active person signed with the meaning "
-             "'responsibility'",
+     .text = "the actor is a service or robot, no active person signed with the meaning "
+             "'responsibility', and no delegation covers the event",
      .unless = {RULE_FACTS_LIMIT},
-     .remedy = "add the responsible person's signature with --with=FILE.pub:responsibility"},
+     .remedy = "add the responsible person's signature with --with=FILE.pub:responsibility, or "
+"ask that person for 'tally delegation grant'"},
     {RULE_QUORUM, "quorum", PRECONDITION,
      .text = "the event changes who can approve versions or publish policies, so its signers "
              "must together be able to publish a policy, and they are not",
@@ -369,6 +370,23 @@ static const struct rule_info rules[] = {
              "event does not name the ledger's newest recovery",
      .remedy = "run 'tally status', which warns if a recovery is unacknowledged",
      .since = LEVEL_ELIGIBILITY},
+    {RULE_DELEGATION_NOT_YOURS, "delegation_not_yours", AUTHORITY,
+     .text = "the actor is not the person responsible for this service or robot; only that "
+             "person grants a delegation, and only that person or an admin revokes it",
+     .remedy = "an admin names the person with 'tally principal update --responsible'",
+     .since = LEVEL_ELIGIBILITY},
+    {RULE_DELEGATION_TYPE, "delegation_type", PRECONDITION,
+     .text = "the delegation lists an event type that is unknown or cannot be delegated",
+     .remedy = "run 'tally help delegation grant' to see the types", .since = LEVEL_ELIGIBILITY},
+    {RULE_DELEGATION_EXPIRY, "delegation_expiry", PRECONDITION,
+     .text = "the delegation does not expire within the next 366 days",
+     .remedy = "choose another time, such as --expires=90d", .since = LEVEL_ELIGIBILITY},
+    {RULE_DELEGATION_LIMIT, "delegation_limit", PRECONDITION,
+     .text = "the service already has 16 current delegations",
+     .remedy = "end one with 'tally delegation revoke'", .since = LEVEL_ELIGIBILITY},
+    {RULE_DELEGATION_ABSENT, "delegation_absent", PRECONDITION,
+     .text = "the event names no current delegation of this service",
+     .remedy = "run 'tally delegation list' to see the delegations", .since = LEVEL_ELIGIBILITY},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
      .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
      .remedy = "ask the policy administrators to publish a policy that permits the event"},

@@ -124,9 +124,14 @@ enum rule {
     RULE_FAILURE_NOT_YOURS = 123,
     RULE_ENDPOINT_LIMIT = 124,
     RULE_RECOVERY_ABSENT = 125,
+    RULE_DELEGATION_NOT_YOURS = 126,
+    RULE_DELEGATION_TYPE = 127,
+    RULE_DELEGATION_EXPIRY = 128,
+    RULE_DELEGATION_LIMIT = 129,
+    RULE_DELEGATION_ABSENT = 130,
 };
 enum {
-    RULES_MAX = 128, /* an upper bound on the count and on the numbers of built-in rules */
+    RULES_MAX = 160, /* an upper bound on the count and on the numbers of built-in rules */
     /* This number means that no rule of the policy in force permits the event. Higher numbers
      * are the ids of that policy's rules. */
     RULES_OF_POLICY = 1023,

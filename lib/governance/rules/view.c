@@ -1,5 +1,7 @@
 #include "governance/rules/view.h"
 
+#include <stdio.h>
+
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
@@ -83,9 +85,14 @@ enum tally_err view_party(struct view_maker *maker, const char *id, uint64_t *se
     /* From feature level 3 on, the responsible person is the one who signed, not the one whom
      * others named. */
     const int most = maker->facts->governance.level < LEVEL_STATUS_PROOFS ? 2 : 1;
+    char giver[LIMIT_SUBJECT_SIZE + 1];
     const char *next = id;
     enum tally_err err = TALLY_OK;
 
+    if (party_is_giver(id)) {
+        (void)snprintf(giver, sizeof giver, "principal/%s", id + strlen(PARTY_GIVER));
+        next = giver;
+    }
     for (int i = 0; i < most && next[0] != '\0' && err == TALLY_OK; i++) {
         uint8_t position;
 

@@ -13,6 +13,7 @@
  * Encoding   Numbers are big-endian. Each key of ENTRY_STATE begins with a one-character tag:
  *
  *   B I N O        registration.h     what subjects were registered with
+ *   D              delegation.h       delegations to services
  *   F P W          content.h          findings about weights and data, and passes
  *   C T            terms.h            the terms of approvals
  *   K              licences.h         the licences of bases and data sets

@@ -36,7 +36,7 @@ static const struct cli_section sections[] = {
      "keygen, principal register, principal update, principal name, principal suspend, "
      "principal reinstate, "
      "organisation register, key enrol, key rotate, key revoke, role grant, role revoke, "
-     "root rotate"},
+     "delegation grant, delegation revoke, delegation list, root rotate"},
     {"Write policies", CLI_SECTION_OTHER,
      "policy check, policy test, policy explain, policy compile, policy publish"},
     {"Set up a ledger", CLI_SECTION_OTHER,

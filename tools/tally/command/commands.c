@@ -23,6 +23,7 @@ static const struct cli_command *const rest[] = {
     &command_prove,
     &command_check,
     &command_status,
+    &command_delegation_list,
     &command_console,
     &command_console_link,
     &command_verify,

@@ -79,6 +79,13 @@ enum tally_err find_rolled_back(struct workflow_run *run);
 /* The only live artifact. The period ends at the current time. */
 enum tally_err find_monitored(struct workflow_run *run);
 
+/* ---- delegations: delegation.c ---- */
+
+/* The scopes of --scope and the event types of --events. */
+enum tally_err take_delegation(struct workflow_run *run);
+/* The service's only current delegation. */
+enum tally_err find_delegation(struct workflow_run *run);
+
 /* ---- emergencies: emergency.c ---- */
 
 /* Name the emergency of --emergency, which this principal opened, as the cause of the event. */

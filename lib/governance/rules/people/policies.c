@@ -196,6 +196,12 @@ static bool machine_alone(const struct facts_view *facts)
     return true;
 }
 
+/* An emergency action bypasses the policy, so no delegation covers it. */
+static bool is_delegated(const struct decide_facts *facts)
+{
+    return facts->delegation.used_index != 0 && !facts->emergency.used;
+}
+
 enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
                                const struct event *event, struct facts *facts)
 {
@@ -222,7 +228,7 @@ enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
     }
     if (err == TALLY_OK) err = view_gather(govern, batch, event, facts, &policy->policy);
     if (err == TALLY_OK && !governed->too_many)
-        governed->machine_alone = machine_alone(&facts->view);
+        governed->machine_alone = machine_alone(&facts->view) && !is_delegated(&facts->facts);
     return err;
 }
 

@@ -105,8 +105,8 @@ static void print_row(FILE *out, const struct policy *policy, const char *name,
     const bool roots = type == EVENT_ROOT_ROTATED; /* the policy does not apply */
 
     if (info->by_role) { /* nor does it here */
-        (void)fprintf(out, "| `%s` | `%s` | `%s` | author | admin | 1 |\n", name, info->name,
-                      event_subject_form(info->subject));
+        (void)fprintf(out, "| `%s` | `%s` | `%s` | author | %s | 1 |\n", name, info->name,
+                      event_subject_form(info->subject), type == EVENT_DELEGATION_REVOKED ? "admin, or its giver" : "admin");
         return;
     }
     (void)fprintf(

@@ -122,6 +122,8 @@ static const struct page_words sentences[] = {
     {EVENT_KEY_ENROLLED, PAGE_PEOPLE, "enrolled", "enrol", "a key of {subject}"},
     {EVENT_KEY_ROTATED, PAGE_PEOPLE, "replaced", "replace", "a key of {subject}"},
     {EVENT_KEY_REVOKED, PAGE_PEOPLE, "revoked", "revoke", "a key of {subject}"},
+    {EVENT_DELEGATION_GRANTED, PAGE_PEOPLE, "granted", "grant", "a delegation to {subject}"},
+    {EVENT_DELEGATION_REVOKED, PAGE_PEOPLE, "revoked", "revoke", "a delegation to {subject}"},
     {EVENT_ROLE_GRANTED, PAGE_PEOPLE, "granted", "grant",
      "{subject} the role {role}[ for {scope}]"},
     {EVENT_ROLE_REVOKED, PAGE_PEOPLE, "revoked", "revoke", "the role {role} from {subject}"},

@@ -1,0 +1,233 @@
+#include "governance/rules/people/delegations.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "governance/authority/person.h"
+#include "governance/rules/failures.h"
+#include "governance/rules/govern.h"
+#include "governance/state/delegation.h"
+
+static const uint64_t lifetime_max_ms = UINT64_C(24) * 60 * 60 * 1000 * DELEGATION_DAYS_MAX;
+
+/* Read a service's delegations, without those that have expired or that depend on a compromised
+ * key. Neither kind can ever count again. */
+static enum tally_err get_current(const struct govern *govern, const struct facts *facts,
+                                  const char *service, struct delegations *ret_current)
+{
+    enum tally_err err = delegations_get(&govern->entries, service, ret_current);
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < ret_current->count && err == TALLY_OK; i++) {
+        const struct delegation item = ret_current->items[i];
+        bool compromised;
+
+        err = compromise_check_record(&govern->entries, &facts->compromises, item.index,
+                                      &compromised);
+        if (!compromised && govern->time_ms < item.terms.expires_ms)
+            ret_current->items[kept++] = item;
+    }
+    ret_current->count = kept;
+    return err;
+}
+
+/* ---- events of a service ---- */
+
+static enum tally_err is_active_person(const struct entries *entries, struct facts *facts,
+                                       const char *principal, bool *ret_active)
+{
+    struct principal *person = &facts->view.person;
+    bool found = false, known = false;
+    enum tally_err err = principal_get(entries, principal, &found, person);
+
+    if (err == TALLY_OK && found)
+        err = compromise_check_principal(entries, &facts->compromises, person, &known);
+    *ret_active =
+        err == TALLY_OK && known && person->kind == POLICY_ACTOR_HUMAN && !person->suspended;
+    return err;
+}
+
+/* Did an active person sign with the meaning `responsibility`? */
+static enum tally_err is_cosigned(const struct entries *entries, const struct batch *batch,
+                                  struct facts *facts, bool *ret_cosigned)
+{
+    enum tally_err err = TALLY_OK;
+
+    *ret_cosigned = false;
+    for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK && !*ret_cosigned; i++) {
+        struct ledger_key key;
+        bool found;
+
+        if (batch->signers[i].meaning != MEANING_RESPONSIBILITY) continue;
+        err = key_get(entries, batch->signers[i].key_id.bytes, &found, &key);
+        if (err == TALLY_OK && found)
+            err = is_active_person(entries, facts, key.principal, ret_cosigned);
+    }
+    return err;
+}
+
+/* The record of the oldest delegation that covers the event, or 0. */
+static uint64_t covering(const struct delegations *current, const struct event *event)
+{
+    for (uint32_t i = 0; i < current->count; i++) {
+        const struct event_delegation *terms = &current->items[i].terms;
+
+        if (delegation_has_type(terms, event->type) && delegation_outside(terms, event) == NULL)
+            return current->items[i].index;
+    }
+    return 0;
+}
+
+static enum tally_err gather_used(struct govern *govern, const struct batch *batch,
+                                  const struct event *event, struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const struct bytes responsible = facts->actor.responsible;
+    struct parties *parties = &facts->parties;
+    char name[LIMIT_SUBJECT_SIZE + 1], party[LIMIT_SUBJECT_SIZE + 1];
+    struct delegations current = {.count = 0};
+    bool cosigned, active = false;
+    enum tally_err err;
+
+    /* A giver who does not fit among the parties could not be excluded from voting. */
+    if (facts->actor.kind == POLICY_ACTOR_HUMAN || responsible.size == 0 ||
+        parties->count == PARTIES_MAX)
+        return TALLY_OK;
+    err = is_cosigned(entries, batch, facts, &cosigned);
+    if (err == TALLY_OK && !cosigned) err = get_current(govern, facts, event->actor, &current);
+    const uint64_t index = err == TALLY_OK ? covering(&current, event) : 0;
+
+    if (index == 0) return err;
+    (void)snprintf(name, sizeof name, "%.*s", (int)responsible.size,
+                   (const char *)responsible.data);
+    err = is_active_person(entries, facts, name, &active);
+    if (!active) return err;
+    (void)snprintf(party, sizeof party, PARTY_GIVER "%s", name + PRINCIPAL_PREFIX_SIZE);
+    parties->items[parties->count] = arena_copy(entries->arena, text_bytes(party));
+    if (parties->items[parties->count].data == NULL) return TALLY_E_NO_MEMORY;
+    parties->count++;
+    facts->facts.delegation.used_index = index;
+    return TALLY_OK;
+}
+
+/* ---- delegation.granted and delegation.revoked ---- */
+
+static bool is_by_responsible(const struct event *event, const struct principal *service)
+{
+    return service->kind != POLICY_ACTOR_HUMAN && service->responsible.size > 0 &&
+           bytes_equal(service->responsible, text_bytes(event->actor));
+}
+
+static bool is_by_admin(const struct event *event, const struct facts *facts)
+{
+    if (facts->facts.root.authorised) return true;
+    for (uint32_t i = 0; i < facts->actor.roles_count; i++) {
+        const struct held_role *role = &facts->actor.roles[i];
+
+        if (role->role == ROLE_ADMIN && role_covers(role->scope, event->subject) &&
+            (role->expires_ms == 0 || facts->facts.time_ms < role->expires_ms))
+            return facts->actor.kind == POLICY_ACTOR_HUMAN;
+    }
+    return false;
+}
+
+static enum tally_err gather_granted(const struct govern *govern, const struct event *event,
+                                     const struct delegations *current, struct facts *facts)
+{
+    const struct event_delegation *terms = &event->delegation_granted;
+    struct decide_delegation *delegation = &facts->facts.delegation;
+    bool compromised; /* an attacker may have named the responsible person */
+    const enum tally_err err = compromise_check_record(
+        &govern->entries, &facts->compromises, facts->target.updated_index, &compromised);
+
+    delegation->not_yours = compromised || !is_by_responsible(event, &facts->target);
+    for (uint32_t i = 0; i < terms->types_count; i++)
+        if (!delegation_type_allowed(event_type_named(terms->types[i])))
+            delegation->bad_type = true;
+    delegation->bad_expiry = terms->expires_ms <= govern->time_ms ||
+                             terms->expires_ms - govern->time_ms > lifetime_max_ms;
+    delegation->full = current->count == DELEGATIONS_MAX;
+    return err;
+}
+
+/* Remove the delegation that a delegation.revoked names. Returns false if it is absent. */
+static bool remove_revoked(const struct event *event, struct delegations *current)
+{
+    const uint32_t count = current->count;
+
+    current->count = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (!hash_equal(&current->items[i].event, &event->delegation_revoked.delegation))
+            current->items[current->count++] = current->items[i];
+    return current->count < count;
+}
+
+static bool is_about_delegation(const struct event *event)
+{
+    return event->type == EVENT_DELEGATION_GRANTED || event->type == EVENT_DELEGATION_REVOKED;
+}
+
+enum tally_err delegations_gather(struct govern *govern, const struct batch *batch,
+                                  const struct event *event, struct facts *facts)
+{
+    struct decide_delegation *delegation = &facts->facts.delegation;
+    struct delegations current;
+    enum tally_err err;
+
+    if (facts->governance.level < LEVEL_ELIGIBILITY) return TALLY_OK;
+    if (!is_about_delegation(event)) return gather_used(govern, batch, event, facts);
+    err = people_gather_target(&govern->entries, event->subject, facts);
+    if (err == TALLY_OK) err = get_current(govern, facts, event->subject, &current);
+    if (err != TALLY_OK || !facts->facts.principal.registered) return err;
+    if (event->type == EVENT_DELEGATION_GRANTED)
+        return gather_granted(govern, event, &current, facts);
+    delegation->not_yours =
+        !is_by_responsible(event, &facts->target) && !is_by_admin(event, facts);
+    delegation->absent = !remove_revoked(event, &current);
+    return TALLY_OK;
+}
+
+void delegations_decide(const struct decide_delegation *delegation, struct failures *failures)
+{
+    fail_if(failures, delegation->not_yours, RULE_DELEGATION_NOT_YOURS);
+    fail_if(failures, delegation->bad_type, RULE_DELEGATION_TYPE);
+    fail_if(failures, delegation->bad_expiry, RULE_DELEGATION_EXPIRY);
+    fail_if(failures, delegation->full, RULE_DELEGATION_LIMIT);
+    fail_if(failures, delegation->absent, RULE_DELEGATION_ABSENT);
+}
+
+/* ---- state changes ---- */
+
+/* A change of the responsible person ends all delegations, even if it is undone later. */
+static enum tally_err end_all(struct govern *govern, const struct event *event)
+{
+    struct delegations all;
+    const enum tally_err err = delegations_get(&govern->entries, event->subject, &all);
+
+    if (err != TALLY_OK || all.count == 0) return err;
+    all.count = 0;
+    return delegations_put(&govern->entries, event->subject, &all);
+}
+
+enum tally_err delegations_change(struct govern *govern, const struct event *event,
+                                  const struct facts *facts)
+{
+    struct delegations current;
+    enum tally_err err;
+
+    if (event->type == EVENT_PRINCIPAL_UPDATED &&
+        !bytes_equal(facts->target.responsible, text_bytes(event->principal_updated.responsible)))
+        return end_all(govern, event);
+    if (!is_about_delegation(event)) return TALLY_OK;
+    err = get_current(govern, facts, event->subject, &current);
+    if (err != TALLY_OK) return err;
+    if (event->type == EVENT_DELEGATION_REVOKED) {
+        (void)remove_revoked(event, &current);
+    } else {
+        ASSERT(current.count < DELEGATIONS_MAX); /* RULE_DELEGATION_LIMIT */
+        current.items[current.count++] = (struct delegation){
+            .event = event->hash, .index = govern->index, .terms = event->delegation_granted};
+    }
+    return delegations_put(&govern->entries, event->subject, &current);
+}

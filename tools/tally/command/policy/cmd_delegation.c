@@ -1,0 +1,106 @@
+/* The command 'tally delegation list'. */
+#include <jansson.h>
+
+#include "base/os/clock.h"
+#include "cli/out.h"
+#include "client/workflow/workflow.h"
+#include "command/commands.h"
+#include "explain/delegations.h"
+#include "log/cluster.h"
+
+enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
+
+static void print_item(struct cli *cli, const struct delegation_item *item)
+{
+    const struct event *event = &item->grant->event;
+    const struct event_delegation *terms = &event->delegation_granted;
+    char text[DELEGATIONS_TEXT_SIZE], time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
+
+    out_line(cli, "service", "%s", event->subject);
+    out_line(cli, "  giver", "%s", event->actor);
+    out_line(cli, "  status", "%s since %s", delegation_status_name(item->status),
+             out_time_ms(item->since_ms, time));
+    out_line(cli, "  expires", "%s", out_time_ms(terms->expires_ms, time));
+    out_line(cli, "  scope", "%s", delegations_join(terms->scopes, terms->scopes_count, text));
+    out_line(cli, "  events", "%s", delegations_join(terms->types, terms->types_count, text));
+    out_line(cli, "  record", "%llu, event %s", (unsigned long long)item->grant->index,
+             out_hex(event->hash.bytes, hex));
+}
+
+static enum tally_err print(struct cli *cli, const struct delegation_list *list)
+{
+    json_t *rows = cli_flag(cli, "json") ? json_array() : NULL;
+    uint32_t shown = 0;
+
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (delegation_has_ended(&list->items[i]) && !cli_flag(cli, "all")) continue;
+        shown++;
+        if (rows == NULL)
+            print_item(cli, &list->items[i]);
+        else
+            (void)json_array_append_new(rows, delegations_json(&list->items[i]));
+    }
+    if (cli_flag(cli, "json")) return out_json(cli, json_pack("{s:o}", "delegations", rows));
+    if (shown == 0)
+        cli_note(cli, "there is no current delegation%s",
+                 list->count == 0 ? "" : "; --all lists those that have ended");
+    return TALLY_OK;
+}
+
+static enum tally_err list(struct cli *cli, struct tally_client *client, const char *service)
+{
+    struct delegation_list delegations;
+    struct tally_diag diag = {""};
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
+    err = delegation_list_read(cluster_of(client), service, clock_wall_ms(), arena, &delegations,
+                               &diag);
+    err = err == TALLY_OK ? print(cli, &delegations) : cluster_fail(cli, err, &diag);
+    arena_close(arena);
+    return err;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    const char *name = cli_text(cli, "principal");
+    char service[LIMIT_SUBJECT_SIZE + 1];
+    struct tally_client *client = NULL;
+    enum tally_err err = TALLY_OK;
+
+    if (name != NULL)
+        err = workflow_subject(&cli->context, "principal", SUBJECT_PRINCIPAL, name, service);
+    if (err == TALLY_OK) err = cluster_open(cli, true, &client);
+    if (err != TALLY_OK) return err;
+    err = list(cli, client, name == NULL ? NULL : service);
+    cluster_calls->close(client);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    CLI_CLUSTER,
+    {.name = "principal",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "list only the delegations to this service or robot"},
+    {.name = "all", .type = CLI_FLAG, .text = "also list the delegations that have ended"},
+    CLI_CA,
+    CLI_TIMEOUT,
+    CLI_JSON,
+};
+const struct cli_command command_delegation_list = {
+    .name = "delegation list",
+    .arguments = "",
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "list the delegations to services and robots",
+    .description =
+        "Shows each delegation with its giver, scope, event types and expiry. Its status is "
+        "active, giver_suspended or service_suspended. A delegation that has ended has the "
+        "status expired, revoked, giver_replaced or compromised. The output is an unverified "
+        "response from one node; 'tally report access' proves it, and also shows a delegation "
+        "that depends indirectly on a compromised key.",
+    .examples = "tally delegation list --principal=ci",
+    .run = run,
+};
