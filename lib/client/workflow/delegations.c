@@ -6,8 +6,8 @@
 
 const char *delegation_status_name(enum delegation_status status)
 {
-    static const char *const names[] = {"active",  "giver_suspended", "service_suspended",
-                                        "expired", "revoked",         "giver_replaced",
+    static const char *const names[] = {"active",     "giver_suspended", "service_suspended",
+                                        "expired",    "revoked",         "giver_replaced",
                                         "compromised"};
 
     return names[status];
@@ -74,7 +74,8 @@ static struct delegation_item item_of(const struct history_event *grant,
         return (struct delegation_item){grant, DELEGATION_GIVER_SUSPENDED, suspension->time_ms};
     suspension = suspension_of(others, grant->event.subject);
     if (suspension != NULL)
-        return (struct delegation_item){grant, DELEGATION_SERVICE_SUSPENDED, suspension->time_ms};
+        return (struct delegation_item){grant, DELEGATION_SERVICE_SUSPENDED,
+                                        suspension->time_ms};
     return (struct delegation_item){grant, DELEGATION_ACTIVE, grant->time_ms};
 }
 
@@ -82,9 +83,9 @@ enum tally_err delegation_list_read(struct cluster cluster, const char *service,
                                     uint64_t now_ms, struct arena *arena,
                                     struct delegation_list *ret_list, struct tally_diag *diag)
 {
-    static const enum event_type types[] = {EVENT_DELEGATION_REVOKED,   EVENT_PRINCIPAL_UPDATED,
-                                            EVENT_PRINCIPAL_SUSPENDED,  EVENT_PRINCIPAL_REINSTATED,
-                                            EVENT_KEY_REVOKED,          0};
+    static const enum event_type types[] = {
+        EVENT_DELEGATION_REVOKED,   EVENT_PRINCIPAL_UPDATED, EVENT_PRINCIPAL_SUSPENDED,
+        EVENT_PRINCIPAL_REINSTATED, EVENT_KEY_REVOKED,       0};
     struct history grants = {0}, others = {0};
     enum tally_err err =
         history_read(cluster, service, EVENT_DELEGATION_GRANTED, arena, &grants, diag);

@@ -84,7 +84,8 @@ static bool is_inside(const struct event_delegation *delegation, const char *sub
 const char *delegation_named(const struct event *event)
 {
     if (event->type == EVENT_DEPLOYMENT_STARTED) return event->deployment.version;
-    return event->type == EVENT_CHANGE_REQUESTED ? event->change_requested.model : event->subject;
+    return event->type == EVENT_CHANGE_REQUESTED ? event->change_requested.model
+                                                 : event->subject;
 }
 
 const char *delegation_outside(const struct event_delegation *delegation,

@@ -137,7 +137,7 @@ static const struct rule_info rules[] = {
              "'responsibility', and no delegation covers the event",
      .unless = {RULE_FACTS_LIMIT},
      .remedy = "add the responsible person's signature with --with=FILE.pub:responsibility, or "
-"ask that person for 'tally delegation grant'"},
+               "ask that person for 'tally delegation grant'"},
     {RULE_QUORUM, "quorum", PRECONDITION,
      .text = "the event changes who can approve versions or publish policies, so its signers "
              "must together be able to publish a policy, and they are not",
@@ -377,7 +377,8 @@ static const struct rule_info rules[] = {
      .since = LEVEL_ELIGIBILITY},
     {RULE_DELEGATION_TYPE, "delegation_type", PRECONDITION,
      .text = "the delegation lists an event type that is unknown or cannot be delegated",
-     .remedy = "run 'tally help delegation grant' to see the types", .since = LEVEL_ELIGIBILITY},
+     .remedy = "run 'tally help delegation grant' to see the types",
+     .since = LEVEL_ELIGIBILITY},
     {RULE_DELEGATION_EXPIRY, "delegation_expiry", PRECONDITION,
      .text = "the delegation does not expire within the next 366 days",
      .remedy = "choose another time, such as --expires=90d", .since = LEVEL_ELIGIBILITY},
@@ -386,7 +387,8 @@ static const struct rule_info rules[] = {
      .remedy = "end one with 'tally delegation revoke'", .since = LEVEL_ELIGIBILITY},
     {RULE_DELEGATION_ABSENT, "delegation_absent", PRECONDITION,
      .text = "the event names no current delegation of this service",
-     .remedy = "run 'tally delegation list' to see the delegations", .since = LEVEL_ELIGIBILITY},
+     .remedy = "run 'tally delegation list' to see the delegations",
+     .since = LEVEL_ELIGIBILITY},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
      .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
      .remedy = "ask the policy administrators to publish a policy that permits the event"},

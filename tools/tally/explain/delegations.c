@@ -26,7 +26,8 @@ static json_t *list_json(const char *const *texts, uint32_t count)
 {
     json_t *list = json_array();
 
-    for (uint32_t i = 0; i < count; i++) (void)json_array_append_new(list, json_string(texts[i]));
+    for (uint32_t i = 0; i < count; i++)
+        (void)json_array_append_new(list, json_string(texts[i]));
     return list;
 }
 
@@ -35,14 +36,14 @@ json_t *delegations_json(const struct delegation_item *item)
     const struct event *event = &item->grant->event;
     const struct event_delegation *terms = &event->delegation_granted;
 
-    return json_pack("{s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "principal",
-                     event->subject, "giver", event->actor, "status",
-                     delegation_status_name(item->status), "since", out_json_time(item->since_ms),
-                     "scopes", list_json(terms->scopes, terms->scopes_count), "events",
-                     list_json(terms->types, terms->types_count), "granted",
-                     out_json_time(item->grant->time_ms), "expires",
-                     out_json_time(terms->expires_ms), "index", out_json_number(item->grant->index),
-                     "event_hash", out_json_hex(event->hash.bytes, TALLY_HASH_BYTES));
+    return json_pack(
+        "{s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "principal", event->subject,
+        "giver", event->actor, "status", delegation_status_name(item->status), "since",
+        out_json_time(item->since_ms), "scopes", list_json(terms->scopes, terms->scopes_count),
+        "events", list_json(terms->types, terms->types_count), "granted",
+        out_json_time(item->grant->time_ms), "expires", out_json_time(terms->expires_ms),
+        "index", out_json_number(item->grant->index), "event_hash",
+        out_json_hex(event->hash.bytes, TALLY_HASH_BYTES));
 }
 
 /* ---- denials ---- */
@@ -139,8 +140,8 @@ static json_t *causes_of(const struct delegation_list *list, const struct event 
         if (!delegation_has_ended(&list->items[i - 1]) && json_array_size(causes) < CAUSES_MAX)
             (void)json_array_append_new(causes, cause_of(&list->items[i - 1], event));
     if (json_array_size(causes) == 0)
-        (void)json_array_append_new(
-            causes, json_sprintf("%s has no current delegation", event->actor));
+        (void)json_array_append_new(causes,
+                                    json_sprintf("%s has no current delegation", event->actor));
     (void)json_array_append_new(causes, remedy_of(event, responsible, fitting));
     return causes;
 }
@@ -186,12 +187,9 @@ static bool has_all(const char *const *texts, uint32_t count, const char *const 
     return found == wanted_count;
 }
 
-bool delegations_renews(const struct event *successor, const struct event *grant)
+bool delegations_renews(const struct event_delegation *next, const struct event_delegation *old)
 {
-    const struct event_delegation *next = &successor->delegation_granted;
-    const struct event_delegation *old = &grant->delegation_granted;
-
-    return strcmp(successor->subject, grant->subject) == 0 && next->expires_ms > old->expires_ms &&
+    return next->expires_ms > old->expires_ms &&
            has_all(next->scopes, next->scopes_count, old->scopes, old->scopes_count) &&
            has_all(next->types, next->types_count, old->types, old->types_count);
 }
@@ -199,16 +197,17 @@ bool delegations_renews(const struct event *successor, const struct event *grant
 static bool needs_notice(const struct delegation_list *list, const struct delegation_item *item,
                          uint64_t now_ms)
 {
-    const uint64_t notice_ms = UINT64_C(24) * 60 * 60 * 1000 * DELEGATIONS_NOTICE_DAYS;
     const struct event *grant = &item->grant->event;
 
     if (item->status != DELEGATION_GIVER_SUSPENDED &&
         (item->status != DELEGATION_ACTIVE ||
-         grant->delegation_granted.expires_ms > now_ms + notice_ms))
+         grant->delegation_granted.expires_ms > now_ms + DELEGATIONS_NOTICE_MS))
         return false;
     for (uint32_t i = 0; i < list->count; i++)
         if (!delegation_has_ended(&list->items[i]) &&
-            delegations_renews(&list->items[i].grant->event, grant))
+            strcmp(list->items[i].grant->event.subject, grant->subject) == 0 &&
+            delegations_renews(&list->items[i].grant->event.delegation_granted,
+                               &grant->delegation_granted))
             return false;
     return true;
 }
@@ -235,7 +234,8 @@ void delegations_print_notices(struct cli *cli, const json_t *notices)
 {
     for (size_t i = 0; i < json_array_size(notices); i++) {
         const json_t *notice = json_array_get(notices, i);
-        const char *service = out_text_in(notice, "principal"), *giver = out_text_in(notice, "giver");
+        const char *service = out_text_in(notice, "principal"),
+                   *giver = out_text_in(notice, "giver");
 
         if (strcmp(out_text_in(notice, "status"), "active") == 0)
             cli_note(cli,

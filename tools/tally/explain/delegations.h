@@ -7,10 +7,13 @@
 
 #include "cli/cli.h"
 #include "client/workflow/delegations.h"
+#include "formats/event/delegation.h"
 
 struct json_t;
 
-enum { DELEGATIONS_TEXT_SIZE = 2048, DELEGATIONS_NOTICE_DAYS = 14 };
+enum { DELEGATIONS_TEXT_SIZE = DELEGATION_SCOPES_MAX * (LIMIT_SUBJECT_SIZE + 1) };
+/* A delegation should be renewed this long before it expires. */
+#define DELEGATIONS_NOTICE_MS (UINT64_C(14) * 24 * 60 * 60 * 1000)
 
 /* Join texts with commas, as far as they fit. Returns `to`. */
 const char *delegations_join(const char *const *texts, uint32_t count,
@@ -22,10 +25,10 @@ struct json_t *delegations_json(const struct delegation_item *item);
  * the node does not respond. */
 struct json_t *delegations_why_not(struct cluster cluster, const struct event *event,
                                    uint64_t time_ms);
-/* Does `successor` cover everything that `grant` covers, and for longer? Both are
- * delegation.granted events. */
-bool delegations_renews(const struct event *successor, const struct event *grant);
-/* Return a new JSON list of the delegations that expire within DELEGATIONS_NOTICE_DAYS, or whose
+/* Does `next` cover everything that `old` covers, and for longer? */
+bool delegations_renews(const struct event_delegation *next,
+                        const struct event_delegation *old);
+/* Return a new JSON list of the delegations that expire within DELEGATIONS_NOTICE_MS, or whose
  * giver is suspended, and that no other one renews. NULL if there is none, or if the node does
  * not respond. */
 struct json_t *delegations_notices(struct cluster cluster, uint64_t now_ms);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cli/out.h"
+#include "explain/delegations.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rules/rules.h"
 #include "log/cluster.h"
@@ -109,8 +110,16 @@ const char *denial_recorded(struct denial_names *names, const struct record *rec
                         size);
 }
 
+/* Returns the sentences that explain a failure of rule 46, or NULL for any other rule. */
+static json_t *details_of(struct tally_client *client, const struct event *event,
+                          const struct tally_outcome *outcome, uint16_t id)
+{
+    if (id != RULE_RESPONSIBILITY) return NULL;
+    return delegations_why_not(cluster_of(client), event, outcome->time_ms);
+}
+
 void denial_tell(struct cli *cli, struct tally_client *client, struct arena *arena,
-                 const struct tally_outcome *outcome)
+                 const struct event *event, const struct tally_outcome *outcome)
 {
     const struct history_policy policy = policy_of(client, arena, outcome);
     char text[POLICY_TEXT_SIZE];
@@ -125,6 +134,11 @@ void denial_tell(struct cli *cli, struct tally_client *client, struct arena *are
             cli_note(cli, "%s (%u): %s", rule->name, id, rule_text(&policy.policy, rule, text));
         if (remedy != NULL)
             cli_note(cli, "%s: %s", rule == NULL ? rule_name(id) : rule->name, remedy);
+        json_t *details = details_of(client, event, outcome, id);
+
+        for (size_t k = 0; k < json_array_size(details); k++)
+            cli_note(cli, "%s", json_string_value(json_array_get(details, k)));
+        json_decref(details);
     }
     if (policy.is_any && outcome->index > 0)
         cli_note(cli, "'tally policy explain --index=%llu' shows the facts behind the decision",
@@ -132,7 +146,7 @@ void denial_tell(struct cli *cli, struct tally_client *client, struct arena *are
 }
 
 struct json_t *denial_json(struct tally_client *client, struct arena *arena,
-                           const struct tally_outcome *outcome)
+                           const struct event *event, const struct tally_outcome *outcome)
 {
     const struct history_policy policy = policy_of(client, arena, outcome);
     json_t *list = json_array();
@@ -144,11 +158,12 @@ struct json_t *denial_json(struct tally_client *client, struct arena *arena,
             policy.is_any ? policy_rule_of(&policy.policy, id) : NULL;
 
         (void)json_array_append_new(
-            list, json_pack("{s:i, s:s, s:s, s:s*}", "id", id, "name",
+            list, json_pack("{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
                             rule == NULL ? rule_name(id) : rule->name, "text",
                             rule == NULL ? rule_info(id)->text
                                          : rule_text(&policy.policy, rule, text),
-                            "remedy", remedy_of(rule, id)));
+                            "remedy", remedy_of(rule, id), "details",
+                            details_of(client, event, outcome, id)));
     }
     return list;
 }

@@ -28,9 +28,9 @@ const char *denial_recorded(struct denial_names *names, const struct record *rec
 /* Print the requirements and remedy of each failed rule. The policy is fetched from the node;
  * if that fails, its rules are not described. An outcome with index 0 is a dry run. */
 void denial_tell(struct cli *cli, struct tally_client *client, struct arena *arena,
-                 const struct tally_outcome *outcome);
-/* Return the failed rules as a JSON list of {id, name, text, remedy}. NULL: out of memory. */
+                 const struct event *event, const struct tally_outcome *outcome);
+/* Return the failed rules as a JSON list of {id, name, text, remedy, details}. NULL: out of memory. */
 struct json_t *denial_json(struct tally_client *client, struct arena *arena,
-                           const struct tally_outcome *outcome);
+                           const struct event *event, const struct tally_outcome *outcome);
 
 #endif

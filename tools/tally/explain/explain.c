@@ -109,6 +109,9 @@ static void print_decision(struct explain *explain, const struct replay_decision
              out_actor(event->actor));
     out_line(cli, "decision", "%s", verdict->allowed ? "allowed" : "denied");
     print_policy(cli, decision);
+    if (decision->facts->delegation.used_index != 0)
+        out_line(cli, "delegation", "record %llu covers the event, so no person had to sign",
+                 (unsigned long long)decision->facts->delegation.used_index);
     if (info == NULL)
         out_line(cli, "",
                  "this denied event was too large to be stored in full, so the facts behind "
@@ -184,6 +187,9 @@ static json_t *json_decision(const struct explain *explain,
                                "subject", event->subject, "actor", event->actor, "allowed",
                                decision->verdict->allowed, "policy", json_policy(decision));
 
+    if (decision->facts->delegation.used_index != 0)
+        (void)json_object_set_new(object, "delegation_index",
+                                  out_json_number(decision->facts->delegation.used_index));
     (void)json_object_update(object, rules);
     json_decref(rules);
     return object;

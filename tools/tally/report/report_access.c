@@ -5,6 +5,7 @@
 
 #include "cli/out.h"
 #include "crypto/sign.h"
+#include "explain/delegations.h"
 #include "report/report.h"
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
@@ -14,7 +15,7 @@ static const char root_key[] = "root key";
 /* ---- access ----
  * maps[0]: name of an open span -> its number among the spans. */
 
-/* The period during which a key, a role or a suspension applies. It may still be open. */
+/* The period during which a key, role, delegation or suspension applies. It may still be open. */
 struct span {
     struct span *next;
     json_t *row; /* owned; see access_close() */
@@ -172,6 +173,52 @@ static enum tally_err begin_role(struct report *report, const char *principal, c
                       expires_ms);
 }
 
+/* Without `grant`, write the prefix that the keys of all delegations to the service share. */
+static void delegation_key(const char *service, const struct tally_hash *grant,
+                           char to[KEY_SIZE])
+{
+    char hex[OUT_HEX_SIZE];
+
+    (void)snprintf(to, KEY_SIZE, "delegation %s %s", service,
+                   grant == NULL ? "" : out_hex(grant->bytes, hex));
+}
+
+static enum tally_err begin_delegation(struct report *report, const struct event *event)
+{
+    const struct event_delegation *terms = &event->delegation_granted;
+    char name[KEY_SIZE], types[DELEGATIONS_TEXT_SIZE], scopes[DELEGATIONS_TEXT_SIZE];
+
+    delegation_key(event->subject, &event->hash, name);
+    return begin_span(
+        report, name,
+        json_pack("{s:s, s:s, s:s, s:s}", "what", "delegation", "principal", event->subject,
+                  "name", delegations_join(terms->types, terms->types_count, types), "scope",
+                  delegations_join(terms->scopes, terms->scopes_count, scopes)),
+        terms->expires_ms);
+}
+
+/* End the delegations whose giver a principal.updated replaces. */
+static void end_delegations(struct report *report, const struct event *event)
+{
+    const struct access *access = report->state;
+    char prefix[KEY_SIZE];
+    const char *name;
+    json_t *number;
+    void *next;
+
+    delegation_key(event->subject, NULL, prefix);
+    json_object_foreach_safe(report->maps[0], next, name, number)
+    {
+        const struct span *span =
+            strncmp(name, prefix, strlen(prefix)) == 0 ? span_at(report, name) : NULL;
+
+        if (span != NULL && access->now_ms < span->until_ms &&
+            strcmp(out_text_in(span->row, "from_by"), event->principal_updated.responsible) !=
+                0)
+            end_span(report, name, "the responsible person changed");
+    }
+}
+
 static enum tally_err begin_root_keys(struct report *report,
                                       const uint8_t (*keys)[SIGN_PUBLIC_BYTES], uint32_t count)
 {
@@ -250,6 +297,15 @@ static enum tally_err access_record(struct report *report, const struct replay_i
     case EVENT_ROLE_GRANTED:
         return begin_role(report, event->subject, event->role.role, event->role.scope,
                           event->role.expires_ms);
+    case EVENT_DELEGATION_GRANTED:
+        return begin_delegation(report, event);
+    case EVENT_DELEGATION_REVOKED:
+        delegation_key(event->subject, &event->delegation_revoked.delegation, name);
+        end_span(report, name, "revoked");
+        return TALLY_OK;
+    case EVENT_PRINCIPAL_UPDATED:
+        end_delegations(report, event);
+        return TALLY_OK;
     case EVENT_ROLE_REVOKED:
         role_key(event->subject, event->role.role, event->role.scope, name);
         end_span(report, name, "revoked");

@@ -8,6 +8,8 @@
 #include "crypto/hash.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/state/content.h"
+#include "explain/delegations.h"
+#include "governance/state/delegation.h"
 #include "governance/state/terms.h"
 #include "report/serving.h"
 
@@ -81,6 +83,7 @@ static enum tally_err overdue_record(struct report *report, const struct replay_
     case EVENT_MONITORING_REPORTED:
     case EVENT_STAGE_TRANSITIONED:
     case EVENT_BREAKGLASS_OPENED:
+    case EVENT_DELEGATION_GRANTED:
     case EVENT_ERASURE_REQUESTED:
         return report_keep(report, item);
     default:
@@ -337,6 +340,41 @@ static enum tally_err check_approval(struct report *report, struct ledger_replay
     return add_duty(report, &duty);
 }
 
+/* ---- delegations ---- */
+
+/* A renewal is due DELEGATIONS_NOTICE_MS before the expiry. It is listed until the delegation is
+ * renewed or ended, or for the same time after the expiry. */
+static enum tally_err check_delegation(struct report *report, struct ledger_replay *replay,
+                                       const struct replay_item *item)
+{
+    const struct event_delegation *terms = &item->event.delegation_granted;
+    const uint64_t moment_ms = report_moment(report),
+                   due_ms = terms->expires_ms - DELEGATIONS_NOTICE_MS;
+    char note[NOTE_SIZE], time[OUT_TIME_SIZE];
+    const struct duty duty = {.what = "delegation",
+                              .subject = item->event.subject,
+                              .note = note,
+                              .due_ms =
+                                  due_ms > item->record.time_ms ? due_ms : item->record.time_ms,
+                              .event = &item->event.hash};
+    struct delegations stored;
+    bool open = false;
+
+    if (moment_ms < duty.due_ms || moment_ms > terms->expires_ms + DELEGATIONS_NOTICE_MS)
+        return TALLY_OK;
+    const enum tally_err err =
+        delegations_get(replay_entries(replay, &report->refusal), duty.subject, &stored);
+
+    for (uint32_t i = 0; i < stored.count; i++) {
+        if (delegations_renews(&stored.items[i].terms, terms)) return TALLY_OK;
+        open = open || stored.items[i].index == item->record.index;
+    }
+    (void)snprintf(note, sizeof note, "the delegation %s on %s and has not been renewed",
+                   moment_ms < terms->expires_ms ? "expires" : "expired",
+                   out_time_ms(terms->expires_ms, time));
+    return open ? add_duty(report, &duty) : err;
+}
+
 /* ---- erasures and reviews ---- */
 
 /* A file counts as destroyed whichever request asked for it. */
@@ -376,6 +414,8 @@ static enum tally_err check_kept(struct report *report, const struct replay_item
     switch (item->event.type) {
     case EVENT_STAGE_TRANSITIONED:
         return check_approval(report, ((struct overdue *)report->state)->replay, item);
+    case EVENT_DELEGATION_GRANTED:
+        return check_delegation(report, ((struct overdue *)report->state)->replay, item);
     case EVENT_BREAKGLASS_OPENED:
         return check_review(report, &item->event);
     case EVENT_ERASURE_REQUESTED:

@@ -18,12 +18,13 @@ static enum tally_err refuse(struct submit *submit, const struct tally_outcome *
     if (cli_flag(cli, "json"))
         err = out_json(cli, json_pack("{s:b, s:s, s:o}", "sent", 0, "verdict", "deny",
                                       "failed_rules",
-                                      denial_json(submit->client, submit->arena, outcome)));
+                                      denial_json(submit->client, submit->arena,
+                                                  &submit->pending.event, outcome)));
     if (err != TALLY_OK) return err;
     cli_note(
         cli, "the event was not recorded, because it would be %s",
         denial_decision(submit->client, submit->arena, outcome, decision, sizeof decision));
-    denial_tell(cli, submit->client, submit->arena, outcome);
+    denial_tell(cli, submit->client, submit->arena, &submit->pending.event, outcome);
     if (submit->has_pending)
         cli_note(cli, "the event is kept in %s; delete that file to abandon the event",
                  submit->pending_path);

@@ -103,8 +103,9 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
         "{s:o, s:o, s:o, s:s, s:b, s:o, s:o}", "index", out_json_number(outcome->index),
         "time_ms", out_json_number(outcome->time_ms), "time", out_json_time(outcome->time_ms),
         "verdict", outcome->allowed ? "allow" : "deny", "repeated", outcome->repeated,
-        "failed_rules", denial_json(submit->client, submit->arena, outcome), "event_hash",
-        out_json_hex(submit->pending.event.hash.bytes, TALLY_HASH_BYTES));
+        "failed_rules",
+        denial_json(submit->client, submit->arena, &submit->pending.event, outcome),
+        "event_hash", out_json_hex(submit->pending.event.hash.bytes, TALLY_HASH_BYTES));
 
     if (object != NULL && submit->out != NULL) {
         (void)json_object_set_new(object, "receipt", json_string(submit->out));
@@ -139,7 +140,7 @@ static enum tally_err tell(struct submit *submit, const struct tally_outcome *ou
     }
     if (err != TALLY_OK || outcome->allowed) return err;
     err = cli_failf(cli, TALLY_E_DENIED, "record %llu", (unsigned long long)outcome->index);
-    denial_tell(cli, submit->client, submit->arena, outcome);
+    denial_tell(cli, submit->client, submit->arena, &submit->pending.event, outcome);
     return err;
 }
 

@@ -105,10 +105,12 @@ enum tally_err find_delegation(struct workflow_run *run)
     enum tally_err err;
 
     if (workflow_has(run, "delegation")) return TALLY_OK;
-    err = delegation_list_read(run->cluster, run->subject, run->now_ms, run->arena, &list, &diag);
+    err =
+        delegation_list_read(run->cluster, run->subject, run->now_ms, run->arena, &list, &diag);
     if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     for (uint32_t i = 0; i < list.count; i++)
         if (!delegation_has_ended(&list.items[i])) find_add(&choice, list.items[i].grant);
     err = find_choose(run, &choice, "delegation", "it has no current delegation", &chosen);
-    return err == TALLY_OK ? workflow_set_hash(run, "delegation", chosen->event.hash.bytes) : err;
+    return err == TALLY_OK ? workflow_set_hash(run, "delegation", chosen->event.hash.bytes)
+                           : err;
 }

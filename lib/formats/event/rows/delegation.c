@@ -49,5 +49,5 @@ static const struct event_field delegation_revoked[] = {
                INTO(delegation_revoked.delegation)),
 };
 EVENT_TYPE(delegation_revoked, "delegation.revoked", "a delegation to a service was revoked",
-           .subject = SUBJECT_PRINCIPAL, .roles = ANYBODY | ADMIN, .policy = 75, .by_role = true,
-           .level = LEVEL_ELIGIBILITY);
+           .subject = SUBJECT_PRINCIPAL, .roles = ANYBODY | ADMIN, .policy = 75,
+           .by_role = true, .level = LEVEL_ELIGIBILITY);

@@ -266,7 +266,9 @@ static enum tally_err add_claim(struct arena *arena, struct content *content,
 static bool has_maker(const struct content *content, const struct names *authors)
 {
     for (uint32_t i = 0; i < authors->count; i++)
-        if (!party_is_giver(authors->items[i]) && names_have(&content->makers, authors->items[i])) return true;
+        if (!party_is_giver(authors->items[i]) &&
+            names_have(&content->makers, authors->items[i]))
+            return true;
     return false;
 }
 

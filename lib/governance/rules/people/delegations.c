@@ -217,7 +217,8 @@ enum tally_err delegations_change(struct govern *govern, const struct event *eve
     enum tally_err err;
 
     if (event->type == EVENT_PRINCIPAL_UPDATED &&
-        !bytes_equal(facts->target.responsible, text_bytes(event->principal_updated.responsible)))
+        !bytes_equal(facts->target.responsible,
+                     text_bytes(event->principal_updated.responsible)))
         return end_all(govern, event);
     if (!is_about_delegation(event)) return TALLY_OK;
     err = get_current(govern, facts, event->subject, &current);

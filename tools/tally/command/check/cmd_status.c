@@ -13,6 +13,7 @@
 #include "command/check/serving.h"
 #include "command/commands.h"
 #include "crypto/keyfile.h"
+#include "explain/delegations.h"
 #include "explain/packs.h"
 #include "log/cluster.h"
 #include "log/recovery_notice.h"
@@ -188,7 +189,7 @@ static json_t *count_open(struct tally_client *client, const char *me, json_t *d
 }
 
 static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *newer,
-                           json_t *open, json_t *duties, json_t *recovery)
+                           json_t *open, json_t *duties, json_t *recovery, json_t *delegations)
 {
     const json_t *first = json_array_get(rows, 0);
     enum tally_err err = TALLY_OK;
@@ -196,10 +197,11 @@ static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *ne
     json_t *duty;
 
     if (cli_flag(cli, "json"))
-        err =
-            out_json(cli, json_pack("{s:o, s:O, s:O*, s:O*, s:O, s:O*}", "live", live_of(rows),
-                                    "serving", rows, "newer_policy", newer, "open_requests",
-                                    open, "due", duties, "unacknowledged_recovery", recovery));
+        err = out_json(cli, json_pack("{s:o, s:O, s:O*, s:O*, s:O, s:O*, s:O*}", "live",
+                                      live_of(rows), "serving", rows, "newer_policy", newer,
+                                      "open_requests", open, "due", duties,
+                                      "unacknowledged_recovery", recovery,
+                                      "delegations_at_risk", delegations));
     else
         print(cli, rows);
     if (err != TALLY_OK) return err;
@@ -208,6 +210,7 @@ static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *ne
         json_is_true(json_object_get(duty, "late")) ? "overdue since" : "due by",
         text_in(duty, "due"), text_in(duty, "event"), text_in(duty, "subject"));
     recovery_notice_print(cli, recovery);
+    delegations_print_notices(cli, delegations);
     tell_newer(cli, newer);
     if (json_integer_value(open) > 0)
         cli_note(cli, "approval requests that %s: %lld; run 'tally pending' to list yours",
@@ -231,7 +234,7 @@ static enum tally_err run(struct cli *cli)
     struct tally_client *client = NULL;
     struct tally_hash weights;
     json_t *bad = json_array(), *good = json_array(), *newer = NULL, *open = NULL;
-    json_t *duties = json_array(), *recovery = NULL;
+    json_t *duties = json_array(), *recovery = NULL, *delegations = NULL;
     enum tally_err err = find_me(cli, me);
 
     if (err == TALLY_OK && text != NULL) {
@@ -247,13 +250,15 @@ static enum tally_err run(struct cli *cli)
         if (err == TALLY_OK) newer = find_newer(cli, client);
         if (err == TALLY_OK) open = count_open(client, me, duties);
         if (err == TALLY_OK) recovery = recovery_notice_find(cluster_of(client));
+        if (err == TALLY_OK)
+            delegations = delegations_notices(cluster_of(client), clock_wall_ms());
         cluster_calls->close(client);
     }
     if (err == TALLY_OK) {
         const size_t count = json_array_size(bad);
 
         (void)json_array_extend(bad, good);
-        err = tell(cli, bad, count, newer, open, duties, recovery);
+        err = tell(cli, bad, count, newer, open, duties, recovery, delegations);
     }
     json_decref(bad);
     json_decref(good);
@@ -261,6 +266,7 @@ static enum tally_err run(struct cli *cli)
     json_decref(open);
     json_decref(duties);
     json_decref(recovery);
+    json_decref(delegations);
     return err;
 }
 
@@ -314,7 +320,9 @@ const struct cli_command command_status = {
         "The command also reports the number of open approval requests, the emergencies that "
         "must be reviewed and the erasures that are due. If a newer edition of the policy in "
         "force is installed with this program, it lists the differences. It warns about a "
-        "disaster recovery until an administrator has acknowledged it.",
+        "disaster recovery until an administrator has acknowledged it, and about a delegation "
+        "that "
+        "expires within 14 days or whose giver is suspended.",
     .examples = "tally status --environment=production",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -27,6 +27,11 @@ static const char *who_may(const struct event_type_info *info, char to[WHO_SIZE]
         (void)snprintf(to, WHO_SIZE, "the root keys");
         return to;
     }
+    if (info->type == EVENT_DELEGATION_GRANTED || info->type == EVENT_DELEGATION_REVOKED) {
+        (void)snprintf(to, WHO_SIZE, "the person responsible for the service%s",
+                       info->type == EVENT_DELEGATION_REVOKED ? ", admin" : "");
+        return to;
+    }
     if (role_may(ROLE_NONE, (uint32_t)info->type)) {
         (void)snprintf(to, WHO_SIZE, "the %s itself",
                        info->subject == SUBJECT_PRINCIPAL ? "principal" : "subject");

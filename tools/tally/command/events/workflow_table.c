@@ -106,7 +106,8 @@ static void print_row(FILE *out, const struct policy *policy, const char *name,
 
     if (info->by_role) { /* nor does it here */
         (void)fprintf(out, "| `%s` | `%s` | `%s` | author | %s | 1 |\n", name, info->name,
-                      event_subject_form(info->subject), type == EVENT_DELEGATION_REVOKED ? "admin, or its giver" : "admin");
+                      event_subject_form(info->subject),
+                      type == EVENT_DELEGATION_REVOKED ? "admin, or its giver" : "admin");
         return;
     }
     (void)fprintf(

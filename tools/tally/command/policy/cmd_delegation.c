@@ -55,8 +55,8 @@ static enum tally_err list(struct cli *cli, struct tally_client *client, const c
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
 
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
-    err = delegation_list_read(cluster_of(client), service, clock_wall_ms(), arena, &delegations,
-                               &diag);
+    err = delegation_list_read(cluster_of(client), service, clock_wall_ms(), arena,
+                               &delegations, &diag);
     err = err == TALLY_OK ? print(cli, &delegations) : cluster_fail(cli, err, &diag);
     arena_close(arena);
     return err;
