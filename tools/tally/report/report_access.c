@@ -1,5 +1,4 @@
-/* The reports `access` (who had which keys and roles, and when) and `compromised` (the events
- * that depend on a compromised key). */
+/* The report `access`: who had which keys, roles and delegations, and when. */
 #include <jansson.h>
 #include <string.h>
 
@@ -12,8 +11,7 @@ enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
 static const char root_key[] = "root key";
 
-/* ---- access ----
- * maps[0]: name of an open span -> its number among the spans. */
+/* maps[0]: name of an open span -> its number among the spans. */
 
 /* The period during which a key, role, delegation or suspension applies. It may still be open. */
 struct span {
@@ -373,144 +371,3 @@ const struct report_kind report_access = {.command = "report access",
                                           .state = access_compromises,
                                           .end = access_end,
                                           .close = access_close};
-
-/* ---- compromised ---- */
-
-struct compromised {
-    struct compromised *next;
-    struct tally_hash key_id;
-    uint64_t since, revoked;
-};
-
-struct compromises {
-    struct compromised *first, *last;
-    const struct compromised *current; /* the key whose rows are being added */
-    struct ledger_replay *replay;
-    uint64_t size;    /* the index of the last event, plus 1 */
-    uint8_t *pending; /* a bit for each record: it depends on a compromise and has no row yet */
-};
-
-static enum tally_err compromised(struct report *report, const struct replay_item *item)
-{
-    const struct event *event = &item->event;
-
-    if (item->record.kind != RECORD_EVENT) return TALLY_OK;
-    if (report->state == NULL)
-        report->state = arena_zalloc(report->arena, 1, sizeof(struct compromises));
-    struct compromises *all = report->state;
-    if (all == NULL) return TALLY_E_NO_MEMORY;
-    all->size = item->record.index + 1;
-    if (report_allowed(item) && event->type == EVENT_KEY_REVOKED &&
-        event->key_revoked.compromised) {
-        struct compromised *compromised = arena_alloc(report->arena, sizeof *compromised);
-
-        if (compromised == NULL) return TALLY_E_NO_MEMORY;
-        *compromised = (struct compromised){.key_id = event->key_revoked.key_id,
-                                            .since = event->key_revoked.compromised_since,
-                                            .revoked = item->record.index};
-        if (all->last == NULL)
-            all->first = compromised;
-        else
-            all->last->next = compromised;
-        all->last = compromised;
-    }
-    return report_keep(report, item);
-}
-
-static enum tally_err find_compromise(void *context, uint64_t index, struct bytes leaf)
-{
-    const struct compromises *all = context;
-    struct tally_diag diag;
-    bool depends = false;
-    const enum tally_err err = replay_compromised(all->replay, index, &depends, &diag);
-
-    (void)leaf;
-    if (depends) all->pending[index / 8] |= (uint8_t)(1U << index % 8);
-    return err;
-}
-
-/* Find the events that depend on an attacker's events, even if their own keys were not
- * compromised. */
-static enum tally_err find_compromises(struct report *report, struct ledger_replay *replay)
-{
-    struct compromises *all = report->state;
-
-    if (all == NULL) return TALLY_OK;
-    all->replay = replay;
-    all->pending = arena_zalloc(report->arena, all->size / 8 + 1, 1);
-    if (all->pending == NULL) return TALLY_E_NO_MEMORY;
-    return spool_each(&report->kept, find_compromise, all, &report->refusal);
-}
-
-static bool signed_by(const struct record *record, const struct tally_hash *key_id)
-{
-    for (uint32_t i = 0; i < record->event.signers_count; i++) {
-        if (memcmp(record->event.signers[i].key_id.bytes, key_id->bytes, 32) == 0) return true;
-    }
-    return false;
-}
-
-/* `compromised` is NULL if the event only depends on events that a compromised key signed. */
-static enum tally_err add_row(struct report *report, const struct replay_item *item,
-                              const struct compromised *compromised, const char *why)
-{
-    json_t *row = report_event(report, item);
-    char hex[OUT_HEX_SIZE];
-
-    if (row == NULL) return TALLY_E_NO_MEMORY;
-    (void)json_object_set_new(
-        row, "key",
-        json_string(compromised == NULL ? "" : out_hex(compromised->key_id.bytes, hex)));
-    (void)json_object_set_new(row, "since_index",
-                              compromised == NULL ? json_string("")
-                                                  : out_json_number(compromised->since));
-    (void)json_object_set_new(row, "why", json_string(why));
-    return report_add(report, row);
-}
-
-static enum tally_err compromised_row(struct report *report, const struct replay_item *item)
-{
-    const struct compromises *all = report->state;
-    const struct compromised *compromised = all->current;
-    const uint64_t index = item->record.index;
-    const bool revocation = index == compromised->revoked;
-
-    if (index < compromised->since || index > compromised->revoked) return TALLY_OK;
-    if (!revocation && !signed_by(&item->record, &compromised->key_id)) return TALLY_OK;
-    all->pending[index / 8] &= (uint8_t)~(1U << index % 8); /* prevents a second row */
-    return add_row(report, item, compromised,
-                   revocation ? "the revocation" : "signed in the window");
-}
-
-/* Add an event that depends on a compromised key but was not signed by one. */
-static enum tally_err derived_row(struct report *report, const struct replay_item *item)
-{
-    const struct compromises *all = report->state;
-    const uint64_t index = item->record.index;
-
-    if ((all->pending[index / 8] >> index % 8 & 1) == 0) return TALLY_OK;
-    return add_row(report, item, NULL, "rests on what a stolen key signed");
-}
-
-/* Lists the events of each window [since, revocation], and then the events that depend on
- * them. */
-static enum tally_err compromised_end(struct report *report)
-{
-    struct compromises *all = report->state;
-    enum tally_err err = TALLY_OK;
-
-    if (all == NULL) return TALLY_OK;
-    for (all->current = all->first; err == TALLY_OK && all->current != NULL;
-         all->current = all->current->next)
-        err = report_each_kept(report, compromised_row);
-    return err == TALLY_OK ? report_each_kept(report, derived_row) : err;
-}
-
-static const char *const compromised_columns[] = {REPORT_EVENT_COLUMNS, "key", "since_index",
-                                                  "why", NULL};
-const struct report_kind report_compromised = {.command = "report compromised",
-                                               .columns = compromised_columns,
-                                               .head = REPORT_EVENT_HEAD,
-                                               .record = compromised,
-                                               .state = find_compromises,
-                                               .end = compromised_end};
