@@ -118,12 +118,12 @@ def working(story):
     check(explained["delegation_index"] == grant["index"], explained)
     creation = "model create --model=scorer-2 --owner=author --risk-tier=low"
     story.fails("ci", creation, "does not cover model/scorer-2", "--scope='model/scorer-2'")
-    story.fails("ci", "model archive --model=scorer --cause=other", "does not cover the event type")
+    story.fails("ci", "model archive --model=scorer --cause=unused", "does not cover the event type")
     story.fails("ci", "role grant --principal=ci --role=admin", "cannot be delegated")
 
     # The giver is an author, but lends neither a signature nor a role.
-    story.fails("ci", "quarantine --version=scorer/1 --cause=other", "quarantined_by_an_approver")
-    story.fails("ci", "deprecate --version=scorer/1", "deprecated_by_an_approver")
+    story.fails("ci", "quarantine --version=scorer/1 --cause=safety", "quarantined_by_an_approver")
+    story.fails("ci", "deprecate --version=scorer/1 --cause=superseded", "deprecated_by_an_approver")
     where = " --version=scorer/1 --environment=production"
     story.does("ci", "request" + where)
     story.fails("approver", "approve" + where, "vote_void")

@@ -425,3 +425,7 @@ cases:
   - {case: "a hold is placed", event: hold.placed, subject: hold/case-7, actor: audi, expect: allowed}
   - {case: "a hold is released by one", event: hold.released, subject: hold/case-7, actor: audi,
      approvals: [{by: audi, meaning: author}], expect: denied, failed: [hold_released_by_two]}
+  - {case: "a person grants a delegation", event: delegation.granted, subject: principal/pipeline, actor: nobody,
+     expect: allowed}
+  - {case: "a service grants a delegation", event: delegation.granted, subject: principal/pipeline, actor: pipeline,
+     expect: denied, failed: [machines_administer]}

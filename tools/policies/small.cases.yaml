@@ -130,3 +130,7 @@ cases:
      actor: ada, expect: allowed}
   - {case: "an emergency is reviewed", event: breakglass.reviewed, subject: incident/seven, actor: cem, expect: allowed}
   - {case: "an auditor takes a copy", event: audit.exported, subject: ledger/acme, actor: audi, expect: allowed}
+  - {case: "a person grants a delegation", event: delegation.granted, subject: principal/pipeline, actor: ada,
+     expect: allowed}
+  - {case: "a service grants a delegation", event: delegation.granted, subject: principal/pipeline, actor: pipeline,
+     expect: denied, failed: [machines_decide]}

@@ -1,7 +1,7 @@
 /* delegation - Defines which events a delegation can cover.
  *
- * With a delegation, the person who is responsible for a service takes responsibility in advance
- * for its events of some types within some scopes. Nodes decide with these functions
+ * With a delegation, the person who is responsible for a service takes responsibility in
+ * advance for its events of some types within some scopes. Nodes decide with these functions
  * (governance/rules/people/delegations.h), and clients explain denials with them. Pure;
  * thread-safe. */
 #ifndef EVENT_DELEGATION_H

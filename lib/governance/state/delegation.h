@@ -3,8 +3,9 @@
  *   key            value
  *   'D' principal  struct delegations
  *
- * The giver is not stored. It is the principal's responsible person, because the list is emptied
- * when that person changes. No answer reads these entries, so status proofs do not hold them. */
+ * The giver is not stored. It is the principal's responsible person, because the list is
+ * emptied when that person changes. No answer reads these entries, so status proofs do not hold
+ * them. */
 #ifndef STATE_DELEGATION_H
 #define STATE_DELEGATION_H
 

@@ -80,9 +80,10 @@ TALLY_NODISCARD enum tally_err roster_put(const struct entries *entries, struct 
                                           const struct roster *roster);
 
 /* The parties of an event, without duplicates: its actor, then the principal on whose behalf it
- * acts, then those who signed with the meaning `responsibility`. The giver of a delegation that covers
- * the event comes last, as PARTY_GIVER "<id>". Policies exclude a giver like any other party,
- * but the giver did not sign and therefore lends no authority. Stored inside other values. */
+ * acts, then those who signed with the meaning `responsibility`. The giver of a delegation that
+ * covers the event comes last, as PARTY_GIVER "<id>". Policies exclude a giver like any other
+ * party, but the giver did not sign and therefore lends no authority. Stored inside other
+ * values. */
 #define PARTY_GIVER "giver/"
 static inline bool party_is_giver(const char *party)
 {

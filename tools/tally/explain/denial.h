@@ -29,7 +29,8 @@ const char *denial_recorded(struct denial_names *names, const struct record *rec
  * if that fails, its rules are not described. An outcome with index 0 is a dry run. */
 void denial_tell(struct cli *cli, struct tally_client *client, struct arena *arena,
                  const struct event *event, const struct tally_outcome *outcome);
-/* Return the failed rules as a JSON list of {id, name, text, remedy, details}. NULL: out of memory. */
+/* Return the failed rules as a JSON list of {id, name, text, remedy, details}. NULL: out of
+ * memory. */
 struct json_t *denial_json(struct tally_client *client, struct arena *arena,
                            const struct event *event, const struct tally_outcome *outcome);
 

@@ -13,7 +13,8 @@ static const char root_key[] = "root key";
 
 /* maps[0]: name of an open span -> its number among the spans. */
 
-/* The period during which a key, role, delegation or suspension applies. It may still be open. */
+/* The period during which a key, role, delegation or suspension applies. It may still be
+ * open. */
 struct span {
     struct span *next;
     json_t *row; /* owned; see access_close() */

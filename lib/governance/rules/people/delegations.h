@@ -1,9 +1,9 @@
 /* delegations - Implements the rules for delegation.* events, and finds the delegation that
  * satisfies rule 46 for an event of a service or robot.
  *
- * A delegation replaces only the signature with the meaning `responsibility`. Its giver becomes a
- * party of the event (state/people.h), and the delegation joins the event's authorisation chain.
- * It gives no role, vote or further signature. */
+ * A delegation replaces only the signature with the meaning `responsibility`. Its giver becomes
+ * a party of the event (state/people.h), and the delegation joins the event's authorisation
+ * chain. It gives no role, vote or further signature. */
 #ifndef GOVERN_DELEGATIONS_H
 #define GOVERN_DELEGATIONS_H
 
