@@ -123,7 +123,7 @@ def working(story):
 
     # The giver is an author, but lends neither a signature nor a role.
     story.fails("ci", "quarantine --version=scorer/1 --cause=safety", "quarantined_by_an_approver")
-    story.fails("ci", "deprecate --version=scorer/1 --cause=superseded", "deprecated_by_an_approver")
+    story.fails("ci", "deprecate --version=scorer/1 --cause=age", "deprecated_by_an_approver")
     where = " --version=scorer/1 --environment=production"
     story.does("ci", "request" + where)
     story.fails("approver", "approve" + where, "vote_void")
