@@ -53,7 +53,7 @@ const char *names_fault(const char *principal, struct bytes name)
     return NULL;
 }
 
-bool names_document(const struct names *names, const char *principal,
+bool names_document(const struct name_directory *names, const char *principal,
                     struct document_id *ret_id)
 {
     const char *hex = json_string_value(json_object_get(names->newest, principal));
@@ -62,7 +62,8 @@ bool names_document(const struct names *names, const char *principal,
     return hex != NULL && bytes_unhex(hex, strlen(hex), ret_id->hash.bytes, TALLY_HASH_BYTES);
 }
 
-enum tally_err names_learn(struct names *names, const struct event *event, struct arena *arena)
+enum tally_err names_learn(struct name_directory *names, const struct event *event,
+                           struct arena *arena)
 {
     char hex[2 * TALLY_HASH_BYTES + 1];
     struct event_documents named;
@@ -82,8 +83,8 @@ enum tally_err names_learn(struct names *names, const struct event *event, struc
                : TALLY_E_NO_MEMORY;
 }
 
-bool names_find(const struct names *names, const struct documents *store, const char *principal,
-                char ret_name[NAMES_SIZE_MAX + 1])
+bool names_find(const struct name_directory *names, const struct documents *store,
+                const char *principal, char ret_name[NAMES_SIZE_MAX + 1])
 {
     struct document_id id;
     struct document document;
@@ -108,7 +109,7 @@ const char *names_show(const char *principal, const char *name, char to[NAMES_SH
     return to;
 }
 
-void names_free(struct names *names)
+void names_free(struct name_directory *names)
 {
     json_decref(names->newest);
     names->newest = NULL;

@@ -29,7 +29,10 @@ static const struct question {
     const char *options[OPTIONS_MAX];
 } questions[] = {
     {"/api/status", "--cluster", {"status", "--timeout=10"}, {"--environment"}},
-    {"/api/pending", "--cluster", {"pending", "--all", "--timeout=10"}, {"--principal"}},
+    {"/api/pending",
+     "--cluster",
+     {"pending", "--all", "--no-documents", "--timeout=10"},
+     {"--principal"}},
     {"/api/log",
      "--cluster",
      {"log", "--limit=500", "--timeout=10"},

@@ -22,8 +22,7 @@ struct work {
 
 /* ---- payloads ------------------------------------------------------------------------ */
 
-/* Returns an enum field of a payload in lower case, such as "adapter"; NULL if it is absent. */
-static const char *word_of(const struct event *event, const char *field, struct arena *arena)
+const char *dossier_word(const struct event *event, const char *field, struct arena *arena)
 {
     struct event_value values[VALUES_MAX];
     uint32_t count = 0;
@@ -72,7 +71,8 @@ static const char *state_of(const struct history *history, struct arena *arena)
     for (uint32_t i = 0; i < history->count; i++) {
         const struct event *event = &history->events[i].event;
 
-        if (event->type == EVENT_BASE_MODEL_STATUS) state = word_of(event, "status", arena);
+        if (event->type == EVENT_BASE_MODEL_STATUS)
+            state = dossier_word(event, "status", arena);
         if (event->type == EVENT_VERSION_REVOKED) state = "revoked";
         if (event->type == EVENT_DATASET_CONSENT_WITHDRAWN) state = "consent withdrawn";
         if (event->type == EVENT_DATASET_QUARANTINED ||
@@ -236,14 +236,14 @@ static json_t *result_of(struct work *work, const struct history_event *item)
                   "event", out_json_hex(event->hash.bytes, TALLY_HASH_BYTES));
 
     set(result, "kind",
-        assesses ? "risk" : word_of(event, attests ? "kind" : "category", work->arena));
+        assesses ? "risk" : dossier_word(event, attests ? "kind" : "category", work->arena));
     set(result, "suite", event->judged.suite);
     set(result, "result",
-        word_of(event,
-                assesses  ? "tier"
-                : attests ? "verdict"
-                          : "result",
-                work->arena));
+        dossier_word(event,
+                     assesses  ? "tier"
+                     : attests ? "verdict"
+                               : "result",
+                     work->arena));
     if (attests && !event_is_compared(event)) set(result, "result", "not-compared");
     (void)json_object_set_new(result, "metrics", metrics_of(payload));
     json_decref(payload);
@@ -275,7 +275,7 @@ static void read_rejections(struct work *work, const struct history *history)
             list, json_pack("{s:s, s:o, s:o, s:s*}", "by", item->event.actor, "time",
                             out_json_time(item->time_ms), "event",
                             out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES), "cause",
-                            word_of(&item->event, "cause", work->arena)));
+                            dossier_word(&item->event, "cause", work->arena)));
     }
     (void)json_object_set_new(work->dossier, "rejections", list);
 }
@@ -299,7 +299,7 @@ static enum tally_err read_version(struct work *work, const struct history *hist
                   item->event.actor, "registered", out_json_time(item->time_ms), "event",
                   out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES), "manifest_root",
                   out_json_hex(artifact->manifest_root.bytes, TALLY_HASH_BYTES));
-    set(work->dossier, "kind", word_of(&item->event, "kind", work->arena));
+    set(work->dossier, "kind", dossier_word(&item->event, "kind", work->arena));
     if (json_is_true(json_object_get(payload, "pickle")))
         (void)json_object_set_new(work->dossier, "pickle", json_true());
     if (json_object_get(payload, "config") != NULL)

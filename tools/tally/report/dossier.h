@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 
+struct event;
 struct json_t;
 
 /* {version, registered_by, registered, event, manifest_root, kind, pickle, config, base
@@ -18,6 +19,8 @@ struct json_t;
 TALLY_NODISCARD enum tally_err dossier_read(struct tally_client *client, const char *version,
                                             struct arena *arena, struct json_t **ret_dossier,
                                             struct tally_diag *diag);
+/* Return a text or enum field of a payload, the latter in lower case; NULL if it is absent. */
+const char *dossier_word(const struct event *event, const char *field, struct arena *arena);
 /* Return whether a list of data sets or sources contains this subject. */
 bool dossier_has_input(const struct json_t *list, const char *subject);
 /* Return the differences from another version as a list of texts, such as "rank: 8 -> 16". */

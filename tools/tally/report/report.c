@@ -38,6 +38,7 @@ void report_close(struct report *report)
     for (size_t i = 0; i < CLI_COUNT(report->maps); i++) json_decref(report->maps[i]);
     for (size_t i = 0; i < REPORT_SCOPES; i++) json_decref(report->scopes[i].known);
     json_decref(report->keys);
+    report_documents_close(&report->documents);
     spool_close(&report->rows);
     spool_close(&report->kept);
     arena_close(report->arena);
@@ -362,7 +363,7 @@ json_t *report_event(const struct report *report, const struct replay_item *item
     put_signers(&item->record, NULL, signed_by);
     put_signers(&item->record, report->keys, signers);
     put_rules(report, &item->record.event.decision, rules);
-    return json_pack(
+    json_t *row = json_pack(
         "{s:o, s:o, s:s, s:s, s:s, s:s, s:o, s:s, s:s, s:s, s:s, s:o, s:o, s:o}", "index",
         out_json_number(item->record.index), "time", out_json_time(item->record.time_ms),
         "decision", item->record.event.decision.allowed ? "allowed" : "denied", "event",
@@ -372,6 +373,8 @@ json_t *report_event(const struct report *report, const struct replay_item *item
         REPORT_SIGNERS, signers, "claimed_time",
         claimed ? out_json_time(event->claimed_time_ms) : json_string(""), "event_hash",
         out_json_hex(event->hash.bytes, 32), "details", details(item));
+    report_documents_list(&report->documents, item, row);
+    return row;
 }
 
 uint64_t report_number(const json_t *value)

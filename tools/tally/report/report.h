@@ -15,6 +15,7 @@
 #include "cli/cli.h"
 #include "client/workflow/history.h"
 #include "ledger/replay/replay.h"
+#include "report/report_documents.h"
 #include "report/spool.h"
 
 struct json_t;
@@ -59,7 +60,8 @@ struct report {
     bool found;                     /* the subject is named by an event */
     struct tally_diag refusal;      /* why the kind refused to produce a report */
     report_item_fn *visit;          /* of report_bundle_each() */
-    struct pack_work *work;         /* of `report pack` */
+    struct report_documents documents;
+    struct pack_work *work; /* of `report pack` */
 };
 
 struct report_kind {

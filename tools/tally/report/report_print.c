@@ -4,10 +4,12 @@
 #include <string.h>
 
 #include "cli/out.h"
+#include "client/workflow/register/model_card.h"
 #include "log/audit.h"
+#include "report/document_view.h"
 #include "report/report.h"
 
-enum { REASON_SIZE = 160, BRIEF_SIZE = LIMIT_SUBJECT_SIZE };
+enum { REASON_SIZE = 160, BRIEF_SIZE = LIMIT_SUBJECT_SIZE, TEXT_LINES_MAX = 10 };
 
 /* ---- values as text ---- */
 
@@ -113,8 +115,9 @@ enum { COLUMNS_MAX = 32 };
 
 /* Orders the columns for CSV. Columns that a later release added come last, because programs
  * may select columns by position. */
-static uint32_t order_csv(const struct report_kind *kind, const char *to[COLUMNS_MAX])
+static uint32_t order_csv(const struct report *report, const char *to[COLUMNS_MAX])
 {
+    const struct report_kind *kind = report->kind;
     uint32_t count = 0;
     bool added = false;
 
@@ -125,6 +128,10 @@ static uint32_t order_csv(const struct report_kind *kind, const char *to[COLUMNS
             to[count++] = kind->columns[c];
     }
     if (added) to[count++] = REPORT_SIGNERS;
+    if (documents_configured(report->documents.folder) != NULL) {
+        to[count++] = "names";
+        to[count++] = "documents";
+    }
     return count;
 }
 
@@ -132,21 +139,45 @@ static void print_csv_header(const struct report *report)
 {
     FILE *out = report->cli->out;
     const char *columns[COLUMNS_MAX];
-    const uint32_t count = order_csv(report->kind, columns);
+    const uint32_t count = order_csv(report, columns);
 
     for (uint32_t c = 0; c < count; c++)
         (void)fprintf(out, "%s%s", c == 0 ? "" : ",", columns[c]);
     (void)fputs("\r\n", out);
 }
 
+/* The documents of a row as one text; free() it. NULL without memory. */
+static char *documents_cell(const json_t *row)
+{
+    const json_t *list = json_object_get(row, "documents");
+    json_t *by_role = json_object();
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *view = json_array_get(list, i);
+        const char *role = out_text_in(view, "role");
+        const bool has_text =
+            json_object_get(view, "text") != NULL && strcmp(role, MODEL_CARD_KIND) != 0;
+
+        if (json_object_get(by_role, role) == NULL)
+            (void)json_object_set_new(by_role, role, json_array());
+        (void)json_array_append(json_object_get(by_role, role),
+                                json_object_get(view, has_text ? "text" : "state"));
+    }
+    char *text = cell_text(by_role, false);
+    json_decref(by_role);
+    return text;
+}
+
 static enum tally_err print_csv_row(const struct report *report, const json_t *row)
 {
     FILE *out = report->cli->out;
     const char *columns[COLUMNS_MAX];
-    const uint32_t count = order_csv(report->kind, columns);
+    const uint32_t count = order_csv(report, columns);
 
     for (uint32_t c = 0; c < count; c++) {
-        char *text = cell_text(json_object_get(row, columns[c]), false);
+        char *text = strcmp(columns[c], "documents") == 0
+                         ? documents_cell(row)
+                         : cell_text(json_object_get(row, columns[c]), false);
 
         if (text == NULL) return TALLY_E_NO_MEMORY;
         if (c > 0) (void)fputc(',', out);
@@ -196,6 +227,7 @@ static void put_clean(FILE *out, const char *text)
 
 static enum tally_err print_row(const struct report *report, const json_t *row)
 {
+    const json_t *documents = json_object_get(row, "documents");
     FILE *out = report->cli->out;
 
     for (uint32_t c = 0; report->kind->columns[c] != NULL; c++) {
@@ -213,6 +245,15 @@ static enum tally_err print_row(const struct report *report, const json_t *row)
         }
         free(text);
         if (c + 1 == report->kind->head) (void)fputc('\n', out);
+    }
+    for (size_t i = 0; i < json_array_size(documents); i++) {
+        const json_t *view = json_array_get(documents, i);
+        char label[LIMIT_NAME_SIZE + 8];
+
+        (void)snprintf(label, sizeof label, "    %-13s ",
+                       json_object_get(view, "text") != NULL ? out_text_in(view, "role")
+                                                             : "document");
+        document_view_print(out, label, view, TEXT_LINES_MAX);
     }
     return TALLY_OK;
 }
@@ -352,6 +393,9 @@ static enum tally_err print_entry(void *context, uint64_t number, struct bytes e
     (void)number;
     if (row == NULL) return TALLY_E_NO_MEMORY;
     if (report->kind->uncut || report_scope_has(report, row)) {
+        report_documents_complete(&report->documents, row);
+        if (printer->print == print_row)
+            document_view_rename(row, json_object_get(row, "names"));
         err = printer->print(report, row);
         report->printed++;
     }

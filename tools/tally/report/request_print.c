@@ -5,9 +5,21 @@
 #include <string.h>
 
 #include "cli/out.h"
+#include "report/document_view.h"
 #include "report/request_licences.h"
 
-enum { LINE_SIZE = 1024 };
+enum { LINE_SIZE = 1024, TEXT_LINES_MAX = 40 };
+
+/* The label of a line that continues the previous one. */
+#define CONTINUED "           "
+
+static void print_documents(struct cli *cli, const char *label, const json_t *owner)
+{
+    const json_t *list = json_object_get(owner, "documents");
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        document_view_print(cli->out, label, json_array_get(list, i), TEXT_LINES_MAX);
+}
 
 static void print_result(struct cli *cli, const json_t *result)
 {
@@ -26,6 +38,7 @@ static void print_result(struct cli *cli, const json_t *result)
                                    json_string_value(value));
     }
     out_line(cli, "  result", "%s", line);
+    print_documents(cli, CONTINUED, result);
 }
 
 static void print_facts(struct cli *cli, const json_t *facts)
@@ -92,25 +105,94 @@ static void print_asked(struct cli *cli, const json_t *row)
              out_text_in(row, "expires"));
 }
 
-/* An older node returns no warnings, so the version's own rejections are shown instead. */
 static void print_warnings(struct cli *cli, const json_t *row)
 {
     const json_t *item = NULL;
-    bool told = false;
     size_t i = 0;
 
     json_array_foreach(json_object_get(row, "warnings"), i, item)
     {
         out_line(cli, "  warning", "%s: %s", out_text_in(item, "type"),
                  out_text_in(item, "text"));
-        told = told || strcmp(out_text_in(item, "type"), "rejected") == 0;
     }
-    if (told) return;
+}
+
+/* Prints why the version is proposed, and how its author describes it. */
+static void print_purpose(struct cli *cli, const json_t *row)
+{
+    const json_t *reason = json_object_get(row, "reason"),
+                 *change = json_object_get(row, "change");
+    const json_t *card = json_object_get(row, "model_card");
+
+    if (json_object_get(row, "documents") == NULL) return; /* the store was not read */
+    if (reason == NULL)
+        out_line(cli, "  reason", "the request gives none");
+    else
+        document_view_print(cli->out, "  reason   ", reason, TEXT_LINES_MAX);
+    if (change != NULL)
+        out_line(cli, "  change", "%s: %s for %s, by %s at %s", out_text_in(change, "subject"),
+                 out_text_in(change, "kind"), out_text_in(change, "model"),
+                 out_text_in(change, "by"), out_text_in(change, "time"));
+    if (json_object_get(change, "rationale") != NULL)
+        document_view_print(cli->out, CONTINUED, json_object_get(change, "rationale"),
+                            TEXT_LINES_MAX);
+    print_documents(cli, "  attached ", row);
+    if (card == NULL) {
+        out_line(cli, "  card", "the registration names no model card");
+    } else if (json_object_get(card, "proven") == NULL) {
+        document_view_print(cli->out, "  card     ", card, TEXT_LINES_MAX);
+    } else {
+        out_line(cli, "  card", "%s",
+                 json_is_true(json_object_get(card, "proven"))
+                     ? "README.md, verified as a file of the artifact"
+                     : "named by the registration, but not verified as a file of the artifact");
+        document_view_print(cli->out, CONTINUED, card, TEXT_LINES_MAX);
+    }
+}
+
+/* Prints the comment of this event, if it has one, and removes it from `comments`. */
+static void print_comment_of(struct cli *cli, json_t *comments, const json_t *event)
+{
+    for (size_t i = 0; i < json_array_size(comments); i++) {
+        const json_t *item = json_array_get(comments, i);
+
+        if (strcmp(out_text_in(item, "event"), out_text_in(event, "event")) != 0) continue;
+        document_view_print(cli->out, CONTINUED, json_object_get(item, "comment"),
+                            TEXT_LINES_MAX);
+        (void)json_array_remove(comments, i);
+        return;
+    }
+}
+
+/* Prints what other people decided and wrote about the version. */
+static void print_opinions(struct cli *cli, const json_t *row)
+{
+    json_t *comments = json_copy(json_object_get(row, "comments"));
+    const json_t *item = NULL;
+    size_t i = 0;
+
     json_array_foreach(json_object_get(json_object_get(row, "facts"), "rejections"), i, item)
     {
         out_line(cli, "  rejected", "earlier by %s at %s: %s", out_text_in(item, "by"),
                  out_text_in(item, "time"), out_text_in(item, "cause"));
+        print_comment_of(cli, comments, item);
     }
+    json_array_foreach(json_object_get(row, "approvals"), i, item)
+    {
+        out_line(cli, "  approved", "by %s at %s", out_text_in(item, "by"),
+                 out_text_in(item, "time"));
+        print_comment_of(cli, comments, item);
+        if (out_text_in(item, "lost")[0] != '\0')
+            out_line(cli, "  lost", "%s", out_text_in(item, "lost"));
+    }
+    json_array_foreach(comments, i, item)
+    {
+        out_line(cli, "  comment", "on %s by %s at %s", out_text_in(item, "type"),
+                 out_text_in(item, "by"), out_text_in(item, "time"));
+        document_view_print(cli->out, CONTINUED, json_object_get(item, "comment"),
+                            TEXT_LINES_MAX);
+    }
+    json_decref(comments);
 }
 
 static void print_page(struct cli *cli, const json_t *row)
@@ -124,15 +206,10 @@ static void print_page(struct cli *cli, const json_t *row)
         out_line(cli, "  renewal",
                  "the version is already approved there; this replaces that approval");
     print_warnings(cli, row);
+    print_purpose(cli, row);
     print_facts(cli, json_object_get(row, "facts"));
     print_active(cli, json_object_get(row, "active"));
-    json_array_foreach(json_object_get(row, "approvals"), i, item)
-    {
-        out_line(cli, "  approved", "by %s at %s", out_text_in(item, "by"),
-                 out_text_in(item, "time"));
-        if (out_text_in(item, "lost")[0] != '\0')
-            out_line(cli, "  lost", "%s", out_text_in(item, "lost"));
-    }
+    print_opinions(cli, row);
     if (out_text_in(row, "tier")[0] != '\0')
         out_line(cli, "  tier", "%s: this risk tier selects the policy's requirements",
                  out_text_in(row, "tier"));
@@ -175,6 +252,8 @@ static void print_brief(struct cli *cli, const json_t *row)
 
     print_asked(cli, row);
     print_warnings(cli, row);
+    if (json_object_get(row, "reason") != NULL)
+        document_view_print(cli->out, "  reason   ", json_object_get(row, "reason"), 1);
     if (missing == 0)
         out_line(cli, "  votes", "no approval is missing");
     else
@@ -185,7 +264,7 @@ static void print_brief(struct cli *cli, const json_t *row)
     out_line(cli, "  review", "tally pending %s", out_text_in(row, "options"));
 }
 
-void request_print_all(struct cli *cli, const struct review_query *query, const json_t *review)
+void request_print_all(struct cli *cli, const struct review_query *query, json_t *review)
 {
     const json_t *requests = json_object_get(review, "requests"), *item = NULL;
     const json_t *others = json_object_get(review, "others"),
@@ -193,8 +272,10 @@ void request_print_all(struct cli *cli, const struct review_query *query, const 
     const json_int_t hidden = json_integer_value(json_object_get(review, "hidden"));
     size_t i = 0;
 
+    document_view_rename(review, json_object_get(review, "names"));
     json_array_foreach(requests, i, item)
     {
+        if (i > 0) out_line(cli, NULL, "%s", "");
         if (json_object_get(item, "facts") != NULL)
             print_page(cli, item);
         else

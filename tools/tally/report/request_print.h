@@ -8,8 +8,9 @@
 
 struct json_t;
 
-/* Print a request that has `facts` as a review page, and any other as an entry of a list. */
+/* Print a request that has `facts` as a review page, and any other as an entry of a list.
+ * The principals in `review` are replaced with their names. */
 void request_print_all(struct cli *cli, const struct review_query *query,
-                       const struct json_t *review);
+                       struct json_t *review);
 
 #endif

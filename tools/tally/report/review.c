@@ -11,6 +11,7 @@
 #include "log/cluster.h"
 #include "report/dossier.h"
 #include "report/request_licences.h"
+#include "report/review_documents.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 
@@ -234,6 +235,28 @@ static enum tally_err add_facts(struct inbox *inbox, json_t *row)
     return err;
 }
 
+/* Without a home folder there is no default store, and every document is reported as missing. */
+static enum tally_err add_documents(struct inbox *inbox, json_t *review)
+{
+    const json_t *requests = json_object_get(review, "requests");
+    const struct tally_status_result *status = NULL;
+    struct review_source source = {cluster_of(inbox->client), NULL, inbox->arena, inbox->diag};
+    struct tally_hash ledger_id;
+    struct documents store;
+    enum tally_err err = cluster_calls->status(inbox->client, &status, inbox->diag);
+
+    if (err != TALLY_OK) return err;
+    memcpy(ledger_id.bytes, status->ledger_id, sizeof ledger_id.bytes);
+    cluster_calls->free_result(status);
+    if (documents_open(inbox->query->documents, &ledger_id, &store, NULL) == TALLY_OK)
+        source.store = &store;
+    for (size_t i = 0; err == TALLY_OK && i < json_array_size(requests); i++) {
+        arena_reset(inbox->arena, 0);
+        err = review_documents_add(&source, json_array_get(requests, i));
+    }
+    return err == TALLY_OK ? review_documents_add_names(&source, review) : err;
+}
+
 enum tally_err review_read(struct tally_client *client, const struct review_query *query,
                            struct json_t **ret_review, struct tally_diag *diag)
 {
@@ -254,11 +277,12 @@ enum tally_err review_read(struct tally_client *client, const struct review_quer
         arena_reset(inbox.arena, 0);
         err = add_facts(&inbox, json_array_get(inbox.requests, i));
     }
-    arena_close(inbox.arena);
     json_t *review =
         json_pack("{s:o, s:o, s:o, s:i}", "requests", inbox.requests, "stuck", inbox.stuck,
                   "others", inbox.others, "hidden", (int)inbox.hidden);
     if (err == TALLY_OK && review == NULL) err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK && query->with_documents) err = add_documents(&inbox, review);
+    arena_close(inbox.arena);
     if (err == TALLY_OK)
         *ret_review = review;
     else

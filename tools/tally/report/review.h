@@ -19,11 +19,16 @@ struct review_query {
     /* Omit `facts` and `active`, which take several queries each, if more than one request is
      * listed and no version is given. */
     bool brief;
+    /* Add documents and names (review_documents.h). Do not set it for a reader who may not read
+     * the document store. */
+    bool with_documents;
+    const char *documents; /* the store's folder; NULL: see documents_open() */
 };
 
-/* Set *ret_review to {requests, stuck, others, hidden}, which is the output of `tally pending
- * --json`. Release it with json_decref(). Errors: those of the client, TALLY_E_NOT_FOUND (the
- * version is not registered), TALLY_E_NO_MEMORY. */
+/* Set *ret_review to {requests, stuck, others, hidden, names}, which is the output of
+ * `tally pending --json`. Release it with json_decref().
+ * Errors: those of the client, TALLY_E_NOT_FOUND (the version is not registered),
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err review_read(struct tally_client *client,
                                            const struct review_query *query,
                                            struct json_t **ret_review, struct tally_diag *diag);

@@ -130,6 +130,8 @@ static enum tally_err take_options(struct cli *cli, struct report *report)
     if (err == TALLY_OK) err = take_scopes(cli, report);
     if (err == TALLY_OK) err = take_age(cli, report);
     if (err != TALLY_OK) return err;
+    report->documents.wanted = report->kind != &report_pack; /* which reads the store itself */
+    report->documents.folder = cli_text(cli, "documents");
     if (cli_has(cli, "threshold"))
         report->threshold_ms = 1000 * cli_number(cli, "threshold", THRESHOLD_S);
     if (cli_flag(cli, "json") && cli_flag(cli, "csv"))
@@ -145,6 +147,7 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
     enum tally_err err = report_learn(report, item);
 
     if (err == TALLY_OK) err = report_scope_learn(report, item);
+    if (err == TALLY_OK) err = report_documents_learn(&report->documents, item);
     report->last_ms = item->record.time_ms;
     if (report_inside(report, item->record.time_ms)) report->inside++;
     return err == TALLY_OK ? report->kind->record(report, item) : err;
@@ -246,7 +249,7 @@ static enum tally_err run(struct cli *cli)
 /* ---- the commands ---- */
 
 #define COMMON_OPTIONS                                                                         \
-    SOURCE_FROM_LOG, SOURCE_TRUST, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT, CLI_JSON,                  \
+    SOURCE_FROM_LOG, SOURCE_TRUST, CLI_DOCUMENTS, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT, CLI_JSON,   \
         {.name = "csv",                                                                        \
          .type = CLI_FLAG,                                                                     \
          .text = "print CSV (RFC 4180); the coverage summary goes to standard error"}

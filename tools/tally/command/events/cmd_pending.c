@@ -41,7 +41,9 @@ static enum tally_err run(struct cli *cli)
                                        .version = wanted == NULL ? NULL : version,
                                        .environment = workflow_environment(&cli->context),
                                        .all = cli_flag(cli, "all"),
-                                       .brief = !cli_flag(cli, "json")};
+                                       .brief = !cli_flag(cli, "json"),
+                                       .with_documents = !cli_flag(cli, "no-documents"),
+                                       .documents = cli_text(cli, "documents")};
     struct tally_client *client = NULL;
     struct tally_diag diag = {""};
     json_t *review = NULL;
@@ -84,6 +86,11 @@ static const struct cli_option options[] = {
      .type = CLI_FLAG,
      .text = "also show requests that you have approved or for which your approval would not "
              "count"},
+    CLI_DOCUMENTS,
+    {.name = "no-documents",
+     .type = CLI_FLAG,
+     .text =
+         "do not read the document store, and show no reasons, comments, model cards or names"},
     CLI_CLUSTER,
     CLI_CA,
     CLI_TIMEOUT,
@@ -100,14 +107,18 @@ const struct cli_command command_pending = {
     .options_count = CLI_COUNT(options),
     .summary = "list the approval requests and tasks that are waiting for you",
     .description =
-        "The command lists the open approval requests. With --version, or if there is only one "
-        "request, it prints the review page. That page shows the version's artifact, its base "
-        "model, data sets and source versions, the latest results, the risk tier that selects "
-        "the policy rules, the policy's requirements, the approvals so far, and the "
-        "differences from the version that is in use in that environment. It warns about "
-        "earlier rejections, open incidents, monitoring breaches and rollbacks of the same "
-        "weights. It then lists emergencies that have not been reviewed and erasures that are "
-        "due.\n\n"
+        "The command lists the open approval requests, followed by the emergencies that have "
+        "not been reviewed and the erasures that are due.\n\n"
+        "With --version, or if only one request is listed, it prints the review page. The page "
+        "shows the reason and the change request, the model card, the artifact and its inputs "
+        "with their licences, the latest results with their reports, each metric beside its "
+        "threshold and the value of the version in use, earlier rejections and comments, the "
+        "votes so far, and what the policy still requires. It warns about open incidents, "
+        "monitoring breaches and rollbacks of the same weights. --json always has all of these "
+        "facts.\n\n"
+        "Reasons, comments, model cards and people's names come from the document store. Each "
+        "line of such a text begins with '|', and control characters are replaced. The page "
+        "says if a document is missing, damaged or erased.\n\n"
         "Your own requests that can no longer be completed are listed separately. This happens "
         "when the policy was replaced, the request expired, or the weights were revoked.\n\n"
         "The output is an unverified response from one node. 'tally report bundle' proves "
