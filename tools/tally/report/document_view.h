@@ -1,5 +1,6 @@
 /* document_view - Describes documents and names as JSON for `tally pending` and the reports,
- * and writes that JSON as text. Every text in a view is inert (base/text/inert.h). One thread. */
+ * and writes that JSON as text. Every text in a view is inert (base/text/inert.h). One
+ * thread. */
 #ifndef REPORT_DOCUMENT_VIEW_H
 #define REPORT_DOCUMENT_VIEW_H
 
@@ -18,9 +19,9 @@ enum { DOCUMENT_VIEW_TEXT_MAX = 64 * 1024 };
  * A NULL store is empty. */
 struct json_t *document_view(const struct documents *store, const struct event_document *named,
                              bool erased);
-/* Print a view below `label`, which includes its padding: at most `lines_max` lines of its text,
- * or else the command that opens it, or why it is not available. The lines of a text begin with
- * "| ", so that they cannot pass for the program's own output. */
+/* Print a view below `label`, which includes its padding: at most `lines_max` lines of its
+ * text, or else the command that opens it, or why it is not available. The lines of a text
+ * begin with "| ", so that they cannot pass for the program's own output. */
 void document_view_print(FILE *out, const char *label, const struct json_t *view,
                          size_t lines_max);
 

@@ -235,7 +235,7 @@ static enum tally_err add_facts(struct inbox *inbox, json_t *row)
     return err;
 }
 
-/* Without a home folder there is no default store, and every document is reported as missing. */
+/* Without a home folder there is no default store, so every document is missing. */
 static enum tally_err add_documents(struct inbox *inbox, json_t *review)
 {
     const json_t *requests = json_object_get(review, "requests");

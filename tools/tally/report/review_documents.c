@@ -142,7 +142,7 @@ static void add_comments(struct work *work, json_t *request)
     (void)json_object_set_new(request, "comments", list);
 }
 
-/* The ledger does not check what a request names as its cause, so `change` includes the model. */
+/* The ledger does not check the cause of a request, so `change` includes the model. */
 static enum tally_err add_change(const struct review_source *source, const struct event *asked,
                                  json_t *request)
 {
