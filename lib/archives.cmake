@@ -7,7 +7,7 @@ find_package(PkgConfig QUIET)
 if(PKG_CONFIG_FOUND)
   pkg_check_modules(CRYPTO QUIET libcrypto)
 endif()
-list(APPEND TALLY_ARCHIVES ${CRYPTO_STATIC_LIBRARIES} z)
+list(APPEND TALLY_ARCHIVES ${CRYPTO_STATIC_LIBRARIES} z zstd)
 list(REMOVE_ITEM TALLY_ARCHIVES dl pthread m rt) # parts of libc, which stays shared
 list(TRANSFORM TALLY_ARCHIVES REPLACE "^:lib(.*)\\.a$" "\\1") # from -l:libNAME.a
 list(REMOVE_DUPLICATES TALLY_ARCHIVES)

@@ -69,6 +69,7 @@ THIRD = {
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
     "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/workflow)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c",
+    "zstd.h": r"lib/artifact/formats/inflate\.c",
     "yaml.h": r"lib/config/\w+\.c",
     "popt.h": r"tools/tally/cli/cli\.c|node/main\.c",
     "protobuf-c": r"lib/formats/event/(rows/)?\w+\.[ch]|(lib/formats/record|lib/client|lib/governance/policy|node/net)/\w+\.c",

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "artifact/formats/inflate.h"
 #include "base/bytes.h"
 #include "base/os/file.h"
 
@@ -10,6 +11,9 @@ enum {
     END_SIZE = 64 * 1024 + 22,         /* the last record, with the longest comment */
     DIRECTORY_MAX = 256 * 1024 * 1024, /* a larger one counts as missing */
     ENTRY_SIZE = 46,                   /* before its name */
+    METHOD_STORED = 0,
+    METHOD_DEFLATE = 8,
+    METHOD_ZSTANDARD = 93,
 };
 
 /* Locate the central directory; returns false if it cannot be found. Sizes beyond 32 bits are
@@ -83,6 +87,8 @@ bool zip_next(struct zip *zip, struct zip_entry *ret_entry)
     *ret_entry = (struct zip_entry){.name = (const char *)entry + ENTRY_SIZE,
                                     .name_size = name,
                                     .size = bytes_little(entry + 24, 4),
+                                    .packed_size = bytes_little(entry + 20, 4),
+                                    .checksum = (uint32_t)bytes_little(entry + 16, 4),
                                     .method = (uint32_t)bytes_little(entry + 10, 2),
                                     .header_at = bytes_little(entry + 42, 4)};
     zip->at += ENTRY_SIZE + name + rest;
@@ -100,4 +106,30 @@ bool zip_find(int fd, const struct zip_entry *entry, uint64_t *ret_at)
     *ret_at = entry->header_at + sizeof header + bytes_little(header + 26, 2) +
               bytes_little(header + 28, 2);
     return true;
+}
+
+bool zip_extract(int fd, const struct zip_entry *entry, uint8_t *to)
+{
+    const size_t size = (size_t)entry->size, packed_size = (size_t)entry->packed_size;
+    uint64_t at = 0;
+    size_t written = 0;
+
+    /* Compression adds little to data that it cannot shrink. */
+    if (entry->packed_size > entry->size + entry->size / 8 + 1024 ||
+        entry->packed_size >= UINT32_MAX || !zip_find(fd, entry, &at))
+        return false;
+    uint8_t *packed = malloc(packed_size + 1);
+
+    if (packed != NULL && file_read_at(fd, packed, packed_size, at)) {
+        if (entry->method == METHOD_DEFLATE) {
+            written = inflate_start(bytes_of(packed, packed_size), to, size);
+        } else if (entry->method == METHOD_ZSTANDARD) {
+            written = inflate_zstandard(bytes_of(packed, packed_size), to, size);
+        } else if (entry->method == METHOD_STORED && packed_size == size) {
+            memcpy(to, packed, size);
+            written = size;
+        }
+    }
+    free(packed);
+    return written == size && inflate_checksum(bytes_of(to, size)) == entry->checksum;
 }

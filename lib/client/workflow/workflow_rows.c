@@ -5,6 +5,7 @@
 
 #include "client/workflow/find/find.h"
 #include "client/workflow/notes.h"
+#include "client/workflow/result_file.h"
 #include "client/workflow/workflow.h"
 
 static const struct workflow_option tested_on[] = {
@@ -341,14 +342,20 @@ const struct workflow workflow_rows_making[] = {
     {.name = "evaluate",
      .type = EVENT_EVALUATION_RECORDED,
      .found = "manifest_root",
+     .filled = "suite suite_digest result",
      .more = tested_on,
+     .take = take_evaluation,
      .find = find_tested_on,
      .summary = "record the result of an evaluation of a version",
-     .text = "--tests is the file or directory of tests that were run. Its hash distinguishes "
-             "this suite from another one with the same name.",
-     .example =
-         "--version=credit-scorer/7 --category=fairness --suite=bias-1 --tests=bias.yaml "
-         "--result=passed --metrics=parity=0.97"},
+     .text =
+         "--report reads the metrics, the suite, the test digest and the tool from a result "
+         "file of lm-evaluation-harness or Inspect, or from a JSON or CSV table. Other options "
+         "have priority over the file. If the file has several tasks, --suite selects one. "
+         "Without --result, the result is 'measured', and the policy's thresholds decide.\n\n"
+         "--tests is the file or directory of tests that were run. Its hash distinguishes "
+         "this suite from another one with the same name. Without a result file, --suite and "
+         "--tests are required.",
+     .example = "--version=credit-scorer/7 --category=quality --report=results.json"},
     {.name = "evaluate retract",
      .type = EVENT_EVALUATION_RETRACTED,
      .more = retracted,

@@ -2,6 +2,7 @@
 #include <stddef.h>
 
 #include "client/workflow/find/find.h"
+#include "client/workflow/result_file.h"
 #include "client/workflow/workflow.h"
 
 static const struct workflow_option environment[] = {
@@ -40,7 +41,13 @@ static const struct workflow_option withdrawn[] = {
 
 static const struct workflow_option emergency[] = {EMERGENCY, {.name = ""}};
 static const struct workflow_option retired[] = {LIVE_VERSION, EMERGENCY, {.name = ""}};
-static const struct workflow_option monitored[] = {LIVE_VERSION, {.name = ""}};
+static const struct workflow_option monitored[] = {
+    LIVE_VERSION,
+    {.name = "suite",
+     .argument = "NAME",
+     .text = "the task to read, if the report has several"},
+    {.name = ""},
+};
 
 static const struct workflow_option exported[] = {
     {.name = "log",
@@ -208,13 +215,16 @@ const struct workflow workflow_rows_using[] = {
      .example = "--endpoint=scoring-eu --method=files --root=/srv/model"},
     {.name = "monitor",
      .type = EVENT_MONITORING_REPORTED,
-     .filled = "manifest_root to_ms",
+     .filled = "manifest_root to_ms outcome",
      .more = monitored,
-     .take = take_version,
+     .take = take_monitoring,
      .find = find_monitored,
      .summary = "record the result of monitoring an endpoint over a period",
      .text = "The report is about the live version. If several are live, --version or --root "
-             "selects one. The period ends at the current time, unless --to gives its end.",
+             "selects one. The period ends at the current time, unless --to gives its end.\n\n"
+             "Without --metrics, the metrics are read from the report if it is a result file, "
+             "as in 'tally evaluate'. Without --outcome, the outcome is 'measured', and the "
+             "policy's thresholds decide.",
      .example = "--endpoint=scoring-eu --kind=drift --outcome=within --from=-1d "
                 "--report=drift.json --metrics=psi=0.04"},
     {.name = "anchor",

@@ -1,0 +1,157 @@
+/* Splits CSV and TSV text (RFC 4180, with any of four separators) into a table. */
+#include <strings.h>
+
+#include "artifact/results/reader.h"
+
+static const char separators[] = "\t;,|"; /* the earlier one wins a tie */
+
+struct cursor {
+    struct reader *reader;
+    const char *at; /* NUL-terminated */
+    char *to;       /* receives the cells, which are no longer than the text */
+    char separator;
+    uint32_t line;
+};
+
+/* Chooses the separator that occurs, outside quotes, in the most lines. */
+static char find_separator(const char *text)
+{
+    uint32_t best_lines = 0;
+    char best = ',';
+
+    for (const char *separator = separators; *separator != '\0'; separator++) {
+        bool quoted = false, seen = false;
+        uint32_t lines = 0;
+
+        for (const char *at = text; *at != '\0'; at++) {
+            quoted = quoted != (*at == '"');
+            lines += !quoted && !seen && *at == *separator ? 1 : 0;
+            if (!quoted) seen = *at == *separator || (seen && *at != '\n' && *at != '\r');
+        }
+        if (lines > best_lines) best = *separator;
+        if (lines > best_lines) best_lines = lines;
+    }
+    return best;
+}
+
+static bool ends_cell(const struct cursor *cursor)
+{
+    return *cursor->at == cursor->separator || strchr("\r\n", *cursor->at) != NULL;
+}
+
+static void copy_quoted(struct cursor *cursor)
+{
+    const uint32_t line = cursor->line;
+
+    for (cursor->at++; *cursor->at != '\0'; cursor->at++) {
+        if (*cursor->at == '"' && *++cursor->at != '"') {
+            cursor->at += strspn(cursor->at, " ");
+            if (ends_cell(cursor)) return;
+            break;
+        }
+        cursor->line += *cursor->at == '\n' ? 1 : 0;
+        *cursor->to++ = *cursor->at;
+    }
+    reader_fail(cursor->reader, TALLY_E_INVALID,
+                "line %u has a quoted cell that does not end with a quotation mark", line);
+}
+
+/* Replaces no-break spaces, which spreadsheets put before "%", and trims white space. */
+static const char *tidy(char *cell)
+{
+    char *to = cell;
+
+    for (const char *at = cell; *at != '\0';) {
+        const size_t space = strncmp(at, "\xc2\xa0", 2) == 0       ? 2
+                             : strncmp(at, "\xe2\x80\xaf", 3) == 0 ? 3
+                                                                   : 0;
+
+        *to++ = space > 0 ? ' ' : *at;
+        at += space > 0 ? space : 1;
+    }
+    while (to > cell && strchr(" \t\r\n", to[-1]) != NULL) to--;
+    *to = '\0';
+    return cell + strspn(cell, " \t\r\n");
+}
+
+/* Reads one line. Its count excludes the empty cells at the end; *ret_all includes them. */
+static struct table_row read_row(struct cursor *cursor, uint32_t *ret_all)
+{
+    struct reader *reader = cursor->reader;
+    struct table_row row = {.line = cursor->line};
+    bool more = true;
+
+    for (*ret_all = 0; more && reader->err == TALLY_OK;) {
+        char *cell = cursor->to;
+
+        cursor->at += strspn(cursor->at, " ");
+        if (*cursor->at == '"') copy_quoted(cursor);
+        while (!ends_cell(cursor)) *cursor->to++ = *cursor->at++;
+        *cursor->to++ = '\0';
+        row.cells = reader_allocated(
+            reader, arena_grow(reader->arena, row.cells, *ret_all, sizeof *row.cells));
+        if (row.cells == NULL) return (struct table_row){0};
+        row.cells[*ret_all] = tidy(cell);
+        if (row.cells[(*ret_all)++][0] != '\0') row.count = *ret_all;
+        more = *cursor->at == cursor->separator;
+        cursor->at += more ? 1 : 0;
+    }
+    cursor->at += strspn(cursor->at, "\r") > 0 ? 1 : 0;
+    cursor->at += *cursor->at == '\n' ? 1 : 0;
+    cursor->line++;
+    return row;
+}
+
+/* Adds a row below the header, or replaces a header that turns out to be a title. */
+static void add_row(struct reader *reader, struct table *table, struct table_row row,
+                    uint32_t all)
+{
+    enum results_number kind;
+    char number[NUMBER_TEXT_SIZE];
+
+    if (table->count > 0 && table->rows[0].count == 1) {
+        const bool is_number = number_parse(row.cells[0], &kind, number);
+
+        if (table->count == 1 && !is_number) table->count = 0;
+    }
+    const uint32_t width = table->count == 0 ? row.count : table->rows[0].count;
+
+    if (row.count > width || all < width)
+        reader_fail(reader, TALLY_E_INVALID, "line %u has %u cells, but line %u has %u%s",
+                    row.line, all, table->rows[0].line, width,
+                    all > width && table->separator == ','
+                        ? "; put quotes around names and numbers that contain a comma"
+                        : "");
+    row.count = width;
+    table->rows = reader_allocated(
+        reader, arena_grow(reader->arena, table->rows, table->count, sizeof row));
+    if (table->rows != NULL) table->rows[table->count++] = row;
+}
+
+void csv_read(struct reader *reader, struct bytes text)
+{
+    struct cursor cursor = {.reader = reader, .at = (const char *)text.data, .line = 1};
+    const char *hint = cursor.at + (*cursor.at == '"' ? 1 : 0);
+    struct table table = {0};
+
+    if (strlen(cursor.at) != text.size)
+        reader_fail(reader, TALLY_E_INVALID, "it is not a text file; save it as CSV in UTF-8");
+    if (reader->err != TALLY_OK) return;
+    cursor.to = reader_allocated(reader, arena_alloc(reader->arena, text.size + 1));
+    if (strncasecmp(hint, "sep=", 4) == 0 && hint[4] != '\0' && strchr(separators, hint[4])) {
+        cursor.separator = hint[4];
+        cursor.at += strcspn(cursor.at, "\r\n");
+    } else {
+        cursor.separator = find_separator(cursor.at);
+    }
+    table.separator = cursor.separator;
+    while (reader->err == TALLY_OK && *cursor.at != '\0') {
+        uint32_t all = 0;
+        const struct table_row row = read_row(&cursor, &all);
+
+        if (row.count == 0 || (table.count == 0 && strncmp(row.cells[0], "# ", 2) == 0))
+            continue;
+        add_row(reader, &table, row, all);
+    }
+    if (reader->err == TALLY_OK && table.count > 0) table_read(reader, &table, "");
+}

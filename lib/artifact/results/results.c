@@ -1,0 +1,165 @@
+/* Reads a result file, decodes its text, and selects the parser. */
+#include "artifact/results/results.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "artifact/results/reader.h"
+#include "base/os/file.h"
+
+enum { HEAD_SIZE = 256 };
+
+/* ---- encodings ----------------------------------------------------------------------- */
+
+static uint32_t unit_at(struct bytes text, size_t at, bool big)
+{
+    return (uint32_t)text.data[at + (big ? 0 : 1)] << 8 | text.data[at + (big ? 1 : 0)];
+}
+
+/* Converts UTF-16 to UTF-8 in `to`, which holds 3/2 of its size. Returns the size, and writes
+ * a NUL for an unpaired surrogate. */
+static size_t from_utf16(struct bytes text, bool big, uint8_t *to)
+{
+    static const uint8_t leads[] = {0x00, 0xc0, 0xe0, 0xf0};
+    size_t size = 0;
+
+    for (size_t at = 0; at + 1 < text.size; at += 2) {
+        uint32_t code = unit_at(text, at, big);
+
+        if (code >> 10 == 0x36 && at + 3 < text.size &&
+            unit_at(text, at + 2, big) >> 10 == 0x37) {
+            at += 2;
+            code = 0x10000 + ((code & 0x3ff) << 10) + (unit_at(text, at, big) & 0x3ff);
+        } else if (code >> 11 == 0x1b) {
+            code = 0;
+        }
+        uint32_t more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+
+        to[size++] = (uint8_t)(leads[more] | code >> 6 * more);
+        while (more-- > 0) to[size++] = (uint8_t)(0x80 | (code >> 6 * more & 0x3f));
+    }
+    return size;
+}
+
+/* Returns the text in UTF-8, without byte-order marks. `data` and the result end with a NUL.
+ * The result points into `data`, or into *ret_copy, which the caller frees. */
+static struct bytes decode_text(struct reader *reader, struct bytes data, uint8_t **ret_copy)
+{
+    const uint32_t first = data.size < 2 ? 0 : unit_at(data, 0, true);
+    const bool big = first == 0xfeff || (first > 0 && first < 0x80);
+
+    if (big || first == 0xfffe || (first > 0 && first < 0x8000 && (first & 0xff) == 0)) {
+        *ret_copy = reader_allocated(reader, malloc(data.size / 2 * 3 + 2));
+        if (*ret_copy == NULL) return bytes_of("", 0);
+        size_t size = from_utf16(data, big, *ret_copy);
+
+        if (data.size % 2 != 0) (*ret_copy)[size++] = '\0'; /* which no parser accepts */
+        (*ret_copy)[size] = '\0';
+        data = bytes_of(*ret_copy, size);
+    }
+    while (bytes_begin_with(data, bytes_of("\xef\xbb\xbf", 3)))
+        data = bytes_of(data.data + 3, data.size - 3);
+    return data;
+}
+
+/* ---- formats ------------------------------------------------------------------------- */
+
+static char first_character(struct bytes text)
+{
+    return ((const char *)text.data)[strspn((const char *)text.data, " \t\r\n")];
+}
+
+static void read_json(struct reader *reader, struct bytes text)
+{
+    const struct elements document = element_open_document(reader, text);
+
+    if (harness_matches(document))
+        harness_read(reader, document);
+    else if (inspect_matches(document))
+        inspect_read(reader, document);
+    else
+        plain_json_read(reader, document, first_character(text) == '[');
+}
+
+static void read_text(struct reader *reader, int fd, size_t size)
+{
+    uint8_t *data = reader_allocated(reader, malloc(size + 1)), *copy = NULL;
+
+    if (data != NULL && !file_read_at(fd, data, size, 0))
+        reader_fail(reader, TALLY_E_IO, "it cannot be read to its end");
+    if (data != NULL && reader->err == TALLY_OK) {
+        data[size] = '\0';
+        hash_sha256(data, size, &reader->results->file_digest);
+        const struct bytes text = decode_text(reader, bytes_of(data, size), &copy);
+
+        if (reader->results->format == RESULTS_JSON)
+            read_json(reader, text);
+        else
+            csv_read(reader, text);
+    }
+    free(copy);
+    free(data);
+}
+
+/* Selects the format from the first bytes. Returns whether they show that the file is meant as
+ * results. */
+static bool read_file(struct reader *reader, int fd, uint64_t size)
+{
+    uint8_t head[HEAD_SIZE + 1] = {0}, *copy = NULL;
+    const size_t head_size = size < HEAD_SIZE ? (size_t)size : HEAD_SIZE;
+
+    if (!file_read_at(fd, head, head_size, 0))
+        reader_fail(reader, TALLY_E_IO, "it cannot be read");
+    if (memcmp(head, "PK\3\4", 4) == 0) {
+        inspect_read_archive(reader, fd, size);
+        if (reader->results->format == RESULTS_INSPECT) return true;
+        reader_fail(
+            reader, TALLY_E_INVALID,
+            "it is a zip file, but not a complete Inspect log; save a spreadsheet as CSV");
+        return false;
+    }
+    const struct bytes text = decode_text(reader, bytes_of(head, head_size), &copy);
+    const char first = first_character(text);
+    const bool is_json = first == '{' || first == '[';
+    const bool is_rich_text = bytes_begin_with(text, bytes_of("{\\rtf", 5));
+    const int size_max = is_json ? RESULTS_JSON_SIZE_MAX : RESULTS_TABLE_SIZE_MAX;
+
+    free(copy);
+    reader->results->format = is_json ? RESULTS_JSON : RESULTS_TABLE;
+    if (size > (uint64_t)size_max)
+        reader_fail(reader, TALLY_E_TOO_LARGE,
+                    "it is larger than %d MiB, the limit for %s; use a file with only the "
+                    "aggregated metrics",
+                    size_max >> 20, is_json ? "JSON" : "a table");
+    if (reader->err == TALLY_OK) read_text(reader, fd, (size_t)size);
+    return first == '{' && !is_rich_text;
+}
+
+enum tally_err results_read(const char *path, struct arena *arena, struct results *ret_results)
+{
+    struct reader reader = {.arena = arena, .results = ret_results};
+    const char *dot = strrchr(path, '.');
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    bool meant = dot != NULL && reader_word_in(".csv .tsv .json .eval", dot);
+    struct stat info;
+
+    *ret_results = (struct results){.tool = ""};
+    if (fd < 0 || fstat(fd, &info) != 0)
+        reader_fail(&reader, errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s",
+                    strerror(errno));
+    else if (!S_ISREG(info.st_mode))
+        reader_fail(&reader, TALLY_E_INVALID, "it is not a regular file");
+    else
+        meant |= read_file(&reader, fd, (uint64_t)info.st_size);
+    if (fd >= 0) (void)close(fd);
+    reader_finish(&reader);
+    if (meant || reader.err == TALLY_OK || reader.err == TALLY_E_IO ||
+        reader.err == TALLY_E_NOT_FOUND)
+        return reader.err;
+    ret_results->format = RESULTS_OTHER; /* `why` keeps the reason */
+    ret_results->tasks_count = 0;
+    return TALLY_OK;
+}

@@ -1,0 +1,74 @@
+/* results - Parses the result files of evaluation tools: lm-evaluation-harness, Inspect, and
+ * plain JSON or CSV tables. docs/reference/result-files.md describes the formats.
+ *
+ * Numbers stay text, so that they keep the digits that the tool wrote. Everything that a result
+ * points to is in the caller's arena. Thread-safe: no shared state. */
+#ifndef RESULTS_RESULTS_H
+#define RESULTS_RESULTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
+
+#include "base/arena.h"
+#include "crypto/hash.h"
+
+enum {
+    RESULTS_JSON_SIZE_MAX = 256 * 1024 * 1024,      /* a JSON file, or one archive entry */
+    RESULTS_TABLE_SIZE_MAX = 1024 * 1024,           /* a CSV or TSV file */
+    RESULTS_UNPACKED_SIZE_MAX = 2047 * 1024 * 1024, /* all entries read from an archive */
+    RESULTS_MEMORY_MAX = 256 * 1024 * 1024,         /* a suitable limit for the arena */
+    RESULTS_VALUES_MAX = 16384,                     /* of all tasks in one file */
+    RESULTS_COLUMNS_MAX = 512,                      /* keys in a list of JSON records */
+    RESULTS_WHY_SIZE = 700,
+};
+
+enum results_format {
+    RESULTS_OTHER, /* a document that is none of the formats, such as a PDF file */
+    RESULTS_TABLE,
+    RESULTS_JSON,
+    RESULTS_HARNESS,
+    RESULTS_INSPECT,
+};
+
+enum results_number {
+    RESULTS_FINITE,
+    RESULTS_NOT_FINITE, /* NaN or an infinity */
+    RESULTS_MISSING,    /* an empty cell, null or "N/A" */
+};
+
+struct results_metric {
+    const char *name;
+    const char *group; /* "" for the overall value */
+    enum results_number kind;
+    const char *number; /* if finite, [-]DIGITS[e[-]DIGITS]; otherwise as written */
+};
+
+/* The results of one test. */
+struct results_task {
+    const char *name;         /* as the file has it; "" if it has none */
+    struct tally_hash digest; /* of the test; the same for every model */
+    bool digest_weak;         /* the file does not describe the test; only names were hashed */
+    bool covers_all;          /* it aggregates all other tasks of the file */
+    const char *incomplete;   /* why the run does not cover the whole test, or NULL */
+    struct results_metric *metrics; /* sorted by name and group, without duplicates */
+    uint32_t metrics_count;
+};
+
+struct results {
+    enum results_format format; /* also set after an error */
+    const char *tool;           /* its name and version, or "" */
+    struct results_task *tasks;
+    uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */
+    struct tally_hash file_digest; /* of the bytes that were parsed; zero for an archive */
+    char why[RESULTS_WHY_SIZE];    /* after an error: the cause and remedy, without the path */
+};
+
+/* Parse the regular file at `path`. Its content selects the format. A file that cannot be
+ * parsed is an error if its name or its beginning shows that it is meant as results, and
+ * otherwise has the format RESULTS_OTHER. Errors: TALLY_E_INVALID, TALLY_E_TOO_LARGE,
+ * TALLY_E_NOT_FOUND, TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err results_read(const char *path, struct arena *arena,
+                                            struct results *ret_results);
+
+#endif

@@ -1,0 +1,16 @@
+/* result_file - The `take` callbacks that fill an evaluation or a monitoring report from the
+ * result file of --report (artifact/results/results.h).
+ *
+ * Options have priority over the file. Errors, reported: TALLY_E_INVALID, TALLY_E_TOO_LARGE,
+ * TALLY_E_LEVEL, TALLY_E_NO_MEMORY, and those of files and of the client. One thread. */
+#ifndef WORKFLOW_RESULT_FILE_H
+#define WORKFLOW_RESULT_FILE_H
+
+#include "client/workflow/workflow.h"
+
+/* The suite, test digest, metrics, tool and result of `tally evaluate`. */
+enum tally_err take_evaluation(struct workflow_run *run);
+/* The metrics, tool and outcome of `tally monitor`, after take_version(). */
+enum tally_err take_monitoring(struct workflow_run *run);
+
+#endif
