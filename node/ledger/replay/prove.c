@@ -46,3 +46,26 @@ enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *co
                                                 notes, arena, ret_extra, diag)
                            : err;
 }
+
+enum tally_err replay_prove_answer(struct ledger_replay *replay,
+                                   const struct eligibility_question *question,
+                                   struct arena *arena, struct proof_extra *ret_extra,
+                                   struct tally_diag *diag)
+{
+    struct status_notes *notes = arena_zalloc(arena, 1, sizeof *notes);
+    const struct entries stored = entries_stored(replay->store, arena, diag);
+    struct eligibility_question now = *question;
+    struct status_answer answer;
+
+    if (notes == NULL) return TALLY_E_NO_MEMORY;
+    if (!replay->ledger->mapped) return TALLY_E_LEVEL;
+    enum tally_err err = replay_flush(replay, diag);
+    if (err != TALLY_OK) return err;
+    notes->from = &stored;
+    now.time_ms = ledger_time_ms(replay->ledger);
+    const struct entries entries = status_entries(notes, arena, diag);
+    err = status_find(&entries, &now, &answer);
+    return err == TALLY_OK ? ledger_prove_notes(replay->ledger->state_tree, replay_size(replay),
+                                                notes, arena, ret_extra, diag)
+                           : err;
+}

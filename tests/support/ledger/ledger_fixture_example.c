@@ -105,6 +105,10 @@ void fixture_example_put(struct fixture *fixture, const struct fixture_spec *spe
 
     event->payload_case = example->payload_case;
     event->ledger_genesis = example->ledger_genesis; /* whichever member of the union it is */
+    if (event->n_commitments == 0) {                 /* principal.named needs one */
+        event->n_commitments = example->n_commitments;
+        event->commitments = example->commitments;
+    }
     if (spec->payload == NULL) adjust(spec, event);
 }
 

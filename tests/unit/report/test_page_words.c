@@ -1,11 +1,16 @@
 /* Goal: every type of event has a sentence, and it names what it promises to name. Method: an
  * event of each type, as fixtures make them, allowed and denied, in each edition; a field that
- * is misspelt leaves a gap. */
+ * is misspelt leaves a gap. From edition 2 on, no field of any type and no value of any enum
+ * appears as an identifier or a raw number. */
 #include <check.h>
+#include <jansson.h>
+#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "formats/event/event_describe.h"
+#include "formats/event/event_fields.h"
 #include "report/evidence/page.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
@@ -31,6 +36,33 @@ static void teardown(void)
     fixture_close(&fixture);
 }
 
+static char *written;
+static size_t written_size;
+
+static FILE *begin(void)
+{
+    page.to = open_memstream(&written, &written_size);
+    ck_assert_ptr_nonnull(page.to);
+    return page.to;
+}
+
+/* What was written, without its markup; free() it. With `hide`, hashes and the texts that users
+ * chose are left out. */
+static char *end(bool hide)
+{
+    ck_assert_int_eq(fclose(page.to), 0);
+    char *to = written;
+
+    for (const char *from = written; *from != '\0'; from++) {
+        if (hide && (strncmp(from, "<bdi>", 5) == 0 || strncmp(from, "<code>", 6) == 0))
+            from = strstr(from, "</");
+        if (*from == '<') from = strchr(from, '>');
+        if (*from != '>') *to++ = *from;
+    }
+    *to = '\0';
+    return written;
+}
+
 /* The sentence, without its markup; free() it. */
 static char *tell(enum event_type type, bool allowed)
 {
@@ -48,26 +80,16 @@ static char *tell(enum event_type type, bool allowed)
     const struct bytes event = fixture_event(&fixture, &spec);
     struct replay_item *item = calloc(1, sizeof *item);
     struct tally_diag diag = {""};
-    char *text = NULL, *to;
-    size_t size;
 
     ck_assert_ptr_nonnull(item);
     ck_assert_msg(event_decode(event, fixture.arena, &item->event, &diag) == TALLY_OK, "%s",
                   diag.text);
     item->record.kind = RECORD_EVENT;
     item->record.event.decision.allowed = allowed;
-    page.to = open_memstream(&text, &size);
-    ck_assert_ptr_nonnull(page.to);
+    (void)begin();
     page_sentence(&page, item);
-    ck_assert_int_eq(fclose(page.to), 0);
     free(item);
-    to = text;
-    for (const char *from = text; *from != '\0'; from++) {
-        if (*from == '<') from = strchr(from, '>');
-        if (*from != '>') *to++ = *from;
-    }
-    *to = '\0';
-    return text;
+    return end(false);
 }
 
 START_TEST(sentence)
@@ -95,6 +117,109 @@ START_TEST(sentence)
 }
 END_TEST
 
+/* Ends the text, which must have no underscore, no enum name, no "12e17", no long run of
+ * digits, no abbreviated unit and no empty value. */
+static void expect_readable(const char *name)
+{
+    regex_t raw;
+    char *text = end(true);
+
+    ck_assert_int_eq(regcomp(&raw,
+                             "_|[A-Z]{6}|[0-9]e-?[0-9]|(^|[^.0-9])[0-9]{5}|"
+                             "(^| )(ms|ppm|wh|flop|exponent)[ :]|\\(\\)|null",
+                             REG_EXTENDED | REG_NOSUB),
+                     0);
+    ck_assert_msg(regexec(&raw, text, 0, NULL, 0) != 0, "%s: %s", name, text);
+    regfree(&raw);
+    free(text);
+}
+
+static void check_field(enum event_type type, const char *name, json_t *value)
+{
+    (void)begin();
+    page_field(&page, type, name, value);
+    ck_assert_int_eq(fflush(page.to), 0);
+    ck_assert_msg(strcmp(written + written_size - 2, ": ") != 0, "no value: %s", written);
+    expect_readable(name);
+}
+
+/* A value for a field that the examples may leave out, with enum value number `n`. */
+static json_t *value_of(const struct event_message *message, const struct event_field *row,
+                        size_t n)
+{
+    if (row->form == FORM_ENUM) {
+        while (event_field_value(message, row, n, NULL) == NULL) n--;
+        return json_string(event_field_value(message, row, n, NULL));
+    }
+    if (row->form == FORM_NUMBER || row->form == FORM_TIME) return json_integer(1790000000001);
+    if (row->form == FORM_FLAG) return json_true();
+    if (row->form != FORM_PART || row->part == NULL) return json_string("a");
+    if (row->part == &event_part_decimal)
+        return json_pack("{s:i, s:i}", "value", 12, "exponent", 17);
+    json_t *object = json_object();
+    for (size_t i = 0; i < row->part->fields_count; i++)
+        json_object_set_new(object, row->part->fields[i].name,
+                            value_of(row->part, &row->part->fields[i], n));
+    return object;
+}
+
+START_TEST(fields)
+{
+    enum { ENUM_VALUES_MAX = 16 };
+    const enum event_type type = types[_i];
+    const struct event_message *message = event_payload(type);
+    char name[EVENT_PAYLOAD_NAME_SIZE];
+    struct bytes text;
+    const char *key;
+    json_t *value;
+
+    page.edition = page_edition(PACK_EDITION);
+    ck_assert_int_eq(event_example(type, fixture.arena, &text), TALLY_OK);
+    json_t *example = json_loads((const char *)text.data, 0, NULL);
+    json_object_foreach(json_object_get(example, event_payload_name(type, name)), key, value)
+        check_field(type, key, value);
+    json_decref(example);
+    for (size_t i = 0; i < message->fields_count * ENUM_VALUES_MAX; i++) {
+        const struct event_field *row = &message->fields[i / ENUM_VALUES_MAX];
+
+        value = value_of(message, row, i % ENUM_VALUES_MAX);
+        check_field(type, row->name, value);
+        json_decref(value);
+    }
+    if (type == EVENT_LEDGER_GENESIS) return;
+    char *told = tell(type, true);
+    ck_assert_msg(strstr(told, event_type_info(type)->name) == NULL, "%s", told);
+    free(told);
+}
+END_TEST
+
+START_TEST(decimals)
+{
+    static const struct {
+        int64_t value, exponent;
+        const char *text;
+    } cases[] = {{93, -2, "0.93"},
+                 {0, -400, "0"},
+                 {-15, -1, "-1.5"},
+                 {1200, -2, "12"},
+                 {12, 5, "1,200,000"},
+                 {15, -7, "0.0000015"},
+                 {12, 17,
+                  "1.2\xc2\xa0\xc3\x97\xc2\xa0"
+                  "1018"},
+                 {5, -324,
+                  "5\xc2\xa0\xc3\x97\xc2\xa0"
+                  "10-324"},
+                 {INT64_MIN, -18, "-9.223372036854775808"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        page_decimal(begin(), cases[i].value, cases[i].exponent);
+        ck_assert_str_eq(end(false), cases[i].text);
+        free(written);
+    }
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("page words");
@@ -102,6 +227,8 @@ static Suite *make_suite(void)
 
     tcase_add_checked_fixture(tc, setup, teardown);
     tcase_add_loop_test(tc, sentence, 0, sizeof types / sizeof types[0]);
+    tcase_add_loop_test(tc, fields, 0, sizeof types / sizeof types[0]);
+    tcase_add_test(tc, decimals);
     suite_add_tcase(suite, tc);
     return suite;
 }

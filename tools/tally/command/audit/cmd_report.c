@@ -346,6 +346,11 @@ static const struct cli_option pack_options[] = {
      .required = true,
      .argument = "DIR",
      .text = "directory to create for the evidence pack"},
+    {.name = "without",
+     .type = CLI_TEXT,
+     .argument = "WHAT",
+     .text = "leave out all 'documents', or the 'personal' ones: names, reasons, comments, "
+             "other salted documents and those of the data class personal"},
     COMMON_OPTIONS};
 
 static const struct cli_exit exits[] = {
@@ -432,9 +437,11 @@ REPORT(command_report_bundle, "bundle", bundle_options,
 REPORT(command_report_pack, "pack", pack_options,
        "write an evidence pack: a readable page and a receipt for each record",
        "Writes a directory with one printable, offline page that describes the decisions about "
-       "a version or in an environment, who made them, and on what evidence. The receipts in "
-       "the directory prove each statement on the page, and 'tally verify' checks both the "
-       "receipts and the page. With --from and --to, the pack covers the records in that "
+       "a version or in an environment, who made them, and on what evidence. The page opens "
+       "with the verdict of 'tally check' and a summary. The "
+       "directory also has the documents that the records name, except erased ones, and the "
+       "proofs of each statement on the page. 'tally verify' checks all of these files. With "
+       "--from and --to, the pack covers the records in that "
        "interval and every record that they depend on.",
        " --subject=model/credit-scorer/version/7 --out=scorer-evidence");
 REPORT(

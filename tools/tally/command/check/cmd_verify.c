@@ -483,9 +483,9 @@ const struct cli_command command_verify = {
         "If the directory does not match the recorded artifact, the command names the files "
         "that differ. For this it uses the file list that was written next to the receipt, "
         "PROOF.files. The verdict does not depend on that list.\n\n"
-        "If PROOF is a directory written by 'tally report pack', the command verifies every "
-        "receipt in it and checks that the evidence page matches the receipts. It names each "
-        "file that was altered.\n\n"
+        "If PROOF is a directory written by 'tally report pack', the command verifies its "
+        "proofs and documents, and checks that the evidence page matches them. It names each "
+        "file that was altered, and each document that is absent.\n\n"
         "With --environment, PROOF is a status proof from 'tally check --out'. The command "
         "evaluates the rules again on the ledger state in the proof. It gives the answer and "
         "the exit status of 'tally check', as of the time of the proof.",

@@ -95,3 +95,22 @@ void html_brief(FILE *to, const char *text, size_t max)
     }
     if (count > max) (void)fputs("\xe2\x80\xa6", to);
 }
+
+size_t html_lines(FILE *to, const char *text, size_t max)
+{
+    const char *at = text;
+
+    while (*at != '\0' && (size_t)(at - text) < max) {
+        const char *from = at;
+        const uint32_t character = next(&at);
+
+        if ((character == 0xfeff && from == text) || (character == '\r' && *at == '\n') ||
+            (character == '\n' && *at == '\0'))
+            continue;
+        if (character == '\n' || character == '\t')
+            (void)fputc((int)character, to);
+        else
+            put(to, from, at, character);
+    }
+    return (size_t)(at - text);
+}

@@ -15,5 +15,9 @@ void html_word(FILE *to, const char *text);
 /* Like html_text(), truncated for diagrams to at most `max` whole characters, including the
  * ellipsis. */
 void html_brief(FILE *to, const char *text, size_t max);
+/* Like html_text(), for an element that preserves white space: it keeps tabs and line ends, and
+ * omits a byte-order mark and the last line end. It stops at the first character that begins
+ * after `max` bytes, and returns the number of bytes that it has read. */
+size_t html_lines(FILE *to, const char *text, size_t max);
 
 #endif

@@ -19,6 +19,7 @@
 #include "formats/note/tlogproof.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
+#include "report/evidence/pack_documents.h"
 #include "report/evidence/page_edition.h"
 
 enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8, PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
@@ -109,6 +110,18 @@ enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_er
     return err;
 }
 
+bool pack_ignores(const char *name)
+{
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+           (leftover(name, false, 0) && !leftover_always(name));
+}
+
+enum tally_err pack_foreign(struct json_t *faults, const char *path)
+{
+    return pack_fault(faults, path, TALLY_E_MISMATCH,
+                      "the file does not belong to the pack; remove it");
+}
+
 /* ---- the receipts of a folder ------------------------------------------------------------ */
 
 /* A checkpoint that some receipts contain. All have the same one unless a file was modified. */
@@ -160,8 +173,14 @@ static void check_foreign(struct reader *reader, const char *folder, const char 
 
     (void)snprintf(path, sizeof path, "%s%s%s", folder, folder[0] == '\0' ? "" : "/", name);
     if (!leftover(name, false, 0) && !(folder[0] == '\0' && file_belongs_to_volume(name)))
-        keep(reader, pack_fault(reader->faults, path, TALLY_E_MISMATCH,
-                                "the file does not belong to the pack; remove it"));
+        keep(reader, pack_foreign(reader->faults, path));
+}
+
+static bool is_part(const struct pack *pack, const char *name)
+{
+    return strcmp(name, PACK_PAGE) == 0 || strcmp(name, PACK_RECEIPTS) == 0 ||
+           (pack->edition != 1 &&
+            (strcmp(name, PACK_STATUS) == 0 || strcmp(name, PACK_DOCUMENTS) == 0));
 }
 
 /* Lists the receipts or, with `top`, the files next to the page. */
@@ -185,7 +204,7 @@ static void list(struct reader *reader, bool top)
         uint64_t number;
 
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) continue;
-        if (top && (strcmp(name, PACK_PAGE) == 0 || strcmp(name, PACK_RECEIPTS) == 0)) continue;
+        if (top && is_part(reader->pack, name)) continue;
         if (top || !number_of(name, &number) || reader->count > PACK_RECORDS_MAX)
             check_foreign(reader, folder, name);
         else
@@ -234,6 +253,7 @@ static enum tally_err take(struct reader *reader, uint64_t number, struct bytes 
     }
     pack->size = receipt->size;
     pack->expires_s = receipt->expires_s;
+    memcpy(pack->ledger_id.bytes, receipt->ledger_id, sizeof pack->ledger_id.bytes);
     if (strcmp(receipt->kind, "event") == 0) {
         reader->records[pack->count++] = (struct pack_record){.index = number, .leaf = leaf};
         return TALLY_OK;
@@ -323,6 +343,13 @@ static enum tally_err learn_subjects(struct reader *reader)
                 err = TALLY_E_NO_MEMORY;
         }
         tally_story_add(&subject->story, leaf.data, leaf.size);
+        if (event->type == EVENT_VERSION_REGISTERED && record->event.decision.allowed) {
+            const struct tally_hash *root =
+                &event_artifact(event, event_type_info(event->type)->artifact)->manifest_root;
+
+            subject->root = arena_copy(reader->arena, bytes_of(root, sizeof *root)).data;
+            if (subject->root == NULL) err = TALLY_E_NO_MEMORY;
+        }
     }
     json_decref(known);
     free(record);
@@ -427,7 +454,7 @@ enum tally_err pack_read(struct cli *cli, const char *directory, struct bytes tr
         .directory = directory, .arena = arena, .pack = pack, .faults = faults};
     struct tally_diag diag = {""};
 
-    pack->count = pack->subjects_count = 0;
+    pack->count = pack->subjects_count = pack->verdicts_count = pack->documents_count = 0;
     reader.numbers = arena_zalloc(arena, RECEIPTS_MAX, sizeof *reader.numbers);
     reader.notes = arena_zalloc(arena, RECEIPTS_MAX, sizeof *reader.notes);
     pack->records = reader.records = arena_zalloc(arena, RECEIPTS_MAX, sizeof *reader.records);
@@ -448,5 +475,21 @@ enum tally_err pack_read(struct cli *cli, const char *directory, struct bytes tr
     }
     receipt_judge_close(reader.judge);
     arena_close(reader.file);
+    return err;
+}
+
+enum tally_err pack_read_attachments(struct pack_folder folder)
+{
+    if (folder.pack->edition < 2) return TALLY_OK;
+    enum tally_err err = arena_open(0, &folder.scratch);
+
+    if (err == TALLY_OK) err = pack_list_documents(&folder);
+    if (err == TALLY_OK) {
+        const enum tally_err verdicts = pack_read_verdicts(&folder);
+        const enum tally_err documents = pack_read_documents(&folder);
+
+        err = verdicts != TALLY_OK ? verdicts : documents;
+    }
+    arena_close(folder.scratch);
     return err;
 }

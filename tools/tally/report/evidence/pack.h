@@ -4,7 +4,10 @@
  * receipts/N.tlog-proof, the receipt of each record N (docs/reference/formats.md). The receipt
  * of the ledger's newest record also proves for which subjects the pack is complete.
  *
- * The page is generated only from the receipts and the question. A verifier generates it again,
+ * From edition 2 on, a pack also has status proofs, which give its verdict, and the documents
+ * that its records name.
+ *
+ * The page is generated only from those files and the question. A verifier generates it again,
  * and the result must be identical byte for byte. One thread. */
 #ifndef EVIDENCE_PACK_H
 #define EVIDENCE_PACK_H
@@ -21,8 +24,10 @@
 
 struct json_t;
 
-#define PACK_PAGE     "evidence.html"
-#define PACK_RECEIPTS "receipts"
+#define PACK_PAGE      "evidence.html"
+#define PACK_RECEIPTS  "receipts"
+#define PACK_STATUS    "status"
+#define PACK_DOCUMENTS "documents"
 
 enum {
     /* The edition of the page generator, which each page states. Any change to the output for
@@ -32,7 +37,7 @@ enum {
     PACK_RECORDS_MAX = 5000,
     PACK_SUBJECTS_MAX = 64, /* that one file proves to be complete */
     PACK_TEXT_SIZE = 160,
-    PACK_PATH_SIZE = sizeof PACK_RECEIPTS + sizeof "/18446744073709551615.tlog-proof",
+    PACK_PATH_SIZE = sizeof PACK_STATUS + 3 * (LIMIT_NAME_SIZE + 1) + sizeof ".tlog-proof",
 };
 
 /* The subject and the interval that the pack was requested for. */
@@ -51,6 +56,18 @@ struct pack_subject {
     const char *name;
     struct tally_story story; /* computed over the records in the pack */
     bool complete;            /* proven: the pack has all its records */
+    const uint8_t *root;      /* of a version whose registration is in the pack; or NULL */
+};
+
+/* The answer of `tally check` for a version in an environment, from a verified status proof. */
+struct pack_verdict {
+    const char *file, *version, *environment;
+    const char *reason;      /* as in struct tally_answer; "" for a yes */
+    uint64_t index, time_ms; /* of the approval */
+    uint64_t valid_until_ms; /* 0: no end is known */
+    uint32_t approvers_count, warnings_count;
+    const char *const *approvers;
+    const struct tally_warning *warnings; /* without their texts */
 };
 
 struct pack {
@@ -61,12 +78,31 @@ struct pack {
     uint32_t subjects_count;           /* their subjects, ordered by first record */
     struct pack_subject *subjects;
     struct bytes checkpoint; /* the signed note that all receipts have */
-    uint64_t size, time_ms;  /* records below it; time of the newest one */
-    uint64_t expires_s;      /* of the trust file, since 1970; 0: never */
+    struct tally_hash ledger_id;
+    uint64_t size, time_ms; /* records below it; time of the newest one */
+    uint64_t expires_s;     /* of the trust file, since 1970; 0: never */
+    uint32_t verdicts_count;
+    const struct pack_verdict *verdicts; /* by file name */
+    uint32_t documents_count;
+    const struct pack_document *documents; /* by record; see pack_documents.h */
+};
+
+/* A pack whose receipts are verified, while its other files are read. */
+struct pack_folder {
+    const char *directory;
+    struct bytes trust;
+    struct pack *pack;
+    struct arena *arena, *scratch; /* for the whole pack; for one file */
+    struct json_t *faults;
 };
 
 /* "receipts/97.tlog-proof". Returns `to`. */
 const char *pack_path(uint64_t index, char to[PACK_PATH_SIZE]);
+/* "status/scorer@2@production.tlog-proof" for model/scorer/version/2. Returns `to`. */
+const char *pack_verdict_path(const char *version, const char *environment,
+                              char to[PACK_PATH_SIZE]);
+/* Return whether the pack's verdict covers this version in the environment with this name. */
+bool pack_asks(const struct pack *pack, const char *version, const char *environment);
 /* Compare two uint64_t for qsort(). */
 int pack_compare_numbers(const void *a, const void *b);
 /* Return whether completeness can be proven for this subject. It cannot for principals,
@@ -80,14 +116,24 @@ uint32_t pack_count_complete(const struct pack *pack);
  * changing it needs a new edition. Returns `to`. */
 const char *pack_tell_complete(const struct pack *pack, char to[PACK_TEXT_SIZE]);
 
-/* Read the receipts in a folder and verify them against the trust file. The function fills all
- * of `pack` except its question and edition, allocating in the arena. It appends {file, error,
- * message} to `faults` for each problem, and returns the first one's error.
+/* Read the receipts in a folder and verify them against the trust file. The function fills the
+ * records and subjects of `pack`, allocating in the arena. The caller sets the edition
+ * first, or 0 if it is unknown. It appends {file, error, message} to `faults` for each problem,
+ * and returns the first one's error.
  * Errors: those of tally_receipt_verify(), TALLY_E_MISMATCH (a file does not belong to the
  * pack, or has a different checkpoint), TALLY_E_NOT_FOUND, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err pack_read(struct cli *cli, const char *directory,
                                          struct bytes trust, struct arena *arena,
                                          struct pack *pack, struct json_t *faults);
+/* Continue with the status proofs and the documents, once the receipts and the question are
+ * known. `folder.scratch` is ignored. Errors: as pack_read(). */
+TALLY_NODISCARD enum tally_err pack_read_attachments(struct pack_folder folder);
+/* The part of it that reads the status proofs (pack_verdicts.c). */
+TALLY_NODISCARD enum tally_err pack_read_verdicts(const struct pack_folder *folder);
+/* Return whether an entry of the subfolders of edition 2 is one that a file manager adds. */
+bool pack_ignores(const char *name);
+/* Append the fault that a file does not belong to the pack. Returns TALLY_E_MISMATCH. */
+enum tally_err pack_foreign(struct json_t *faults, const char *path);
 /* Append a fault to `faults`. Returns `err`. */
 enum tally_err pack_fault(struct json_t *faults, const char *file, enum tally_err err,
                           const char *format, ...) __attribute__((format(printf, 4, 5)));

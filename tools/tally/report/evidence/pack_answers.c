@@ -17,6 +17,41 @@ static enum tally_err choose_authorisation(struct pack_work *work,
     return err;
 }
 
+void pack_add_chain(const struct pack_work *work, struct proof_extra *extra)
+{
+    const struct links links = source_links(work->report->source);
+
+    extra->chain_count = proof_extra_chain_fits(links.list, links.count);
+    if (links.count > 0) extra->chain = links.list + links.count - extra->chain_count;
+}
+
+/* Without a proof, which a low feature level or a very large answer prevents, the page says
+ * that the status is not proven. */
+static enum tally_err prove_answer(struct pack_work *work, struct ledger_replay *replay,
+                                   const struct eligibility_question *question,
+                                   const char *name)
+{
+    struct proof_extra extra = {0};
+    struct bytes file;
+
+    arena_reset(work->other, 0);
+    enum tally_err err =
+        replay_prove_answer(replay, question, work->other, &extra, &work->diag);
+    if (err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE) return TALLY_OK;
+    pack_add_chain(work, &extra);
+    if (err == TALLY_OK)
+        err = prover_receipt(work->prover, replay_size(replay) - 1, &extra, work->other, &file,
+                             &work->diag);
+    if (err != TALLY_OK) return err;
+    struct pack_proof *proof = arena_alloc(work->report->arena, sizeof *proof);
+    if (proof == NULL) return TALLY_E_NO_MEMORY;
+    *proof = (struct pack_proof){.next = work->proofs,
+                                 .file = arena_copy(work->report->arena, file)};
+    (void)snprintf(proof->name, sizeof proof->name, "%s", name);
+    work->proofs = proof;
+    return proof->file.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
 static enum tally_err choose_for_version(struct pack_work *work, struct ledger_replay *replay,
                                          const char *version, const char *environment)
 {
@@ -25,14 +60,23 @@ static enum tally_err choose_for_version(struct pack_work *work, struct ledger_r
                                             .time_ms = report_now(work->report)};
     struct eligibility eligibility;
     struct subject_state subject_state;
+    char name[PACK_PATH_SIZE];
     bool found = false;
+
+    if (json_object_get(work->proven, pack_verdict_path(version, environment, name)) != NULL)
+        return TALLY_OK;
+    if (json_object_set_new(work->proven, name, json_true()) != 0) return TALLY_E_NO_MEMORY;
     enum tally_err err = subject_state_find(replay_entries(replay, &work->diag), version,
                                             strlen(version), &found, &subject_state);
 
     if (err != TALLY_OK || !subject_state.registered) return err;
     question.root = subject_state.manifest_root;
     err = replay_eligibility(replay, &question, &eligibility, &work->diag);
-    return err == TALLY_OK ? choose_authorisation(work, &eligibility) : err;
+    if (err == TALLY_OK) err = choose_authorisation(work, &eligibility);
+    if (err != TALLY_OK || environment[0] == '\0') return err;
+    /* The verifier takes the version's root from its registration. */
+    err = pack_choose_subject(work, version);
+    return err == TALLY_OK ? prove_answer(work, replay, &question, name) : err;
 }
 
 static const char *asked_environment(const struct report *report)
@@ -72,8 +116,12 @@ static enum tally_err choose_for_environment(struct pack_work *work,
         struct replay_item *item = arena_alloc(work->item, sizeof *item);
         if (item == NULL) return TALLY_E_NO_MEMORY;
         err = prover_record(work->prover, work->records[i], work->item, item, &work->diag);
-        if (err == TALLY_OK && item->event.type == EVENT_STAGE_TRANSITIONED)
+        if (err != TALLY_OK) break;
+        if (item->event.type == EVENT_STAGE_TRANSITIONED)
             err = choose_for_version(work, replay, item->event.subject,
+                                     asked_environment(work->report));
+        if (item->event.type == EVENT_DEPLOYMENT_STARTED)
+            err = choose_for_version(work, replay, item->event.deployment.version,
                                      asked_environment(work->report));
     }
     return err == TALLY_OK ? report_serving_visit(work->report, replay, choose_for_target)
@@ -93,6 +141,10 @@ enum tally_err pack_choose_answers(struct pack_work *work, struct ledger_replay 
     {
         if (err == TALLY_OK && version != NULL)
             err = choose_for_version(work, replay, version, json_string_value(value));
+    }
+    json_array_foreach(work->changes, i, value)
+    {
+        if (err == TALLY_OK) err = pack_choose(work, report_number(value));
     }
     json_array_foreach(work->upgrades, i, value)
     {

@@ -9,7 +9,7 @@
 #include "base/text/decimal.h"
 #include "cli/out.h"
 #include "formats/event/event_types.h"
-#include "report/evidence/pack.h"
+#include "report/evidence/pack_documents.h"
 
 enum {
     PAGE_SIZE_MAX = 512 * 1024 * 1024,
@@ -70,9 +70,10 @@ static enum tally_err take_question(struct check *check)
                           "verify it with a newer tally",
                           (unsigned long long)edition);
     if (whole) memcpy(question->subject, subject.data, subject.size);
-    check->pack.edition = (uint32_t)edition;
-    if (whole && edition > 0 && event_subject_kind(question->subject, NULL) != SUBJECT_NONE)
+    if (whole && edition > 0 && event_subject_kind(question->subject, NULL) != SUBJECT_NONE) {
+        check->pack.edition = (uint32_t)edition;
         return TALLY_OK;
+    }
     return pack_fault(
         check->faults, PACK_PAGE, TALLY_E_MALFORMED,
         "the second line of the page is not a valid header (edition, subject and interval)");
@@ -157,6 +158,55 @@ static enum tally_err compare_receipts(struct check *check)
     return err;
 }
 
+/* Detects missing status proofs. If the page has no more links than the pack has proofs, a link
+ * was changed, and the fault is in the page. */
+static enum tally_err compare_verdicts(struct check *check)
+{
+    static const char mark[] = "href=\"" PACK_STATUS "/";
+    const char *at = (const char *)check->page.data, *end = at + check->page.size;
+    char name[PACK_PATH_SIZE] = "", path[PATH_SIZE + PACK_PATH_SIZE];
+    uint32_t links = 0;
+
+    while ((at = memmem(at, (size_t)(end - at), mark, strlen(mark))) != NULL) {
+        at += strlen("href=\"");
+        const int size = (int)strcspn(at, "\"");
+
+        links++;
+        (void)snprintf(path, sizeof path, "%s/%.*s", check->directory, size, at);
+        if (!disk_exists(path)) (void)snprintf(name, sizeof name, "%.*s", size, at);
+    }
+    if (name[0] == '\0' || links <= check->pack.verdicts_count) return TALLY_OK;
+    return pack_fault(check->faults, name, TALLY_E_NOT_FOUND, "the file is missing");
+}
+
+/* Detects documents that were removed after the page was generated. */
+static enum tally_err compare_documents(struct check *check)
+{
+    static const char mark[] = "href=\"" PACK_DOCUMENTS "/";
+    const struct pack *pack = &check->pack;
+    const char *at = (const char *)check->page.data, *end = at + check->page.size;
+    json_t *linked = json_object(); /* stem -> path */
+    char stem[PACK_STEM_SIZE];
+    enum tally_err err = TALLY_OK;
+
+    while ((at = memmem(at, (size_t)(end - at), mark, strlen(mark))) != NULL) {
+        at += strlen("href=\"");
+        (void)snprintf(stem, sizeof stem, "%.*s", (int)strcspn(at, ".\""), at);
+        (void)json_object_set_new(linked, stem, json_stringn(at, strcspn(at, "\"")));
+    }
+    for (uint32_t i = 0; i < pack->documents_count; i++) {
+        const struct pack_file *file = pack->documents[i].file;
+        const char *path =
+            json_string_value(json_object_get(linked, pack_document_stem(&file->id, stem)));
+
+        if (file->path != NULL || path == NULL) continue;
+        err = pack_fault(check->faults, path, TALLY_E_NOT_FOUND, "the file is missing");
+        (void)json_object_del(linked, stem);
+    }
+    json_decref(linked);
+    return err;
+}
+
 /* Copies the rest of the line from the first byte that differs. */
 static void excerpt(struct bytes page, size_t at, char to[EXCERPT_SIZE])
 {
@@ -191,6 +241,68 @@ static enum tally_err compare_page(struct check *check)
 
 /* ---- output ------------------------------------------------------------------------------ */
 
+static json_t *verdicts_json(const struct pack *pack)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
+        const struct pack_verdict *verdict = &pack->verdicts[i];
+        json_t *warnings = json_array();
+
+        for (uint32_t k = 0; k < verdict->warnings_count; k++)
+            (void)json_array_append_new(warnings, json_string(verdict->warnings[k].type));
+        (void)json_array_append_new(list, json_pack("{s:s, s:s, s:b, s:s, s:o}", "version",
+                                                    verdict->version, "environment",
+                                                    verdict->environment, "may_run",
+                                                    verdict->reason[0] == '\0', "reason",
+                                                    verdict->reason, "warnings", warnings));
+    }
+    return list;
+}
+
+static json_t *documents_json(const struct pack *pack)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < pack->documents_count; i++) {
+        const struct pack_document *document = &pack->documents[i];
+        const bool present = pack_document_present(document);
+        const char *state = document->erased_by != 0 ? "erased" : "absent";
+
+        (void)json_array_append_new(
+            list, json_pack("{s:o, s:s, s:o, s:s, s:s?}", "record",
+                            out_json_number(pack->records[document->position].index), "role",
+                            document->role, "hash",
+                            out_json_hex(document->file->id.hash.bytes, TALLY_HASH_BYTES),
+                            "state", present ? "verified" : state, "file",
+                            present ? document->file->path : NULL));
+    }
+    return list;
+}
+
+static void print_documents(const struct check *check)
+{
+    enum { LISTED_MAX = 20 };
+    const struct pack *pack = &check->pack;
+    uint32_t absent = 0, listed = 0;
+
+    for (uint32_t i = 0; i < pack->documents_count; i++)
+        absent += !pack_document_present(&pack->documents[i]);
+    if (pack->documents_count > 0)
+        out_line(check->cli, "documents", "%u of %u, each matching the hash in its record",
+                 pack->documents_count - absent, pack->documents_count);
+    for (uint32_t i = 0; i < pack->documents_count; i++) {
+        const struct pack_document *document = &pack->documents[i];
+
+        if (pack_document_present(document) || listed++ >= LISTED_MAX) continue;
+        out_line(check->cli, document->erased_by != 0 ? "erased" : "absent",
+                 "%s of record %llu", document->role,
+                 (unsigned long long)pack->records[document->position].index);
+    }
+    if (absent > LISTED_MAX)
+        out_line(check->cli, "absent", "%u more, which --json lists", absent - LISTED_MAX);
+}
+
 static enum tally_err print_json(const struct check *check, enum tally_err err)
 {
     const struct pack *pack = &check->pack;
@@ -200,11 +312,14 @@ static enum tally_err print_json(const struct check *check, enum tally_err err)
         if (pack->subjects[i].complete)
             (void)json_array_append_new(complete, json_string(pack->subjects[i].name));
     return out_json(check->cli,
-                    json_pack("{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:O}", "ok", err == TALLY_OK,
-                              "pack", check->directory, "subject", pack->question.subject,
-                              "records", (int)pack->count, "size", out_json_number(pack->size),
-                              "as_of", out_json_time(pack->time_ms), "complete", complete,
-                              "faults", check->faults));
+                    json_pack("{s:b, s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:O}", "ok",
+                              err == TALLY_OK, "pack", check->directory, "subject",
+                              pack->question.subject, "records", (int)pack->count, "size",
+                              out_json_number(pack->size), "as_of",
+                              out_json_time(pack->time_ms), "complete", complete, "verdicts",
+                              err == TALLY_OK ? verdicts_json(pack) : json_array(), "documents",
+                              err == TALLY_OK ? documents_json(pack) : json_array(), "faults",
+                              check->faults));
 }
 
 static void print_text(const struct check *check)
@@ -217,8 +332,18 @@ static void print_text(const struct check *check)
     out_line(check->cli, "ledger", "%.*s", (int)strcspn(origin, "\n"), origin);
     out_line(check->cli, "as of", "%s, when it had %llu records",
              out_time_ms(pack->time_ms, time), (unsigned long long)pack->size);
+    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
+        const struct pack_verdict *verdict = &pack->verdicts[i];
+        const char *yes = verdict->warnings_count > 0 ? ", with a warning" : "";
+        const bool may = verdict->reason[0] == '\0';
+
+        out_line(check->cli, "verdict", "%s %s in %s%s%s", verdict->version,
+                 may ? "may run" : "may not run", verdict->environment, may ? yes : ": ",
+                 verdict->reason);
+    }
     out_line(check->cli, "complete", "%s", pack_tell_complete(pack, complete));
     out_line(check->cli, "records", "%u, each proven by its receipt", pack->count);
+    print_documents(check);
     (void)fprintf(check->cli->out, "no file was changed, and the page matches the records\n");
 }
 
@@ -266,6 +391,14 @@ enum tally_err pack_verify(struct cli *cli, const char *directory, struct bytes 
         const enum tally_err missing = compare_receipts(&check);
 
         if (err == TALLY_OK) err = missing;
+        if (err == TALLY_OK)
+            err = pack_read_attachments((struct pack_folder){.directory = directory,
+                                                             .trust = trust,
+                                                             .pack = &check.pack,
+                                                             .arena = arena,
+                                                             .faults = check.faults});
+        if (err == TALLY_OK) err = compare_verdicts(&check);
+        if (err == TALLY_OK) err = compare_documents(&check);
         if (err == TALLY_OK) err = compare_page(&check);
     }
     if (err == TALLY_OK) err = page;

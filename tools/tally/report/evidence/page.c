@@ -35,6 +35,16 @@ uint32_t page_find(const struct page *page, const struct tally_hash *event)
     return position == NULL ? UINT32_MAX : (uint32_t)json_integer_value(position);
 }
 
+uint32_t page_position(const struct page *page, uint64_t index)
+{
+    const struct pack *pack = page->pack;
+    /* The index is the first member of a record. */
+    const struct pack_record *record =
+        bsearch(&index, pack->records, pack->count, sizeof *record, pack_compare_numbers);
+
+    return record == NULL ? UINT32_MAX : (uint32_t)(record - pack->records);
+}
+
 /* Index the hashes by which other records refer to this one. */
 static int learn_hashes(struct page *page, uint32_t position, const struct replay_item *item)
 {
@@ -103,6 +113,7 @@ static void page_close(struct page *page)
     json_decref(page->roots);
     json_decref(page->policies);
     json_decref(page->compromised);
+    json_decref(page->people);
     arena_close(page->scratch);
     report_close(&page->names);
 }
@@ -116,6 +127,7 @@ static enum tally_err page_open(struct cli *cli, const struct pack *pack, FILE *
                           .hashes = json_object(),
                           .roots = json_object(),
                           .policies = json_object(),
+                          .people = json_object(),
                           .compromised = json_object()};
     enum tally_err err = report_open(cli, NULL, &page->names);
 
@@ -123,95 +135,10 @@ static enum tally_err page_open(struct cli *cli, const struct pack *pack, FILE *
     if (err != TALLY_OK) return err;
     page->events = arena_zalloc(page->names.arena, pack->count + 1, sizeof *page->events);
     if (page->events == NULL || page->hashes == NULL || page->roots == NULL ||
-        page->policies == NULL || page->compromised == NULL)
+        page->policies == NULL || page->compromised == NULL || page->people == NULL)
         return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < pack->count && err == TALLY_OK; i++) err = learn(page, i);
-    return err;
-}
-
-/* ---- the top of the page ----------------------------------------------------------------- */
-
-static void put_limit(FILE *to, bool has, uint64_t time_ms)
-{
-    if (has)
-        (void)fprintf(to, " %llu", (unsigned long long)time_ms);
-    else
-        (void)fputs(" -", to);
-}
-
-/* pack_verify() parses the second line. */
-static void put_head(struct page *page)
-{
-    const struct pack_question *question = &page->pack->question;
-
-    (void)fprintf(page->to, "<!doctype html>\n<!-- tally-pack v%u %s", page->pack->edition,
-                  question->subject);
-    put_limit(page->to, question->has_from, question->from_ms);
-    put_limit(page->to, question->has_to, question->to_ms);
-    (void)fputs(" -->\n<html lang=en>\n<head>\n<meta charset=utf-8>\n"
-                "<meta http-equiv=Content-Security-Policy "
-                "content=\"default-src 'none'; style-src 'unsafe-inline'\">\n"
-                "<meta name=viewport content=\"width=device-width, initial-scale=1\">\n"
-                "<meta name=color-scheme content=\"light dark\">\n<title>Evidence: ",
-                page->to);
-    html_text(page->to, question->subject);
-    (void)fputs("</title>\n", page->to);
-    page_style(page->to);
-    (void)fputs("</head>\n<body>\n", page->to);
-}
-
-static void put_fact(FILE *to, const char *name)
-{
-    (void)fprintf(to, "<dt>%s</dt><dd>", name);
-}
-
-static void put_interval(const struct page *page)
-{
-    const struct pack_question *question = &page->pack->question;
-    FILE *to = page->to;
-    char time[OUT_TIME_SIZE];
-
-    if (!question->has_from && !question->has_to) return;
-    put_fact(to, page->edition->texts.period);
-    (void)fputs("records", to);
-    if (question->has_from) (void)fprintf(to, " from %s", page_time(question->from_ms, time));
-    if (question->has_to) (void)fprintf(to, " to before %s", page_time(question->to_ms, time));
-    (void)fprintf(to, " UTC; %s</dd>\n", page->edition->texts.period_note);
-}
-
-static uint32_t count_denied(const struct page *page)
-{
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < page->pack->count; i++) count += !page->events[i].allowed;
-    return count;
-}
-
-static void put_summary(struct page *page)
-{
-    const struct pack *pack = page->pack;
-    const char *origin = (const char *)pack->checkpoint.data;
-    const uint32_t denied = count_denied(page);
-    char time[OUT_TIME_SIZE], complete[PACK_TEXT_SIZE];
-
-    (void)fputs("<header>\n<p class=kind>Evidence</p>\n<h1>", page->to);
-    html_word(page->to, pack->question.subject);
-    (void)fprintf(page->to, "</h1>\n<p class=lead>%s</p>\n<dl>\n", page->edition->texts.lead);
-    put_fact(page->to, "Ledger");
-    (void)fprintf(page->to, "<code>%.*s</code></dd>\n", (int)strcspn(origin, "\n"), origin);
-    put_fact(page->to, "As of");
-    (void)fprintf(page->to, "%s UTC, %s %llu records</dd>\n", page_time(pack->time_ms, time),
-                  page->edition->texts.size, (unsigned long long)pack->size);
-    put_interval(page);
-    put_fact(page->to, page->edition->texts.contents);
-    (void)fprintf(page->to, "%u record%s, %s %u denied attempt%s</dd>\n", pack->count,
-                  pack->count == 1 ? "" : "s", page->edition->texts.including, denied,
-                  denied == 1 ? "" : "s");
-    put_fact(page->to, page->edition->texts.completeness);
-    (void)fprintf(page->to, "%s (<a href=\"#complete\">%s</a>)</dd>\n",
-                  pack_tell_complete(pack, complete), page->edition->texts.completeness_link);
-    (void)fprintf(page->to, "</dl>\n<p class=check>%s</p>\n</header>\n",
-                  page->edition->texts.verify_hint);
+    return err == TALLY_OK ? page_learn_names(page) : err;
 }
 
 /* ---- the records ------------------------------------------------------------------------- */
@@ -235,16 +162,32 @@ void page_rules(struct page *page, const json_t *row)
         (void)fputs(*c == ' ' ? ", " : (const char[]){*c, '\0'}, page->to);
 }
 
-/* If the key was already compromised at this record, name the record that reports it. */
-static void put_key_compromise(struct page *page, const struct tally_hash *key_id,
-                               uint64_t index)
+/* If the key was already compromised at this record, return the record that reports it. */
+static const struct page_event *compromise_of(const struct page *page,
+                                              const struct tally_hash *key_id, uint64_t index)
 {
     char hex[OUT_HEX_SIZE];
     const json_t *position = json_object_get(page->compromised, out_hex(key_id->bytes, hex));
 
-    if (position == NULL) return;
+    if (position == NULL) return NULL;
     const struct page_event *event = &page->events[json_integer_value(position)];
-    if (index < event->compromised_since || index >= event->index) return;
+    return index < event->compromised_since || index >= event->index ? NULL : event;
+}
+
+bool page_is_compromised(const struct page *page, const struct record *record)
+{
+    for (uint32_t i = 0; i < record->event.signers_count; i++)
+        if (compromise_of(page, &record->event.signers[i].key_id, record->index) != NULL)
+            return true;
+    return false;
+}
+
+static void put_key_compromise(struct page *page, const struct tally_hash *key_id,
+                               uint64_t index)
+{
+    const struct page_event *event = compromise_of(page, key_id, index);
+
+    if (event == NULL) return;
     (void)fputs(" <b class=denied>with a key that record ", page->to);
     page_number(page, event->index);
     (void)fprintf(page->to, " %s</b>", page->edition->texts.compromised);
@@ -263,9 +206,22 @@ static void put_signers(struct page *page, const struct replay_item *item)
             json_object_get(page->names.keys, out_hex(signer->key_id.bytes, hex)));
 
         if (i > 0) (void)fputs(", ", page->to);
-        page_actor(page->to, whose == NULL ? hex : whose);
-        (void)fprintf(page->to, " (%s)", event_meaning_name(signer->meaning));
+        page_actor(page, whose == NULL ? hex : whose);
+        (void)fprintf(page->to,
+                      page->pack->edition == 1 ? " (%s)"
+                                               : " with the meaning \xe2\x80\x9c%s\xe2\x80\x9d",
+                      event_meaning_name(signer->meaning));
         put_key_compromise(page, &signer->key_id, record->index);
+    }
+    if (page->pack->edition >= 2 && item->event.on_behalf_of[0] != '\0') {
+        (void)fputs(" \xc2\xb7 on behalf of ", page->to);
+        page_actor(page, item->event.on_behalf_of);
+    }
+    const struct page_event *delegated = page_delegation_of(page, item);
+    if (delegated != NULL) {
+        (void)fputs(" \xc2\xb7 within a delegation by ", page->to);
+        page_actor(page, delegated->delegation->actor);
+        page_mark(page, delegated->index);
     }
     if (policy > 0)
         (void)fprintf(page->to, " \xc2\xb7 %s version %llu of the policy",
@@ -295,6 +251,7 @@ static enum tally_err put_record(struct page *page, uint32_t position, struct re
         (void)fputs("</p>\n", page->to);
     }
     page_details(page, item, json_object_get(row, "details"));
+    page_quotes(page, position);
     put_signers(page, item);
     (void)fputs("</div></li>\n", page->to);
     json_decref(row);
@@ -379,12 +336,12 @@ static enum tally_err write_page(struct page *page)
 {
     enum tally_err err;
 
-    put_head(page);
-    put_summary(page);
-    err = page_decisions(page);
+    err = page_opening(page);
+    if (err == TALLY_OK) err = page_decisions(page);
     if (err == TALLY_OK) err = page_lineage(page);
     if (err != TALLY_OK) return err;
     page_timeline(page);
+    page_documents(page);
     (void)fprintf(page->to, "<section>\n<h2>%s</h2>\n<p>%s</p>\n", page->edition->texts.records,
                   page->edition->texts.times);
     err = put_records(page, false);

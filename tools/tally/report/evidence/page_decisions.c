@@ -53,6 +53,7 @@ static enum tally_err put_authorisation(struct page *page, const char *word,
         (void)fputs("<dd>", page->to);
         page_sentence(page, item);
         page_mark(page, page->events[positions[i]].index);
+        page_quotes(page, positions[i]);
         (void)fputs("</dd>\n", page->to);
     }
     return err;
@@ -133,7 +134,9 @@ static enum tally_err put_decision(struct page *page, uint32_t position,
     (void)fprintf(page->to, "<li><time>%s</time>\n<p>", page_time(event->time_ms, time));
     page_sentence(page, item);
     page_mark(page, event->index);
-    (void)fputs("</p>\n<dl>\n", page->to);
+    (void)fputs("</p>\n", page->to);
+    page_quotes(page, position);
+    (void)fputs("<dl>\n", page->to);
     if (!event->allowed) err = put_denial(page, item);
     if (page_shares_weights(page, event->subject)) {
         (void)fputs("<dt>Weights</dt><dd>", page->to);

@@ -38,6 +38,33 @@ struct page_words {
     const char *did, *wanted, *what;
 };
 
+/* What a document is, according to the record that names it. The page quotes the first
+ * three. */
+enum page_document {
+    PAGE_REASON,
+    PAGE_COMMENT,
+    PAGE_RATIONALE,
+    PAGE_NAME,
+    PAGE_MODEL_CARD,
+    PAGE_DATA_SHEET,
+    PAGE_ANNEX_IV,
+    PAGE_IMPACT,
+    PAGE_CONFORMITY,
+    PAGE_CONFIGURATION,
+    PAGE_TEST_REPORT,
+    PAGE_RISK_REPORT,
+    PAGE_MONITORING_REPORT,
+    PAGE_OTHER_DOCUMENT,
+};
+
+/* The documents that are evidence for the requirement with this `where`. */
+struct page_documented {
+    const char *where;
+    uint32_t kinds; /* a set of 1 << enum page_document */
+    /* Replaces that of the requirement if the pack has such a document; NULL: it does not. */
+    const char *lacks;
+};
+
 struct page_requirement {
     const char *where;                     /* the article or section */
     const char *asks;                      /* a summary of the requirement */
@@ -121,6 +148,8 @@ struct page_edition {
     const struct page_words *sentences;
     size_t sentences_count;
     struct page_table tables[PAGE_TABLES];
+    const struct page_documented *documented;
+    size_t documented_count;
     struct page_texts texts;
 };
 

@@ -140,6 +140,11 @@ static const struct page_requirement ai_act[] = {
      "the base model, each training run and its method",
      "the reasons for these choices",
      {EVENT_BASE_MODEL_REGISTERED, EVENT_RUN_STARTED, EVENT_RUN_COMPLETED}},
+    {"Annex IV, 2(b)",
+     "the design choices and their rationale",
+     "the configuration of each training run, identified by its digest",
+     "the configuration itself; the design specifications and their rationale",
+     {EVENT_RUN_STARTED}},
     {"Annex IV, 2(d)",
      "the training data",
      "the data sets and the hashes of their files; withdrawals of consent and quarantines",
@@ -149,15 +154,25 @@ static const struct page_requirement ai_act[] = {
      "tests: procedures, metrics, and reports that are dated and signed",
      "each result with its time, its signer, and the digest of the tests or the report",
      "the reports and procedures themselves",
-     {EVENT_EVALUATION_RECORDED, EVENT_EVALUATION_RETRACTED, EVENT_RISK_ASSESSED}},
+     {EVENT_EVALUATION_RECORDED, EVENT_EVALUATION_RETRACTED}},
+    {"Annex IV, 5",
+     "the risk management system",
+     "each risk assessment with its tier, its time and its signer",
+     "the assessments themselves; the description of the system",
+     {EVENT_RISK_ASSESSED}},
     {"Annex IV, 6",
      "relevant changes through the lifecycle",
      "stage changes and deployments, in order, and who decided each",
      "changes to anything other than models; the judgement of which changes are relevant",
      {EVENT_STAGE_TRANSITIONED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK,
       EVENT_DEPLOYMENT_RETIRED, EVENT_VERSION_REVOKED}},
+    {"Annex IV, 9",
+     "the evaluation of performance after the system is placed on the market",
+     "each monitoring report with its outcome and its metrics",
+     "the reports themselves; the monitoring plan",
+     {EVENT_MONITORING_REPORTED}},
     {"Annex IV, the other points",
-     "purpose, architecture, oversight measures, risk management, standards, declaration",
+     "architecture, oversight measures, standards, declaration of conformity",
      "digests of such documents, if they were attached",
      "the documents themselves",
      {EVENT_ATTESTATION_ATTACHED}},
@@ -198,7 +213,7 @@ static const struct page_requirement soc2[] = {
 static const struct page_requirement part11[] = {
     {"11.10(b)",
      "accurate and complete copies, in human-readable and electronic form",
-     "this page and the receipts",
+     "this page, the receipts and the documents that the page lists as present",
      "completeness, except where this page states that it is proven",
      {0}},
     {"11.10(e)",
@@ -215,7 +230,7 @@ static const struct page_requirement part11[] = {
     {"11.50",
      "a signed record shows the signer's printed name, the time and the meaning",
      "the time and meaning of each signature, and the signer's id",
-     "the printed name, because the ledger does not store personal names",
+     "the printed name, because this pack has no name from the directory",
      {0}},
     {"11.70",
      "signatures cannot be moved to other records",
@@ -229,7 +244,34 @@ static const struct page_requirement part11[] = {
      {EVENT_LEDGER_GENESIS, EVENT_KEY_ENROLLED, EVENT_KEY_ROTATED}},
 };
 
+/* A document shows what its signer submitted. No text here may claim that it is adequate. */
+static const struct page_documented documented[] = {
+    {"Annex IV, 1(a)", 1U << PAGE_MODEL_CARD | 1U << PAGE_ANNEX_IV,
+     "whether these documents state the intended purpose and the name of the provider"},
+    {"Annex IV, 2(a)", 1U << PAGE_RATIONALE | 1U << PAGE_MODEL_CARD,
+     "whether these documents give the reasons for these choices"},
+    {"Annex IV, 2(b)", 1U << PAGE_CONFIGURATION | 1U << PAGE_ANNEX_IV,
+     "whether these documents give the design specifications and their rationale"},
+    {"Annex IV, 2(d)", 1U << PAGE_DATA_SHEET,
+     "whether these documents describe every data set, and how it was selected and labelled"},
+    {"Annex IV, 2(g)", 1U << PAGE_TEST_REPORT,
+     "the report of any result that is not listed with one; whether these documents describe "
+     "the procedures"},
+    {"Annex IV, 5", 1U << PAGE_RISK_REPORT | 1U << PAGE_IMPACT,
+     "whether these documents describe a risk management system"},
+    {"Annex IV, 6", 1U << PAGE_RATIONALE | 1U << PAGE_REASON, NULL},
+    {"Annex IV, 9", 1U << PAGE_MONITORING_REPORT, "the monitoring plan"},
+    {"Annex IV, the other points", 1U << PAGE_ANNEX_IV | 1U << PAGE_CONFORMITY,
+     "whether these documents cover these points"},
+    {"CC8.1", 1U << PAGE_RATIONALE | 1U << PAGE_REASON | 1U << PAGE_COMMENT, NULL},
+    {"11.50", 1U << PAGE_NAME,
+     "the printed name of any signer whom this page shows only by id; a name that was "
+     "different at the time of signing"},
+};
+
 const struct page_edition page_edition_2 = {
+    .documented = documented,
+    .documented_count = CLI_COUNT(documented),
     .sentences = sentences,
     .sentences_count = CLI_COUNT(sentences),
     .tables = {{"AI Act: Regulation (EU) 2024/1689, as published on 12 July 2024", ai_act,
@@ -243,8 +285,8 @@ const struct page_edition page_edition_2 = {
                     "statement gives the number of the ledger record that it comes from. Each "
                     "record has a receipt, a file which proves that the record is in the "
                     "ledger. For example, the receipt of record 12 is <code>" PACK_RECEIPTS
-                    "/12.tlog-proof</code>. This page and the receipts together form an "
-                    "evidence pack.",
+                    "/12.tlog-proof</code>. This page, the receipts, the proofs of the "
+                    "verdict and the documents together form an evidence pack.",
             .period = "Period",
             .period_note = "the pack also contains the records that they depend on, and later "
                            "records about those",
@@ -255,7 +297,8 @@ const struct page_edition page_edition_2 = {
             .completeness_link = "details",
             .verify_hint =
                 "Verify this page before you rely on it. The command <code>tally verify "
-                "--trust=FILE FOLDER</code> checks the receipts, generates the page again from "
+                "--trust=FILE FOLDER</code> checks the other files, generates the page again "
+                "from "
                 "them, and reports any file that was changed. It needs no network. FILE is the "
                 "ledger's trust file, which lists the keys whose signatures are accepted. Get "
                 "it from a source that you trust, separately from this folder.",
@@ -310,7 +353,8 @@ const struct page_edition page_edition_2 = {
                 "that share the same weights or were derived from its subject. It may "
                 "therefore have been recorded under another subject. The program that wrote "
                 "this pack added the records on which the result of <code>tally check</code> "
-                "depended. The receipts cannot prove that none of those records is missing.",
+                "depended. The receipts cannot prove that none of those records is missing. "
+                "The verdict does not depend on that selection, because it has its own proofs.",
             .selection = "The records about all other subjects are a selection, and this pack "
                          "cannot show whether any are missing. To find out, run <code>tally "
                          "report pack</code> on a copy of the log. Actions that nobody "

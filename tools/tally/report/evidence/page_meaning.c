@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "formats/event/delegation.h"
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"
 #include "report/evidence/page.h"
@@ -180,19 +181,74 @@ static enum tally_err learn_artifact(struct page *page, const struct event *even
     return TALLY_OK;
 }
 
+/* Decodes the record again, so that it outlives the scratch arena. */
+static enum tally_err learn_delegation(struct page *page, struct page_event *to)
+{
+    const struct pack_record *record = &page->pack->records[to - page->events];
+    struct replay_item *item = arena_alloc(page->names.arena, sizeof *item);
+
+    if (item == NULL) return TALLY_E_NO_MEMORY;
+    to->delegation = &item->event;
+    return replay_decode(record->leaf, record->index, page->names.arena, item, NULL);
+}
+
+const struct page_event *page_delegation_of(const struct page *page,
+                                            const struct replay_item *item)
+{
+    const struct record *record = &item->record;
+
+    if (!record->event.decision.allowed || record->event.signers_count != 1) return NULL;
+    for (uint32_t i = page_position(page, record->index); i-- > 0;) {
+        const struct page_event *event = &page->events[i];
+
+        if (event->delegation == NULL || strcmp(event->subject, item->event.actor) != 0 ||
+            (event->revoked_by != 0 && event->revoked_by < record->index))
+            continue;
+        const struct event_delegation *terms = &event->delegation->delegation_granted;
+        if (record->time_ms < terms->expires_ms &&
+            delegation_has_type(terms, item->event.type) &&
+            delegation_outside(terms, &item->event) == NULL)
+            return event;
+    }
+    return NULL;
+}
+
 enum tally_err page_learn_meaning(struct page *page, const struct event *event,
                                   struct page_event *to)
 {
-    if (event->type == EVENT_STAGE_TRANSITIONED) {
+    if (event->type == EVENT_STAGE_TRANSITIONED || event->type == EVENT_APPROVAL_REQUESTED) {
         to->environment =
             (const char *)arena_copy(page->names.arena, text_bytes(event->environment)).data;
         if (to->environment == NULL) return TALLY_E_NO_MEMORY;
+    }
+    if (event->type == EVENT_CHANGE_REQUESTED) {
+        to->model = (const char *)arena_copy(page->names.arena,
+                                             text_bytes(event->change_requested.model))
+                        .data;
+        if (to->model == NULL) return TALLY_E_NO_MEMORY;
     }
     const enum meaning meaning = meaning_of(page, event, to);
 
     to->words = meaning == ORDINARY ? NULL : &sentences[meaning];
     to->decides = decides(event, meaning);
     if (!to->allowed) return TALLY_OK;
+    if (event->type == EVENT_ATTESTATION_ATTACHED) {
+        enum { VERDICT_FAILED = 3 }; /* AttestationVerdict */
+
+        to->kind = event->judged.kind;
+        to->refuted = event->judged.verdict == VERDICT_FAILED;
+    }
+    if (event->type == EVENT_ENVIRONMENT_REGISTERED)
+        to->kind = event->environment_registered.kind;
+    if (event->type == EVENT_DELEGATION_GRANTED) return learn_delegation(page, to);
+    if (event->type == EVENT_DELEGATION_REVOKED) {
+        struct page_event *granted = event_of(page, &event->delegation_revoked.delegation);
+
+        if (granted != NULL) granted->revoked_by = to->index;
+    }
+    struct page_event *corrected = referred(page, event, REL_CORRECTS);
+    if (corrected != NULL && event_type_info(event->type)->effect == EFFECT_RETRACTS)
+        corrected->retracted = true;
     return event->type == EVENT_VERSION_REGISTERED ? learn_artifact(page, event, to)
                                                    : learn_level(page, event);
 }

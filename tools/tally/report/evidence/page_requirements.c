@@ -1,4 +1,8 @@
 /* Writes the tables that relate the records to requirements of laws and standards. */
+#include <jansson.h>
+#include <string.h>
+
+#include "report/evidence/pack_documents.h"
 #include "report/evidence/page.h"
 
 enum { NUMBERS_MAX = 8 };
@@ -27,6 +31,51 @@ static void put_numbers(struct page *page, const struct page_requirement *row)
         (void)fprintf(page->to, ": <em>%s</em>", page->edition->texts.no_such_record);
 }
 
+/* A document about another version, or one that was retracted, is no evidence. */
+static bool supports(const struct page *page, const struct page_documented *documented,
+                     const struct pack_document *document)
+{
+    const struct page_event *event = &page->events[document->position];
+    const enum page_document kind = page_document_kind(page, document);
+    const char *asked = page->pack->question.subject;
+
+    if ((documented->kinds >> kind & 1) == 0 || event->retracted || event->refuted)
+        return false;
+    if (kind == PAGE_NAME && pack_document_present(document))
+        return json_object_get(page->people, event->subject) != NULL;
+    return event_subject_kind(asked, NULL) != SUBJECT_VERSION ||
+           event_subject_kind(event->subject, NULL) != SUBJECT_VERSION ||
+           strcmp(event->subject, asked) == 0;
+}
+
+/* Lists the documents for a requirement, and then writes the cell of what is not covered. */
+static void put_documents(struct page *page, const struct page_requirement *row)
+{
+    const struct page_documented *documented = NULL;
+    uint32_t present = 0, absent = 0;
+
+    for (size_t i = 0; i < page->edition->documented_count; i++)
+        if (strcmp(page->edition->documented[i].where, row->where) == 0)
+            documented = &page->edition->documented[i];
+    for (uint32_t i = 0; documented != NULL && i < page->pack->documents_count; i++) {
+        const struct pack_document *document = &page->pack->documents[i];
+
+        if (!supports(page, documented, document)) continue;
+        absent += !pack_document_present(document);
+        if (!pack_document_present(document) || present++ >= NUMBERS_MAX) continue;
+        (void)fputs(present == 1 ? ". Documents: " : ", ", page->to);
+        page_document_link(page, document);
+        page_mark(page, page->events[document->position].index);
+    }
+    if (present > NUMBERS_MAX) (void)fprintf(page->to, " and %u more", present - NUMBERS_MAX);
+    (void)fprintf(page->to, "</td><td>%s",
+                  present > 0 && documented->lacks != NULL ? documented->lacks : row->lacks);
+    if (absent == 0) return;
+    (void)fputs("; ", page->to);
+    page_amount(page->to, absent, "document");
+    (void)fputs(" that the records name but this pack lacks", page->to);
+}
+
 static void put_table(struct page *page, const struct page_table *table)
 {
     const struct page_requirement *rows = table->rows;
@@ -38,7 +87,8 @@ static void put_table(struct page *page, const struct page_table *table)
         (void)fprintf(page->to, "<tr><td><b>%s</b> %s</td><td>%s", rows[i].where, rows[i].asks,
                       rows[i].here);
         put_numbers(page, &rows[i]);
-        (void)fprintf(page->to, "</td><td>%s</td></tr>\n", rows[i].lacks);
+        put_documents(page, &rows[i]);
+        (void)fputs("</td></tr>\n", page->to);
     }
     (void)fputs("</tbody>\n</table>\n", page->to);
 }

@@ -76,7 +76,34 @@ static const char style[] =
     "*{print-color-adjust:exact;-webkit-print-color-adjust:exact}}\n"
     "</style>\n";
 
-void page_style(FILE *to)
+/* Edition 2 adds these rules. */
+static const char additions[] =
+    "<style>\n"
+    ":root{--yes:#1d6b3a}\n"
+    "@media screen and (prefers-color-scheme:dark){:root{--yes:#86d19f}}\n"
+    "h2{margin-top:2.25rem}\n"
+    ".verdicts li{margin:.5rem 0;padding:.5rem 1rem;border-left:4px solid var(--soft);"
+    "background:var(--wash);break-inside:avoid}\n"
+    ".verdicts p{margin:.15rem 0}\n"
+    ".verdicts p:first-child{font:1.1rem/1.4 system-ui,'Liberation Sans',Arial,sans-serif}\n"
+    ".verdicts .yes{border-color:var(--yes)}.yes p:first-child{color:var(--yes)}\n"
+    ".verdicts .stopped{border-color:var(--no)}.stopped p:first-child{color:var(--no)}\n"
+    ".facts{display:grid;grid-template-columns:8rem minmax(0,1fr);gap:.3rem .75rem;"
+    "margin:1rem 0}\n"
+    "blockquote{margin:.25rem 0;padding:.1rem .75rem;border-left:2px solid var(--line)}\n"
+    "blockquote>div{white-space:pre-wrap}\n"
+    "blockquote>div,.text{overflow:hidden;unicode-bidi:isolate}\n"
+    ".documents li{padding:.5rem 0;border-bottom:1px solid var(--line)}\n"
+    ".documents p{margin:0}\n"
+    "summary{color:var(--mark);cursor:pointer;font-size:.88rem}\n"
+    ".results{margin:.25rem 0 1.25rem}.results th,.results td{padding:.2rem .75rem .2rem 0}\n"
+    ".results tr>:nth-child(2){width:18%}.results tr>:nth-child(3){width:49%}\n"
+    "sup{line-height:0}\n"
+    "@media (max-width:34rem){.facts{grid-template-columns:minmax(0,1fr)}}\n"
+    "</style>\n";
+
+void page_style(const struct page *page)
 {
-    (void)fputs(style, to);
+    (void)fputs(style, page->to);
+    if (page->pack->edition >= 2) (void)fputs(additions, page->to);
 }

@@ -10,6 +10,11 @@
 
 enum { VALUES_MAX = 32, NAME_SIZE = 64, TEXT_MAX = 512 };
 
+static bool is_first_edition(const struct page *page)
+{
+    return page->edition == &page_edition_1;
+}
+
 static const struct page_words *words_of(const struct page *page, enum event_type type)
 {
     const struct page_words *table = page->edition->sentences;
@@ -48,6 +53,7 @@ struct values {
     struct event_value items[VALUES_MAX];
     uint32_t count;
     const char *subject;
+    enum event_type type;
 };
 
 /* "roll_back" as "roll back"; names stay as they are. */
@@ -78,14 +84,22 @@ static const struct event_value *find(const struct values *values, const char *n
     return NULL;
 }
 
-static void put_value(FILE *to, const struct values *values, const char *name, size_t size)
+static void put_value(struct page *page, const struct values *values, const char *name,
+                      size_t size)
 {
+    FILE *to = page->to;
     const struct event_value *value = find(values, name, size);
 
     if (size == strlen("subject") && strncmp(name, "subject", size) == 0) {
         (void)fputs("<b>", to);
-        html_word(to, values->subject);
+        if (!is_first_edition(page) &&
+            event_subject_kind(values->subject, NULL) == SUBJECT_PRINCIPAL)
+            page_actor(page, values->subject);
+        else
+            html_word(to, values->subject);
         (void)fputs("</b>", to);
+    } else if (value != NULL && !is_first_edition(page)) {
+        page_scalar(page, values->type, value);
     } else if (value != NULL && value->text != NULL) {
         put_word(to, strcmp(value->text, "within") == 0 ? "within_the_limits" : value->text);
     } else if (value != NULL) {
@@ -101,7 +115,7 @@ static bool has_part(const struct values *values, const char *part)
     return find(values, name, strcspn(name, "}")) != NULL;
 }
 
-static void put_what(FILE *to, const struct values *values, const char *what)
+static void put_what(struct page *page, const struct values *values, const char *what)
 {
     for (const char *at = what; *at != '\0'; at++) {
         if (*at == '[' && !has_part(values, at)) {
@@ -109,17 +123,17 @@ static void put_what(FILE *to, const struct values *values, const char *what)
         } else if (*at == '{') {
             const size_t size = strcspn(++at, "}");
 
-            put_value(to, values, at, size);
+            put_value(page, values, at, size);
             at += size;
         } else if (*at != '[' && *at != ']') {
-            (void)fputc(*at, to);
+            (void)fputc(*at, page->to);
         }
     }
 }
 
 static void read_values(struct page *page, const struct event *event, struct values *ret_values)
 {
-    *ret_values = (struct values){.subject = event->subject};
+    *ret_values = (struct values){.subject = event->subject, .type = event->type};
     if (event->type != 0 && event_values(event->bytes, page->scratch, ret_values->items,
                                          VALUES_MAX, &ret_values->count) != TALLY_OK)
         ret_values->count = 0;
@@ -129,12 +143,35 @@ static void read_values(struct page *page, const struct event *event, struct val
             (struct event_value){.name = "named", .text = known->named};
 }
 
-void page_actor(FILE *to, const char *actor)
+void page_phrase(struct page *page, const struct replay_item *item, const char *what)
 {
+    struct values values;
+
+    read_values(page, &item->event, &values);
+    put_what(page, &values, what);
+}
+
+bool page_has_field(struct page *page, const struct replay_item *item, const char *name)
+{
+    struct values values;
+
+    read_values(page, &item->event, &values);
+    return find(&values, name, strlen(name)) != NULL;
+}
+
+void page_actor(struct page *page, const char *actor)
+{
+    FILE *to = page->to;
     static const char people[] = "principal/";
     const size_t size = sizeof people - 1;
+    const char *name = json_string_value(json_object_get(page->people, actor));
 
-    if (actor[0] == '\0' || strcmp(actor, "root") == 0)
+    if (name != NULL) {
+        html_word(to, name);
+        (void)fputs(" (", to);
+        html_word(to, actor + size);
+        (void)fputc(')', to);
+    } else if (actor[0] == '\0' || strcmp(actor, "root") == 0)
         (void)fputs("the root keys", to);
     else
         html_word(to, strncmp(actor, people, size) == 0 ? actor + size : actor);
@@ -149,15 +186,19 @@ void page_sentence(struct page *page, const struct replay_item *item)
     struct values values;
 
     read_values(page, event, &values);
-    page_actor(page->to, event->actor);
+    page_actor(page, event->actor);
     (void)fputs(allowed ? " " : page->edition->texts.attempted, page->to);
     if (words != NULL) {
         (void)fprintf(page->to, "%s ", allowed ? words->did : words->wanted);
-        put_what(page->to, &values, words->what);
+        put_what(page, &values, words->what);
+    } else if (!is_first_edition(page)) {
+        (void)fprintf(page->to, "%s \xe2\x80\x9c", allowed ? "recorded" : "record");
+        page_word(page->to, info == NULL ? "an event" : info->name);
+        put_what(page, &values, "\xe2\x80\x9d about {subject}");
     } else {
         (void)fprintf(page->to, "%s %s about ", allowed ? "recorded" : "record",
                       info == NULL ? "something" : info->name);
-        put_value(page->to, &values, "subject", strlen("subject"));
+        put_value(page, &values, "subject", strlen("subject"));
     }
     (void)fputc('.', page->to);
 }
@@ -173,9 +214,7 @@ static bool is_told(const struct page_words *words, const char *name)
     return words != NULL && strstr(words->what, field) != NULL;
 }
 
-/* Write a hash, or the record or subject on this page that it identifies. The manifest root
- * of the subject `about` is written in full. */
-static void put_hash(struct page *page, const char *hex, const char *about)
+void page_hash(struct page *page, const char *hex, const char *about)
 {
     const json_t *position = json_object_get(page->hashes, hex);
     const char *owner = json_string_value(json_object_get(page->roots, hex));
@@ -247,7 +286,7 @@ static bool is_time(const char *name)
     return end != NULL && strcmp(end, "_ms") == 0;
 }
 
-/* Writes a field with all its nested values, such as "report digest 1a2b...". */
+/* Writes a field of edition 1 with all its nested values, such as "report digest 1a2b...". */
 static void put_json(struct page *page, const char *name, const json_t *value)
 {
     const char *text = json_string_value(value);
@@ -259,7 +298,7 @@ static void put_json(struct page *page, const char *name, const json_t *value)
     for (size_t k = 0; k < size; k++) (void)fputc(name[k] == '_' ? ' ' : name[k], page->to);
     if (name[0] != '\0') (void)fputc(' ', page->to);
     if (text != NULL && is_hash(text)) {
-        put_hash(page, text, "");
+        page_hash(page, text, "");
     } else if (text != NULL && strlen(text) > TEXT_MAX) {
         (void)fprintf(page->to, "(%zu characters, in the receipt)", strlen(text));
     } else if (text != NULL) {
@@ -294,7 +333,7 @@ static void put_refs(struct page *page, const json_t *refs)
         for (const char *c = rel + strlen("REL_"); *c != '\0'; c++)
             (void)fputc(*c == '_' ? ' ' : tolower((unsigned char)*c), page->to);
         (void)fputc(' ', page->to);
-        put_hash(page, json_string_value(json_object_get(ref, "event_hash")), "");
+        page_hash(page, json_string_value(json_object_get(ref, "event_hash")), "");
     }
 }
 
@@ -308,11 +347,19 @@ static void put_artifacts(struct page *page, const struct event *event)
 
         if (i > 0) (void)fputs("; ", page->to);
         html_word(page->to, artifact->role);
-        (void)fprintf(page->to, " of %llu file%s and %llu byte%s, manifest root ",
-                      (unsigned long long)artifact->file_count,
-                      artifact->file_count == 1 ? "" : "s", (unsigned long long)artifact->size,
-                      artifact->size == 1 ? "" : "s");
-        put_hash(page, out_hex(artifact->manifest_root.bytes, hex), event->subject);
+        if (is_first_edition(page)) {
+            (void)fprintf(page->to, " of %llu file%s and %llu byte%s",
+                          (unsigned long long)artifact->file_count,
+                          artifact->file_count == 1 ? "" : "s",
+                          (unsigned long long)artifact->size, artifact->size == 1 ? "" : "s");
+        } else {
+            (void)fputs(" of ", page->to);
+            page_amount(page->to, artifact->file_count, "file");
+            (void)fputs(" and ", page->to);
+            page_amount(page->to, artifact->size, "byte");
+        }
+        (void)fputs(", manifest root ", page->to);
+        page_hash(page, out_hex(artifact->manifest_root.bytes, hex), event->subject);
     }
 }
 
@@ -360,6 +407,8 @@ void page_details(struct page *page, const struct replay_item *item, const json_
             put_refs(page, value);
         } else if (strcmp(key, "artifacts") == 0) {
             put_artifacts(page, &item->event);
+        } else if (!is_first_edition(page)) {
+            page_field(page, item->event.type, key, value);
         } else if (plain != NULL && plain->text != NULL) {
             put_json(page, key, NULL);
             put_word(page->to, plain->text);

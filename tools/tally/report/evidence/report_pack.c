@@ -4,21 +4,16 @@
  * --environment matches. It adds the records on which the answers of `tally check` depend,
  * under whatever subject. Finally it adds, transitively, the events, subjects, keys and
  * policies that these records refer to. */
-#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
-#include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "base/os/file.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
+#include "formats/event/event_documents.h"
 #include "report/evidence/pack_work.h"
 #include "report/serving.h"
-
-enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
 
 static enum tally_err work_open(struct report *report)
 {
@@ -32,12 +27,16 @@ static enum tally_err work_open(struct report *report)
     work->subjects = json_object();
     work->expanded = json_object();
     work->environments = json_array();
+    work->changes = json_array();
+    work->proven = json_object();
+    work->erasures = json_object();
     work->upgrades = json_pack("[i]", 0);
     err = prover_open(report->source, &work->prover);
     if (err == TALLY_OK) err = arena_open(0, &work->item);
     if (err == TALLY_OK) err = arena_open(0, &work->other);
     return work->chosen == NULL || work->subjects == NULL || work->environments == NULL ||
-                   work->upgrades == NULL || work->expanded == NULL
+                   work->upgrades == NULL || work->expanded == NULL || work->changes == NULL ||
+                   work->proven == NULL || work->erasures == NULL
                ? TALLY_E_NO_MEMORY
                : err;
 }
@@ -54,6 +53,9 @@ static void pack_close(struct report *report)
     free(work->notes);
     json_decref(work->environments);
     json_decref(work->upgrades);
+    json_decref(work->changes);
+    json_decref(work->proven);
+    json_decref(work->erasures);
     arena_close(work->item);
     arena_close(work->other);
     free(work);
@@ -93,11 +95,42 @@ enum tally_err pack_choose(struct pack_work *work, uint64_t index)
                                                                        : TALLY_E_NO_MEMORY;
 }
 
+/* No record has to refer to the change request behind a version. A version's pack therefore
+ * also has the last requests for its model before its registration. */
+static int learn_change(struct pack_work *work, const struct replay_item *item)
+{
+    enum { CHANGES_MAX = 8 };
+    const struct event *event = &item->event;
+    char model[LIMIT_SUBJECT_SIZE + 1], other[LIMIT_SUBJECT_SIZE + 1];
+
+    if (event->type != EVENT_VERSION_REGISTERED && event->type != EVENT_CHANGE_REQUESTED)
+        return 0;
+    (void)report_model_of(work->report->subject, model);
+    if (event->type == EVENT_VERSION_REGISTERED) {
+        work->registered = strcmp(event->subject, work->report->subject) == 0;
+        work->changes_used |= strcmp(report_model_of(event->subject, other), model) == 0;
+        return 0;
+    }
+    if (strcmp(event->change_requested.model, model) != 0) return 0;
+    if (work->changes_used) (void)json_array_clear(work->changes);
+    work->changes_used = false;
+    if (json_array_size(work->changes) == CHANGES_MAX)
+        (void)json_array_remove(work->changes, 0);
+    return json_array_append_new(work->changes, out_json_number(item->record.index));
+}
+
 static enum tally_err learn(struct pack_work *work, const struct replay_item *item)
 {
+    char hex[OUT_HEX_SIZE];
     int status = 0;
 
     if (!report_allowed(item)) return TALLY_OK;
+    if (work->report->subject != NULL && !work->registered) status = learn_change(work, item);
+    if (item->event.type == EVENT_ERASURE_EXECUTED)
+        for (uint32_t i = 0; i < item->event.erasure.commitments_count; i++)
+            status |= json_object_set_new(
+                work->erasures, out_hex(item->event.erasure.commitments[i].bytes, hex),
+                out_json_number(item->record.index));
     if (item->event.type == EVENT_ENVIRONMENT_REGISTERED)
         status = json_array_append_new(work->environments,
                                        json_string(strchr(item->event.subject, '/') + 1));
@@ -175,7 +208,7 @@ static enum tally_err choose_named(struct pack_work *work, const struct tally_ha
 
 /* An environment's pack includes every record about its versions, because no other record may
  * refer to a failed test. */
-static enum tally_err choose_subject(struct pack_work *work, const char *subject)
+enum tally_err pack_choose_subject(struct pack_work *work, const char *subject)
 {
     const bool all =
         work->report->subject == NULL && event_subject_kind(subject, NULL) == SUBJECT_VERSION;
@@ -200,7 +233,7 @@ static enum tally_err choose_all(struct pack_work *work, const json_t *value)
     if (text != NULL && bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes))
         return choose_named(work, &hash, NULL);
     if (text != NULL && event_subject_kind(text, NULL) != SUBJECT_NONE)
-        return choose_subject(work, text);
+        return pack_choose_subject(work, text);
     json_array_foreach((json_t *)value, i, member)
     {
         if (err == TALLY_OK) err = choose_all(work, member);
@@ -228,7 +261,7 @@ static enum tally_err choose_authority(struct pack_work *work, const struct repl
         err = prover_key(work->prover, key_id, &index);
         if (err == TALLY_OK) err = pack_choose(work, index);
         if (err == TALLY_OK && whose != NULL)
-            err = choose_subject(work, json_string_value(whose));
+            err = pack_choose_subject(work, json_string_value(whose));
     }
     return err == TALLY_OK && report_policy_record(work->report, policy, &index)
                ? pack_choose(work, index)
@@ -244,7 +277,23 @@ static enum tally_err choose_run(struct pack_work *work, const struct event *eve
         return TALLY_OK;
     (void)snprintf(run, sizeof run, "%.*s/run/%s", (int)(end - event->subject), event->subject,
                    event->version_registered.run);
-    return choose_subject(work, run);
+    return pack_choose_subject(work, run);
+}
+
+/* An erased document stays out of the pack even if the store still has a copy. */
+static enum tally_err choose_erasures(struct pack_work *work, const struct event *event)
+{
+    struct event_documents documents;
+    char hex[OUT_HEX_SIZE];
+    enum tally_err err = event_documents(event, work->item, &documents);
+
+    for (uint32_t i = 0; i < documents.count && err == TALLY_OK; i++) {
+        const json_t *erasure =
+            json_object_get(work->erasures, out_hex(documents.items[i].id.hash.bytes, hex));
+
+        if (erasure != NULL) err = pack_choose(work, report_number(erasure));
+    }
+    return err;
 }
 
 static enum tally_err follow(struct pack_work *work, uint64_t index)
@@ -269,7 +318,10 @@ static enum tally_err follow(struct pack_work *work, uint64_t index)
     if (err == TALLY_OK) err = choose_all(work, payload);
     json_decref(payload);
     if (err == TALLY_OK) err = choose_run(work, &item->event);
-    if (err == TALLY_OK) err = choose_subject(work, item->event.subject);
+    if (err == TALLY_OK) err = choose_erasures(work, &item->event);
+    if (err == TALLY_OK && item->event.on_behalf_of[0] != '\0')
+        err = pack_choose_subject(work, item->event.on_behalf_of);
+    if (err == TALLY_OK) err = pack_choose_subject(work, item->event.subject);
     return err == TALLY_OK ? choose_authority(work, item) : err;
 }
 
@@ -297,7 +349,7 @@ static enum tally_err prove_complete(struct pack_work *work, struct ledger_repla
     return err == TALLY_E_LEVEL ? TALLY_OK : err;
 }
 
-static const char *subject_of(const struct report *report)
+const char *pack_subject_of(const struct report *report)
 {
     return report->subject != NULL ? report->subject
                                    : report->scopes[REPORT_ENVIRONMENT].subject;
@@ -319,7 +371,7 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
     }
     if (err == TALLY_OK) err = pack_choose_answers(work, replay);
     /* Put the pack's own subject first among the candidates for a completeness proof. */
-    (void)json_object_set_new(work->subjects, subject_of(report), json_integer(0));
+    (void)json_object_set_new(work->subjects, pack_subject_of(report), json_integer(0));
     for (uint32_t i = 0; err == TALLY_OK; i++) {
         if (i == work->count) err = pack_choose_notes(work);
         if (err != TALLY_OK || i == work->count) break;
@@ -335,7 +387,7 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
 static enum tally_err pack_begin(struct report *report)
 {
     struct cli *cli = report->cli;
-    const char *out = cli_text(cli, "out");
+    const char *out = cli_text(cli, "out"), *without = cli_text(cli, "without");
 
     if ((report->subject == NULL) == (cli_text(cli, "environment") == NULL))
         return cli_failf(cli, TALLY_E_INVALID, "give either --subject or --environment");
@@ -343,118 +395,18 @@ static enum tally_err pack_begin(struct report *report)
         return cli_failf(cli, TALLY_E_INVALID,
                          "a pack needs a trust file to verify the checkpoint's signatures; "
                          "give --trust=FILE or set $TALLY_TRUST");
+    if (without != NULL && strcmp(without, "personal") != 0 &&
+        strcmp(without, "documents") != 0)
+        return cli_failf(cli, TALLY_E_INVALID, "--without must be 'personal' or 'documents'");
     if (!disk_exists(out) || disk_is_empty(out)) return TALLY_OK;
     return cli_failf(cli, TALLY_E_INVALID,
                      "--out=%s already exists; name a new folder or an empty one", out);
 }
 
-static enum tally_err make_folder(const char *path, struct tally_diag *diag)
-{
-    if (mkdir(path, 0755) == 0) return TALLY_OK;
-    tally_diag_set(diag, "%s: %s", path, strerror(errno));
-    return TALLY_E_IO;
-}
-
-/* The thousands of small files are not synced one by one; pack_read() reads each again. */
-static enum tally_err write_file(const char *path, struct bytes data, struct tally_diag *diag)
-{
-    FILE *file = fopen(path, "wbx");
-    bool written = file != NULL && fwrite(data.data, 1, data.size, file) == data.size;
-
-    if (file != NULL) written &= fclose(file) == 0;
-    if (written) return TALLY_OK;
-    tally_diag_set(diag, "%s: %s", path, strerror(errno));
-    return TALLY_E_IO;
-}
-
-static enum tally_err write_receipt(struct pack_work *work, const char *out, uint64_t index,
-                                    const struct proof_extra *extra)
-{
-    char path[PATH_SIZE], name[PACK_PATH_SIZE];
-    struct bytes file;
-    enum tally_err err;
-
-    arena_reset(work->item, 0);
-    err = prover_receipt(work->prover, index, extra, work->item, &file, &work->diag);
-    (void)snprintf(path, sizeof path, "%s/%s", out, pack_path(index, name));
-    return err == TALLY_OK ? write_file(path, file, &work->diag) : err;
-}
-
-static enum tally_err write_receipts(struct pack_work *work, const char *out)
-{
-    struct cli *cli = work->report->cli;
-    const uint64_t size = work->report->source->checkpoint.checkpoint.size;
-    struct progress progress = progress_begin(cli->err, !cli_flag(cli, "json"),
-                                              PROGRESS_RECORDS, 0, clock_monotonic_ms());
-    char path[PATH_SIZE];
-    enum tally_err err = disk_is_empty(out) ? TALLY_OK : make_folder(out, &work->diag);
-
-    (void)snprintf(path, sizeof path, "%s/" PACK_RECEIPTS, out);
-    if (err == TALLY_OK) err = make_folder(path, &work->diag);
-    qsort(work->records, work->count, sizeof *work->records, pack_compare_numbers);
-    for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++) {
-        err = write_receipt(work, out, work->records[i], NULL);
-        progress_show(&progress, i + 1, work->count);
-    }
-    /* All receipts have the same checkpoint, so only the newest one carries the chain. */
-    const struct links links = source_links(work->report->source);
-
-    work->extra.chain_count = proof_extra_chain_fits(links.list, links.count);
-    if (links.count > 0) work->extra.chain = links.list + links.count - work->extra.chain_count;
-    if (err == TALLY_OK) err = write_receipt(work, out, size - 1, &work->extra);
-    progress_end(&progress);
-    return err;
-}
-
-static void ask(const struct report *report, struct pack_question *question)
-{
-    *question = (struct pack_question){.has_from = report->has_from,
-                                       .has_to = report->has_to,
-                                       .from_ms = report->from_ms,
-                                       .to_ms = report->to_ms};
-    (void)snprintf(question->subject, sizeof question->subject, "%s", subject_of(report));
-}
-
-static enum tally_err add_rows(struct report *report, const struct pack *pack)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++)
-        err = report_add(
-            report, json_pack("{s:s, s:o, s:s}", "subject", pack->subjects[i].name, "records",
-                              json_integer((json_int_t)pack->subjects[i].story.records),
-                              "proven", pack->subjects[i].complete ? "complete" : ""));
-    return err;
-}
-
-/* Generates the page from the written files, exactly as a verifier will. */
-static enum tally_err write_page(struct report *report, const char *out)
-{
-    struct pack pack = {.edition = PACK_EDITION};
-    struct bytes trust = {0}, page = {0};
-    json_t *faults = json_array();
-    char path[PATH_SIZE];
-    enum tally_err err = disk_read_trust(cli_text(report->cli, "trust"), LIMIT_TRUST_FILE_SIZE,
-                                         report->arena, &trust, &report->refusal);
-
-    ask(report, &pack.question);
-    if (err == TALLY_OK) err = pack_read(report->cli, out, trust, report->arena, &pack, faults);
-    if (json_array_size(faults) > 0)
-        tally_diag_set(
-            &report->refusal, "%s",
-            json_string_value(json_object_get(json_array_get(faults, 0), "message")));
-    json_decref(faults);
-    if (err == TALLY_OK) err = pack_page(report->cli, &pack, &page);
-    (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
-    if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
-    free((void *)page.data);
-    return err == TALLY_OK ? add_rows(report, &pack) : err;
-}
-
 static enum tally_err pack_end(struct report *report)
 {
     const char *out = cli_text(report->cli, "out");
-    enum tally_err err = write_receipts(report->work, out);
+    enum tally_err err = pack_write_files(report->work, out);
 
     if (err != TALLY_OK) report->refusal = report->work->diag;
     if (err == TALLY_OK && report->work->notes_omitted > 0)
@@ -463,7 +415,7 @@ static enum tally_err pack_end(struct report *report)
                  "'tally report changes' lists all of them",
                  (unsigned long long)report->work->notes_omitted, PACK_RECORDS_MAX);
     pack_close(report);
-    if (err == TALLY_OK) err = write_page(report, out);
+    if (err == TALLY_OK) err = pack_write_page(report, out);
     if (err == TALLY_OK)
         cli_note(report->cli,
                  "open %s/" PACK_PAGE "; 'tally verify %s' verifies the whole pack", out, out);
