@@ -149,12 +149,19 @@ enum tally_err documents_remove(const struct documents *store, const struct docu
 
 /* ---- reading ------------------------------------------------------------------------- */
 
+static bool may_exist(const char *path)
+{
+    struct stat info;
+
+    return lstat(path, &info) == 0 || (errno != ENOENT && errno != ENOTDIR);
+}
+
 bool documents_has(const struct documents *store, const struct document_id *id)
 {
     char path[DISK_PATH_MAX];
 
-    return disk_exists(path_of(store, id, "", path)) ||
-           (id->salted && disk_exists(path_of(store, id, salt_ending, path)));
+    return may_exist(path_of(store, id, "", path)) ||
+           (id->salted && may_exist(path_of(store, id, salt_ending, path)));
 }
 
 /* Reads the files of a document, and computes its hash from them. */

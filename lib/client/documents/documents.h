@@ -50,7 +50,8 @@ TALLY_NODISCARD enum tally_err documents_find(const struct documents *store,
                                               const struct tally_hash *hash,
                                               struct document *ret_document,
                                               struct tally_diag *diag);
-/* Returns whether the content or the salt exists, without verifying it. */
+/* Returns whether the content or the salt exists, without verifying it. The result is also true
+ * if the folder cannot be searched. */
 bool documents_has(const struct documents *store, const struct document_id *id);
 /* Deletes a document and its salt durably. A missing file is no error. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err documents_remove(const struct documents *store,

@@ -15,6 +15,8 @@ struct reading {
     struct arena *arena;
     struct history *history;
     uint32_t capacity;
+    history_visit *visit; /* if set, it receives the events instead of `history` */
+    void *context;
 };
 
 /* Returns the slot for the next event, growing the array if necessary. */
@@ -68,6 +70,17 @@ static enum tally_err add(struct reading *reading, const struct tally_bytes *lea
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
 }
 
+static enum tally_err pass_on(struct reading *reading, const struct tally_bytes *leaf,
+                              struct tally_diag *diag)
+{
+    struct history_event event;
+
+    arena_reset(reading->arena, 0);
+    const enum tally_err err = decode(leaf, reading->arena, &event, diag);
+    if (err == TALLY_OK) return reading->visit(reading->context, &event);
+    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+}
+
 enum tally_err history_read(struct cluster cluster, const char *subject, uint32_t type,
                             struct arena *arena, struct history *ret_history,
                             struct tally_diag *diag)
@@ -104,16 +117,12 @@ enum tally_err history_read_types(struct cluster cluster, const char *subject,
     return err;
 }
 
-enum tally_err history_query(struct cluster cluster, const struct tally_log_query *which,
-                             struct arena *arena, struct history *ret_history,
-                             struct tally_diag *diag)
+static enum tally_err read_pages(struct cluster cluster, struct tally_log_query query,
+                                 struct reading *reading, struct tally_diag *diag)
 {
-    struct tally_log_query query = *which;
-    struct reading reading = {.arena = arena, .history = ret_history};
     enum tally_err err = TALLY_OK;
     bool is_end = false;
 
-    *ret_history = (struct history){0};
     query.limit = PAGE;
     while (err == TALLY_OK && !is_end) {
         const struct tally_log_result *result = NULL;
@@ -121,12 +130,32 @@ enum tally_err history_query(struct cluster cluster, const struct tally_log_quer
         err = cluster.calls->log(cluster.client, &query, &result, diag);
         if (err != TALLY_OK) break;
         for (size_t i = 0; i < result->records_count && err == TALLY_OK; i++)
-            err = add(&reading, &result->records[i], diag);
+            err = (reading->visit != NULL ? pass_on : add)(reading, &result->records[i], diag);
         is_end = result->next >= result->size || result->next <= query.from ||
                  (query.to != 0 && result->next >= query.to);
         query.from = result->next;
         cluster.calls->free_result(result);
     }
+    return err;
+}
+
+enum tally_err history_query(struct cluster cluster, const struct tally_log_query *query,
+                             struct arena *arena, struct history *ret_history,
+                             struct tally_diag *diag)
+{
+    *ret_history = (struct history){0};
+    return read_pages(cluster, *query,
+                      &(struct reading){.arena = arena, .history = ret_history}, diag);
+}
+
+enum tally_err history_scan(struct cluster cluster, history_visit *visit, void *context,
+                            struct tally_diag *diag)
+{
+    struct reading reading = {.visit = visit, .context = context};
+    enum tally_err err = arena_open(0, &reading.arena);
+
+    if (err == TALLY_OK) err = read_pages(cluster, (struct tally_log_query){0}, &reading, diag);
+    arena_close(reading.arena);
     return err;
 }
 

@@ -45,6 +45,11 @@ TALLY_NODISCARD enum tally_err history_query(struct cluster cluster,
                                              const struct tally_log_query *query,
                                              struct arena *arena, struct history *ret_history,
                                              struct tally_diag *diag);
+typedef enum tally_err history_visit(void *context, const struct history_event *event);
+/* Pass every allowed event of the ledger to `visit`, in order and in constant memory. An event
+ * is valid only during the call. Errors: as history_read, and the first error of `visit`. */
+TALLY_NODISCARD enum tally_err history_scan(struct cluster cluster, history_visit *visit,
+                                            void *context, struct tally_diag *diag);
 /* Read the allowed event with this hash. A denied event also gives TALLY_E_NOT_FOUND. */
 TALLY_NODISCARD enum tally_err history_event(struct cluster cluster,
                                              const struct tally_hash *event_hash,

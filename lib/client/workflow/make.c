@@ -1,4 +1,6 @@
-/* Implements tally/workflow.h, which builds the events of `tally` commands for programs. */
+/* Implements tally/workflow.h and tally/documents.h, which offer the work of `tally` commands
+ * to programs. */
+#include <tally/documents.h>
 #include <tally/workflow.h>
 
 #include <jansson.h>
@@ -6,6 +8,7 @@
 #include <string.h>
 
 #include "base/text/decimal.h"
+#include "client/workflow/erase.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/workflow.h"
 #include "client/workflow/workflow_documents.h"
@@ -110,13 +113,13 @@ static enum tally_err check(const struct command_context *context, const struct 
 /* ---- the event ----------------------------------------------------------------------- */
 
 /* Assigns an event id, so that signing the event again produces the same event. */
-static enum tally_err finish(struct workflow_run *run, char **ret_event)
+static enum tally_err finish(struct workflow_run *run, bool store, char **ret_event)
 {
     uint8_t random[10], id[EVENT_ID_BYTES];
 
     if (run->unchanged[0] != '\0')
         return context_failf(run->context, TALLY_E_INVALID, "%s", run->unchanged);
-    const enum tally_err err = workflow_store_staged(run);
+    const enum tally_err err = store ? workflow_store_staged(run) : TALLY_OK;
     if (err != TALLY_OK) return err;
     secret_random(random, sizeof random);
     event_id_make(run->now_ms, random, id);
@@ -126,9 +129,15 @@ static enum tally_err finish(struct workflow_run *run, char **ret_event)
     return *ret_event == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
-enum tally_err tally_workflow_make(struct tally_client *client,
-                                   const struct tally_workflow *workflow, char **ret_event,
-                                   struct tally_diag *diag)
+struct tally_staged {
+    struct arena *arena;
+    struct workflow_staged *list; /* in the arena */
+};
+
+/* Moves the documents and their arena into `staged`, or stores them if it is NULL. */
+static enum tally_err make(struct tally_client *client, const struct tally_workflow *workflow,
+                           char **ret_event, struct tally_staged *staged,
+                           struct tally_diag *diag)
 {
     struct listener listener = {.workflow = workflow, .diag = diag};
     const struct command_context context = {.options = workflow->options,
@@ -156,13 +165,128 @@ enum tally_err tally_workflow_make(struct tally_client *client,
     if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &run.arena);
     if (err == TALLY_OK) err = workflow_begin(&run);
     if (err == TALLY_OK) err = workflow_make(&run);
-    if (err == TALLY_OK) err = finish(&run, ret_event);
+    if (err == TALLY_OK) err = finish(&run, staged == NULL, ret_event);
+    if (err == TALLY_OK && staged != NULL) {
+        *staged = (struct tally_staged){run.arena, run.staged};
+        run.arena = NULL;
+        run.staged = NULL;
+    }
     workflow_end(&run);
     arena_close(run.arena);
     return err;
 }
 
+enum tally_err tally_workflow_make(struct tally_client *client,
+                                   const struct tally_workflow *workflow, char **ret_event,
+                                   struct tally_diag *diag)
+{
+    return make(client, workflow, ret_event, NULL, diag);
+}
+
+enum tally_err tally_workflow_stage(struct tally_client *client,
+                                    const struct tally_workflow *workflow, char **ret_event,
+                                    struct tally_staged **ret_staged, struct tally_diag *diag)
+{
+    struct tally_staged *staged = calloc(1, sizeof *staged);
+
+    *ret_staged = NULL;
+    if (staged == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = make(client, workflow, ret_event, staged, diag);
+    if (staged->list != NULL)
+        *ret_staged = staged;
+    else
+        tally_staged_free(staged);
+    return err;
+}
+
+void tally_staged_free(struct tally_staged *staged)
+{
+    if (staged == NULL) return;
+    workflow_drop_staged(&(struct workflow_run){.staged = staged->list});
+    arena_close(staged->arena);
+    free(staged);
+}
+
 void tally_event_free(char *event)
 {
     free(event);
+}
+
+/* ---- documents ----------------------------------------------------------------------- */
+
+/* A run that has only what the functions for documents need. */
+struct store_run {
+    struct tally_workflow workflow;
+    struct tally_option folder;
+    struct tally_hash ledger_id;
+    struct listener listener;
+    struct command_context context;
+    struct workflow_run run;
+};
+
+static struct workflow_run *run_for(const struct tally_documents *store,
+                                    struct tally_diag *diag, struct store_run *to)
+{
+    *to = (struct store_run){
+        .workflow = {.note = store->note, .context = store->context},
+        .folder = {"documents", store->folder},
+        .listener = {&to->workflow, diag},
+        .context = {.options = &to->folder,
+                    .options_count = 1,
+                    .say = say,
+                    .context = &to->listener},
+        .run = {.context = &to->context, .cluster = {&cluster_client_calls, store->client}},
+    };
+    if (store->ledger_id != NULL) {
+        memcpy(to->ledger_id.bytes, store->ledger_id, TALLY_HASH_BYTES);
+        to->run.ledger_id = &to->ledger_id;
+    }
+    return &to->run;
+}
+
+enum tally_err tally_staged_store(const struct tally_documents *store,
+                                  const struct tally_staged *staged, struct tally_diag *diag)
+{
+    struct store_run own;
+    struct workflow_run *run = run_for(store, diag, &own);
+
+    run->staged = staged == NULL ? NULL : staged->list;
+    return workflow_store_staged(run);
+}
+
+enum tally_err tally_document_read(const struct tally_documents *store, const uint8_t hash[32],
+                                   uint8_t **ret_data, size_t *ret_size,
+                                   struct tally_diag *diag)
+{
+    struct tally_hash wanted;
+    struct document document;
+    struct documents opened;
+    struct store_run own;
+    enum tally_err err = workflow_store(run_for(store, diag, &own), &opened, diag);
+
+    memcpy(wanted.bytes, hash, sizeof wanted.bytes);
+    if (err == TALLY_OK) err = documents_find(&opened, &wanted, &document, diag);
+    if (err != TALLY_OK) return err;
+    *ret_data = document.data;
+    *ret_size = (size_t)document.size;
+    document.data = NULL;
+    document_free(&document);
+    return TALLY_OK;
+}
+
+void tally_document_free(uint8_t *data)
+{
+    free(data);
+}
+
+enum tally_err tally_documents_erase(const struct tally_documents *store, const uint8_t *hashes,
+                                     size_t count, struct tally_diag *diag)
+{
+    struct store_run own;
+    struct workflow_run *run = run_for(store, diag, &own);
+    uint32_t deleted;
+
+    if (store->client == NULL)
+        return context_failf(run->context, TALLY_E_INVALID, "erasing documents needs a client");
+    return erase_documents(run, (const struct tally_hash *)hashes, count, &deleted);
 }

@@ -22,7 +22,7 @@ enum tally_err workflow_store(struct workflow_run *run, struct documents *ret_st
     const struct tally_status_result *status = NULL;
     struct tally_hash ledger_id;
 
-    if (folder != NULL || run->ledger_id != NULL)
+    if (folder != NULL || run->ledger_id != NULL || run->cluster.client == NULL)
         return documents_open(folder, run->ledger_id, ret_store, diag);
     ret_store->configured = false;
     const enum tally_err err = run->cluster.calls->status(run->cluster.client, &status, diag);
@@ -47,6 +47,12 @@ static enum tally_err stage(struct workflow_run *run, const char *name, bool onl
         (struct workflow_staged){run->staged, *document, (const char *)copy.data, only_copy};
     run->staged = staged;
     return TALLY_OK;
+}
+
+enum tally_err workflow_stage(struct workflow_run *run, const char *name,
+                              struct document *document)
+{
+    return stage(run, name, false, document);
 }
 
 enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,

@@ -20,6 +20,10 @@ TALLY_NODISCARD enum tally_err workflow_store(struct workflow_run *run,
  * of document_load(). */
 TALLY_NODISCARD enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
                                                    const struct document **ret_document);
+/* Stages a document that the caller has read, and takes ownership of it. `name` is for
+ * messages. Errors, reported: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err workflow_stage(struct workflow_run *run, const char *name,
+                                              struct document *document);
 /* Stages the files of --commit with the salts in FILE.salt, and adds their commitments to the
  * event. Errors, reported: those of document_load_salted(). */
 TALLY_NODISCARD enum tally_err workflow_commit_files(struct workflow_run *run);

@@ -326,12 +326,14 @@ const struct workflow workflow_rows_using[] = {
      .type = EVENT_ERASURE_REQUESTED,
      .filled = "target commitments",
      .find = find_committed,
-     .next = "destroy each file and its FILE.salt, then run: tally erase execute "
+     .next = "destroy each file and its FILE.salt outside the document store, then run: tally "
+             "erase execute "
              "--subject={subject} --method=destroyed",
      .summary = "request the destruction of data that is kept off the ledger",
-     .text = "The request covers all files that one event of the subject committed to with "
-             "--commit. To cover only some of them, list the files or their hashes with "
-             "--commitments.",
+     .text = "The request covers the commitments of one event of the subject, such as the "
+             "files of --commit. From feature level 4 on, it can also cover a document that "
+             "the event names by its digest, and does so if the event has no commitments. To "
+             "choose the documents, list the files or their hashes with --commitments.",
      .example = "--subject=dataset/loans-2025 --ground=consent-withdrawn --due=30d"},
     {.name = "erase execute",
      .type = EVENT_ERASURE_EXECUTED,
@@ -340,7 +342,10 @@ const struct workflow workflow_rows_using[] = {
      .answers = EVENT_ERASURE_REQUESTED,
      .find = find_requested,
      .summary = "record that the data of an erasure request was destroyed",
-     .text = "",
+     .text =
+         "Once the ledger has allowed the event, the command deletes the documents and their "
+         "salts from the document store. A document that another event also names is kept, "
+         "with a warning. Run 'tally documents purge' on every other copy of the store.",
      .example = "--subject=dataset/loans-2025 --method=destroyed --protocol=protocol.pdf"},
     {.name = "hold place",
      .type = EVENT_HOLD_PLACED,

@@ -1,6 +1,8 @@
 #include "governance/rules/erasures.h"
 
 #include "crypto/hash.h"
+#include "formats/event/event_documents.h"
+#include "formats/event/level.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 
@@ -148,19 +150,27 @@ void erasures_decide(const struct decide_erasure *erasure, const struct event *e
 
 /* ---- state changes ---- */
 
-/* Store the event's commitments, so that their erasure can be requested. */
-static enum tally_err remember(const struct entries *entries, const struct event *event)
+/* Store the event's commitments, so that their erasure can be requested. From feature level 4
+ * on, the digests of its other documents follow them. */
+static enum tally_err remember(const struct entries *entries, const struct event *event,
+                               uint32_t level)
 {
-    const uint32_t count = event->commitments_count;
+    struct event_documents named = {0};
+    uint32_t count = event->commitments_count;
     struct commitment *items;
 
-    if (count == 0) return TALLY_OK;
-    items = arena_zalloc(entries->arena, count, sizeof *items);
+    if (level >= LEVEL_ELIGIBILITY &&
+        event_documents(event, entries->arena, &named) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
+    if (count + named.count == 0) return TALLY_OK;
+    items = arena_zalloc(entries->arena, count + named.count, sizeof *items);
     if (items == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count; i++) {
         items[i].hash = event->commitments[i].hash;
         items[i].erase_not_before_ms = event->commitments[i].erase_not_before_ms;
     }
+    for (uint32_t i = 0; i < named.count; i++)
+        if (!named.items[i].id.salted) items[count++].hash = named.items[i].id.hash;
     return commitments_put(entries, &event->hash, items, count);
 }
 
@@ -218,7 +228,7 @@ enum tally_err erasures_change(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    const enum tally_err err = remember(entries, event);
+    const enum tally_err err = remember(entries, event, facts->governance.level);
 
     if (err != TALLY_OK) return err;
     switch (event->type) {

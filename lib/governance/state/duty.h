@@ -4,7 +4,8 @@
  *   key                        value
  *   'h' opening (event hash)   struct emergency
  *   'h' environment, 0         struct open_emergencies: its open and unreviewed emergencies
- *   'u' event hash             array of struct commitment: the commitments of that event
+ *   'u' event hash             array of struct commitment: the commitments of that event and,
+ *                              from feature level 4 on, the digests of its documents
  *   'u' event hash, 1          for an erasure.requested: the event whose commitments it names
  *   'o' scope                  struct hold_list: the holds on exactly this scope
  *   'o' 0, hold                the scope of that hold

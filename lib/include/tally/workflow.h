@@ -55,7 +55,9 @@ struct tally_workflow {
 };
 
 /* Builds the event of a command as JSON. The function reads and hashes files and queries the
- * ledger, but records nothing. `client` must have been opened with the option `fresh`. Free the
+ * ledger, but records nothing. It puts the event's documents into the store that the option
+ * "documents" names, or else into the default store (tally/documents.h).
+ * `client` must have been opened with the option `fresh`. Free the
  * result with tally_event_free().
  *
  * On failure, `diag` has the message that `tally` would print. The errors are those of

@@ -24,6 +24,8 @@ static const struct cli_section sections[] = {
     {"Handle incidents and emergencies", CLI_SECTION_OTHER,
      "incident open, incident update, incident close, breakglass open, breakglass close, "
      "breakglass review"},
+    {"Read and maintain documents", CLI_SECTION_OTHER,
+     "documents get, documents check, documents add, documents restore, documents purge"},
     {"Retain and erase data", CLI_SECTION_OTHER,
      "retention set, hold place, hold release, erase request, erase execute"},
     {"Audit the log", CLI_SECTION_OTHER,

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "cli/out.h"
+#include "client/workflow/erase.h"
 #include "explain/denial.h"
 #include "formats/receipt/receipt.h"
 #include "log/cluster.h"
@@ -111,6 +112,9 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
         (void)json_object_set_new(object, "receipt", json_string(submit->out));
         (void)json_object_set_new(object, "checked", json_boolean(submit->has_trust));
     }
+    if (submit->pending.event.type == EVENT_ERASURE_EXECUTED)
+        (void)json_object_set_new(object, "documents_deleted",
+                                  out_json_number(submit->deleted));
     if (object != NULL && has_next(submit, outcome))
         (void)json_object_set_new(object, "next", json_string(submit->next));
     if (object != NULL && submit->extra != NULL)
@@ -136,6 +140,8 @@ static enum tally_err tell(struct submit *submit, const struct tally_outcome *ou
         if (submit->out != NULL)
             (void)fprintf(cli->out, "receipt in %s%s\n", submit->out,
                           submit->has_trust ? ", verified" : ", not verified (no --trust)");
+        if (submit->deleted > 0)
+            out_line(cli, "documents", "%u deleted from the store", submit->deleted);
         if (has_next(submit, outcome)) out_line(cli, "next", "%s", submit->next);
     }
     if (err != TALLY_OK || outcome->allowed) return err;
@@ -166,6 +172,27 @@ static void write_files(struct submit *submit)
                  diag.text);
 }
 
+/* Deletes the documents of an allowed erasure. OUT.pending still exists, so that the same
+ * command can resume the deletion. */
+static enum tally_err erase(struct submit *submit, const struct tally_outcome *outcome)
+{
+    const struct event *event = &submit->pending.event;
+    struct workflow_run run = {.context = &submit->cli->context,
+                               .cluster = cluster_of(submit->client),
+                               .ledger_id = &event->ledger_id};
+
+    if (event->type != EVENT_ERASURE_EXECUTED || !outcome->allowed) return TALLY_OK;
+    const enum tally_err err = erase_documents(
+        &run, event->erasure.commitments, event->erasure.commitments_count, &submit->deleted);
+    if (err != TALLY_OK)
+        cli_note(submit->cli,
+                 "the erasure is record %llu, but its documents may still be in the store; "
+                 "%srun 'tally documents purge'",
+                 (unsigned long long)outcome->index,
+                 submit->out == NULL ? "" : "run the same command again, or ");
+    return err;
+}
+
 enum tally_err submit_receipt(struct submit *submit, const struct tally_append_result *result,
                               uint64_t deadline_ms)
 {
@@ -178,7 +205,10 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
             cli, TALLY_E_MALFORMED,
             "the node's response does not contain exactly one result for the submitted event");
     const struct tally_outcome *outcome = &result->outcomes[0];
-    if (submit->out == NULL) return tell(submit, outcome);
+    if (submit->out == NULL) {
+        err = erase(submit, outcome);
+        return err == TALLY_OK ? tell(submit, outcome) : err;
+    }
 
     struct bytes proof = bytes_of(result->proofs[0].data, result->proofs[0].size);
     if (submit->has_trust) {
@@ -201,8 +231,11 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
                  "signed event is kept in %s",
                  (unsigned long long)outcome->index, outcome->allowed ? "allowed" : "denied",
                  submit->pending_path);
-    if (err == TALLY_OK) write_files(submit);
-    if (err == TALLY_OK) err = disk_remove(submit->pending_path, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    write_files(submit);
+    err = erase(submit, outcome);
+    if (err != TALLY_OK) return err;
+    err = disk_remove(submit->pending_path, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     return tell(submit, outcome);
 }

@@ -380,65 +380,6 @@ enum tally_err find_effort(struct workflow_run *run)
 
 /* ---- records ------------------------------------------------------------------------- */
 
-static enum tally_err set_commitments(struct workflow_run *run, const struct event *event)
-{
-    const struct tally_hash *hashes[LIMIT_REPEATED];
-    const uint32_t count =
-        event->commitments_count < LIMIT_REPEATED ? event->commitments_count : LIMIT_REPEATED;
-
-    for (uint32_t i = 0; i < count; i++) hashes[i] = &event->commitments[i].hash;
-    return find_set_hashes(run, "commitments", hashes, count);
-}
-
-enum tally_err find_committed(struct workflow_run *run)
-{
-    const char *chosen = json_string_value(json_object_get(run->payload, "target"));
-    const struct history_event *found = NULL;
-    struct find_choice choice = {0};
-    char hex[OUT_HEX_SIZE];
-    struct history history;
-    enum tally_err err = find_history(run, run->subject, 0, &history);
-
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
-        const struct event *event = &history.events[i].event;
-
-        if (event->commitments_count > 0 && strcmp(event->subject, run->subject) == 0 &&
-            (chosen == NULL || strcmp(chosen, out_hex(event->hash.bytes, hex)) == 0))
-            find_add(&choice, &history.events[i]);
-    }
-    if (err == TALLY_OK)
-        err = find_choose(run, &choice, "target",
-                          "no matching event has commitments (which --commit records), so "
-                          "there is nothing to erase",
-                          &found);
-    if (err == TALLY_OK) err = workflow_set_hash(run, "target", found->event.hash.bytes);
-    return err != TALLY_OK || workflow_has(run, "commitments")
-               ? err
-               : set_commitments(run, &found->event);
-}
-
-enum tally_err find_requested(struct workflow_run *run)
-{
-    const struct tally_hash *hashes[LIMIT_REPEATED];
-    const char *request = json_string_value(json_object_get(run->payload, "request"));
-    const struct history_event *found = NULL;
-    struct tally_hash hash;
-    struct history history;
-
-    if (workflow_has(run, "commitments")) return TALLY_OK;
-    const enum tally_err err = find_history(run, run->subject, 0, &history);
-    if (err != TALLY_OK) return err;
-    if (bytes_unhex(request, strlen(request), hash.bytes, sizeof hash.bytes))
-        found = history_find(&history, &hash);
-    if (found == NULL || found->event.type != EVENT_ERASURE_REQUESTED)
-        return context_failf(run->context, TALLY_E_NOT_FOUND,
-                             "--request is not the hash of an erasure.requested event of %s",
-                             run->subject);
-    const uint32_t count = found->event.erasure.commitments_count;
-    for (uint32_t i = 0; i < count; i++) hashes[i] = &found->event.erasure.commitments[i];
-    return find_set_hashes(run, "commitments", hashes, count);
-}
-
 enum tally_err find_exported(struct workflow_run *run)
 {
     struct export_checkpoint found;

@@ -95,7 +95,7 @@ enum tally_err find_uses(struct workflow_run *run);
 
 /* ---- records: find.c ---- */
 
-/* The event that committed to the files to be destroyed, and its commitments. */
+/* The event that names the documents to be destroyed, and their hashes. */
 enum tally_err find_committed(struct workflow_run *run);
 /* The commitments that an erasure.requested event lists. */
 enum tally_err find_requested(struct workflow_run *run);

@@ -9,6 +9,7 @@
 #include "cli/attest_text.h"
 #include "cli/out.h"
 #include "client/workflow/register/folder.h"
+#include "client/workflow/workflow_documents.h"
 #include "command/commands.h"
 #include "crypto/hash.h"
 #include "crypto/pem.h"
@@ -48,21 +49,26 @@ static enum tally_err choose_kind(struct cli *cli, struct attest_view *view)
     return TALLY_OK;
 }
 
-static enum tally_err read_document(struct cli *cli, struct arena *arena,
+static enum tally_err read_document(struct cli *cli, struct workflow_run *staging,
                                     struct attest_found *found)
 {
+    struct document document = {0};
     struct tally_diag diag = {""};
     uint8_t *data = NULL;
     size_t size = 0;
     enum tally_err err = file_read(cli->arguments[0], ATTEST_SIZE_MAX, &data, &size, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = attest_read(bytes_of(data, size), arena, &found->view, &diag);
+    err = attest_read(bytes_of(data, size), staging->arena, &found->view, &diag);
+    document.size = size; /* one that is too large has no content, and causes a warning */
+    if (err == TALLY_OK && size <= DOCUMENT_SIZE_MAX)
+        err = document_of(bytes_of(data, size), NULL, &document, &diag);
     free(data);
     if (err != TALLY_OK)
         return cli_failf(cli, err, "%s: %s; nothing was recorded", cli->arguments[0],
                          diag.text);
-    return choose_kind(cli, &found->view);
+    err = workflow_stage(staging, cli->arguments[0], &document);
+    return err == TALLY_OK ? choose_kind(cli, &found->view) : err;
 }
 
 /* Checks that the subject and the kind are valid and that the options do not conflict. */
@@ -333,11 +339,14 @@ static enum tally_err run(struct cli *cli)
     if (err != TALLY_OK) return err;
     submit_name_receipt(cli, cli_text(cli, "subject"), EVENT_ATTESTATION_ATTACHED, receipt);
     err = submit_open(cli, &submit);
-    if (err == TALLY_OK) err = read_document(cli, arena, &found);
+    struct workflow_run staging = {.context = &cli->context, .arena = arena};
+    submit.run = &staging;
+    if (err == TALLY_OK) err = read_document(cli, &staging, &found);
     if (err == TALLY_OK) err = verify(cli, arena, &found);
     if (err == TALLY_OK) err = compare(cli, arena, &found);
     if (err == TALLY_OK) lower_verdict(cli, &found);
     if (err == TALLY_OK) err = record(&submit, &found, arena);
+    workflow_drop_staged(&staging);
     tally_manifest_free(&found.manifest);
     submit_close(&submit);
     arena_close(arena);
@@ -374,6 +383,7 @@ static const struct cli_option options[] = {
      .type = CLI_FLAG,
      .text =
          "if the signature does not verify, record the attestation with the verdict 'failed'"},
+    CLI_DOCUMENTS,
     SUBMIT_RECEIPT,
     SUBMIT_ACK,
     SUBMIT_TRUST,
@@ -410,7 +420,7 @@ const struct cli_command command_attest = {
     .summary = "record a document or a signed statement about a subject",
     .description =
         "Records an attestation.attached event with the SHA-256 of FILE, its kind and a "
-        "verdict, and saves the receipt. The ledger does not store FILE itself.\n\n"
+        "verdict, and saves the receipt. FILE itself goes into the document store.\n\n"
         "The command verifies OpenSSF Model Signing bundles, and in-toto or SLSA statements in "
         "a DSSE envelope. It verifies them against the key of --public-key or the certificate "
         "of --root, and never against a key that appears only in the bundle. The key type "

@@ -6,12 +6,16 @@
 #include "command/commands.h"
 #include "crypto/hash.h"
 #include "log/audit.h"
+#include "log/holdings.h"
 
 /* The facts that the output needs in addition to the audit's result. */
 struct seen {
     uint64_t newest_ms;
     json_t *recoveries; /* {size, time, acknowledged} of each, oldest first */
     struct tally_hash newest_recovery;
+    bool has_documents; /* the snapshot includes a document store */
+    struct inventory inventory;
+    struct holdings holdings;
 };
 
 static double rate_of(const struct audit_result *result)
@@ -36,14 +40,15 @@ static json_t *json_cosigners(const struct source *source)
 
 static enum tally_err print_json(struct cli *cli, const struct source *source,
                                  const struct audit_options *options,
-                                 const struct audit_result *result, const struct seen *seen)
+                                 const struct audit_result *result, const struct seen *seen,
+                                 bool ok)
 {
     const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
     json_t *object = json_pack(
         "{s:b, s:s%, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:f, s:f, s:i, s:b, "
         "s:o}",
-        "ok", result->err == TALLY_OK, "origin", (const char *)checkpoint->origin.data,
-        checkpoint->origin.size, "ledger_id", out_json_hex(result->ledger_id.bytes, 32), "size",
+        "ok", ok, "origin", (const char *)checkpoint->origin.data, checkpoint->origin.size,
+        "ledger_id", out_json_hex(result->ledger_id.bytes, 32), "size",
         out_json_number(checkpoint->size), "root", out_json_hex(checkpoint->root.bytes, 32),
         "replayed", out_json_number(result->size), "events", out_json_number(result->events),
         "allowed", out_json_number(result->allowed), "denied", out_json_number(result->denied),
@@ -54,6 +59,8 @@ static enum tally_err print_json(struct cli *cli, const struct source *source,
 
     (void)json_object_set_new(object, "newest_ms", out_json_number(seen->newest_ms));
     (void)json_object_set(object, "recoveries", seen->recoveries);
+    if (seen->holdings.listed != NULL)
+        (void)json_object_set_new(object, "documents", holdings_json(&seen->holdings));
     if (object != NULL && result->err != TALLY_OK) {
         (void)json_object_set_new(object, "error", json_string(tally_err_name(result->err)));
         (void)json_object_set_new(object, "message", json_string(result->diag.text));
@@ -127,6 +134,7 @@ static void print_text(struct cli *cli, const struct source *source,
     out_line(cli, "speed", "%.0f events/s with %u threads, %.1f s", rate_of(result),
              (unsigned)options->threads, result->seconds);
     print_signatures(cli, source);
+    if (seen->has_documents) holdings_print(cli, &seen->holdings);
     (void)fprintf(cli->out,
                   "audit passed: every record matches the result of replaying the log\n");
 }
@@ -154,27 +162,38 @@ static enum tally_err see(void *context, const struct replay_item *item)
         failed = json_object_set_new(
             json_array_get(seen->recoveries, json_array_size(seen->recoveries) - 1),
             "acknowledged", json_true());
-    return failed == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    if (failed != 0) return TALLY_E_NO_MEMORY;
+    return seen->has_documents ? inventory_add(&seen->inventory, item->record.index, event)
+                               : TALLY_OK;
 }
 
-static enum tally_err audit(struct cli *cli, struct source *source, json_t *recoveries)
+static enum tally_err audit(struct cli *cli, struct source *source, struct seen *seen)
 {
-    struct seen seen = {.recoveries = recoveries};
-    const struct audit_sink sink = {.context = &seen, .record = see};
+    const struct audit_sink sink = {.context = seen, .record = see};
     const struct audit_options options = {
         .cli = cli, .source = source, .threads = audit_threads(cli), .sink = &sink};
     struct audit_result result;
-    enum tally_err err = audit_run(&options, &result);
+    struct documents store;
 
+    seen->has_documents = cli->command == &command_snapshot_status &&
+                          holdings_of_export(cli->arguments[0], &store);
+    enum tally_err err = audit_run(&options, &result);
     if (err != TALLY_OK && result.err == TALLY_OK) return cli_fail(cli, err, NULL);
+    if (err == TALLY_OK && seen->has_documents) {
+        inventory_finish(&seen->inventory);
+        err = holdings_check(cli, &seen->inventory, &store, &seen->holdings);
+        if (err != TALLY_OK) return err;
+        err = holdings_verdict(cli, &seen->holdings, &store, false);
+    }
     if (cli_flag(cli, "json")) {
-        const enum tally_err printed = print_json(cli, source, &options, &result, &seen);
+        const enum tally_err printed =
+            print_json(cli, source, &options, &result, seen, err == TALLY_OK);
 
         if (printed != TALLY_OK) return printed;
-    } else if (err == TALLY_OK) {
-        print_text(cli, source, &options, &result, &seen);
+    } else if (result.err == TALLY_OK) {
+        print_text(cli, source, &options, &result, seen);
     }
-    if (err == TALLY_OK) return TALLY_OK;
+    if (result.err == TALLY_OK) return err;
     if (result.has_index)
         cli_note(cli, "record %llu: %s", (unsigned long long)result.index, result.diag.text);
     else
@@ -189,10 +208,12 @@ static enum tally_err run(struct cli *cli)
                              ? source_open_directory(cli, cli->arguments[0], &source)
                              : source_open(cli, cli_text(cli, "from-log"), &source);
 
-    json_t *recoveries = json_array();
+    struct seen seen = {.recoveries = json_array()};
 
-    if (err == TALLY_OK) err = audit(cli, &source, recoveries);
-    json_decref(recoveries);
+    if (err == TALLY_OK) err = audit(cli, &source, &seen);
+    json_decref(seen.recoveries);
+    json_decref(seen.holdings.listed);
+    inventory_close(&seen.inventory);
     source_close(&source);
     return err;
 }
@@ -258,7 +279,9 @@ const struct cli_command command_snapshot_status = {
     .summary = "verify a snapshot and show the time of its newest record",
     .description =
         "Audits the snapshot in DIR as 'tally audit' does: it checks the encoding, hashes, "
-        "signatures and decision of every record. It does not contact a node.",
+        "signatures and decision of every record. It does not contact a node.\n\nIf the "
+        "snapshot includes documents, they are verified as by 'tally documents check', with "
+        "the same exit statuses, except that a missing document is only listed.",
     .examples = "tally snapshot status acme-snapshot --trust=ledger.trust",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

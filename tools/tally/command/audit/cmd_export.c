@@ -10,9 +10,11 @@
 #include "cli/progress.h"
 #include "command/commands.h"
 #include "crypto/hash.h"
+#include "log/audit.h"
 #include "log/cluster.h"
 #include "log/export_dir.h"
 #include "log/export_lost.h"
+#include "log/holdings.h"
 #include "log/source.h"
 
 struct exporter {
@@ -356,22 +358,32 @@ static enum tally_err finish(struct exporter *exporter)
     return export_checkpoint_write(exporter->directory, checkpoint->note, &exporter->diag);
 }
 
-static enum tally_err tell(struct exporter *exporter)
+/* Adds the documents if they are wanted, and prints the result. */
+static enum tally_err conclude(struct exporter *exporter)
 {
     struct cli *cli = exporter->cli;
     const struct checkpoint *checkpoint = &exporter->source.checkpoint.checkpoint;
     const bool checked = exporter->source.trust != NULL;
+    struct holdings_changes changes;
+    struct documents store;
     char hex[OUT_HEX_SIZE];
+    const bool has_documents =
+        holdings_of_export(exporter->directory, &store) || cli_flag(cli, "with-documents");
+    const enum tally_err err =
+        has_documents ? holdings_export(cli, exporter->directory, &changes) : TALLY_OK;
 
+    if (err != TALLY_OK) return err;
     if (cli_flag(cli, "json"))
         return out_json(
-            cli, json_pack("{s:s, s:s%, s:o, s:o, s:o, s:o, s:o, s:b}", "directory",
-                           exporter->directory, "origin", (const char *)checkpoint->origin.data,
-                           checkpoint->origin.size, "size", out_json_number(checkpoint->size),
-                           "root", out_json_hex(checkpoint->root.bytes, 32), "added",
-                           out_json_number(checkpoint->size - exporter->resumed), "reused",
-                           out_json_number(exporter->reused), "bytes_written",
-                           out_json_number(exporter->written), "checkpoint_checked", checked));
+            cli,
+            json_pack("{s:s, s:s%, s:o, s:o, s:o, s:o, s:o, s:b, s:o*}", "directory",
+                      exporter->directory, "origin", (const char *)checkpoint->origin.data,
+                      checkpoint->origin.size, "size", out_json_number(checkpoint->size),
+                      "root", out_json_hex(checkpoint->root.bytes, 32), "added",
+                      out_json_number(checkpoint->size - exporter->resumed), "reused",
+                      out_json_number(exporter->reused), "bytes_written",
+                      out_json_number(exporter->written), "checkpoint_checked", checked,
+                      "documents", has_documents ? holdings_json_changes(&changes) : NULL));
     out_line(cli, "ledger", "%.*s", (int)checkpoint->origin.size,
              (const char *)checkpoint->origin.data);
     out_line(cli, "records", "%llu, of which %llu are new",
@@ -380,6 +392,7 @@ static enum tally_err tell(struct exporter *exporter)
     out_line(cli, "root", "%s", out_hex(checkpoint->root.bytes, hex));
     out_line(cli, "signatures", "%s",
              checked ? "the checkpoint satisfies the trust file" : "not checked (no --trust)");
+    if (has_documents) holdings_print_changes(cli, &changes);
     out_line(cli, "next", "tally %s%s%s",
              cli->command == &command_export ? "audit --from-log=" : "snapshot status ",
              exporter->directory, checked ? " --trust=..." : "");
@@ -406,7 +419,7 @@ static enum tally_err run(struct cli *cli)
         if (err != TALLY_OK)
             (void)cli_fail(cli, err, &exporter->diag);
         else
-            err = tell(exporter);
+            err = conclude(exporter);
     }
     source_close(&exporter->source);
     free(exporter->bundle);
@@ -415,7 +428,8 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    CLI_CLUSTER, SOURCE_TRUST, CLI_CA, CLI_TIMEOUT, CLI_JSON,
+    CLI_CLUSTER, SOURCE_TRUST, EXPORT_WITH_DOCUMENTS, CLI_DOCUMENTS,
+    AUDIT_JOBS,  CLI_CA,       CLI_TIMEOUT,           CLI_JSON,
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "DIR contains files that are not part of an export"},

@@ -66,6 +66,7 @@ static const struct cli_option options[] = {
     SIGNERS_WITH,
     SUBMIT_OUT,
     SUBMIT_ACK,
+    CLI_DOCUMENTS,
     SUBMIT_TRUST,
     SUBMIT_DENIAL,
     CLI_CA,

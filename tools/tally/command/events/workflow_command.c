@@ -163,6 +163,9 @@ static enum tally_err run_workflow(struct cli *cli)
     enum tally_err err = submit_workflow_open(cli, row, &made);
 
     if (err == TALLY_OK) err = signers_open(&made.submit, row->type, made.run.event, &signers);
+    if (err == TALLY_OK && cli_flag(cli, "draft") && made.run.staged != NULL)
+        cli_note(cli, "a draft stores no documents; if you record it with 'tally append', add "
+                      "its files with 'tally documents add'");
     if (err == TALLY_OK && cli_flag(cli, "draft"))
         err = out_json(cli, json_incref(made.run.event));
     else if (err == TALLY_OK)
@@ -182,7 +185,7 @@ static const struct cli_option common[] = {
      .type = CLI_TEXT,
      .argument = "FILE[,FILE]",
      .text = "files to commit to without storing them in the ledger; a salted hash of each is "
-             "recorded, and the salt is written to FILE.salt"},
+             "recorded, the salt is written to FILE.salt, and the document store gets both"},
     {.name = "draft",
      .type = CLI_FLAG,
      .text = "print the event instead of sending it; 'tally policy explain "

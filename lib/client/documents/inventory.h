@@ -1,0 +1,45 @@
+/* inventory - An index of the documents that a log names, and of their erasures.
+ *
+ * Add the allowed events in the order of the log, call inventory_finish(), and then read the
+ * entries. An erasure applies to one event's mention of a document. The document itself counts
+ * as erased only when every mention is erased, because another event may still need it or be
+ * under a hold. Memory use is about 250 bytes for each mention. One thread at a time. */
+#ifndef DOCUMENTS_INVENTORY_H
+#define DOCUMENTS_INVENTORY_H
+
+#include "client/documents/documents.h"
+
+struct inventory_entry {
+    struct document_id id;
+    bool erased;
+    /* The first event that names the document and is not erased, or else the first of all. */
+    uint64_t index;
+    struct tally_hash event;
+    enum event_type type;
+    const char *subject, *role;
+};
+
+struct inventory {
+    /* Optional, set by the caller: only the documents with these hashes are indexed. */
+    const struct tally_hash *only;
+    size_t only_count;
+
+    /* After inventory_finish(): one entry for each document, sorted by hash. */
+    struct inventory_entry *entries;
+    uint32_t count;
+
+    struct arena *arena, *scratch;
+    struct inventory_erasure *erasures;
+    uint32_t erasures_count;
+};
+
+/* Adds an allowed event to an inventory, which starts zeroed. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err inventory_add(struct inventory *inventory, uint64_t index,
+                                             const struct event *event);
+void inventory_finish(struct inventory *inventory);
+/* Returns the entry of a document, or NULL if no allowed event names it. */
+const struct inventory_entry *inventory_find(const struct inventory *inventory,
+                                             const struct document_id *id);
+void inventory_close(struct inventory *inventory);
+
+#endif

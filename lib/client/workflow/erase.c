@@ -1,0 +1,60 @@
+#include "client/workflow/erase.h"
+
+#include "client/documents/inventory.h"
+#include "client/workflow/history.h"
+#include "client/workflow/out_values.h"
+#include "client/workflow/workflow_documents.h"
+
+static enum tally_err add_event(void *inventory, const struct history_event *event)
+{
+    return inventory_add(inventory, event->index, &event->event);
+}
+
+static enum tally_err erase_one(const struct command_context *context,
+                                const struct documents *store,
+                                const struct inventory_entry *entry, uint32_t *deleted)
+{
+    struct tally_diag diag = {""};
+    char hex[OUT_HEX_SIZE], event[OUT_HEX_SIZE];
+
+    if (!documents_has(store, &entry->id)) return TALLY_OK;
+    if (!entry->erased) {
+        context_note(
+            context,
+            "warning: document %s stays in the store, because record %llu names it "
+            "too; to erase it there, run: tally erase request --subject=%s --target=%s",
+            out_hex(entry->id.hash.bytes, hex), (unsigned long long)entry->index,
+            entry->subject, out_hex(entry->event.bytes, event));
+        return TALLY_OK;
+    }
+    const enum tally_err err = documents_remove(store, &entry->id, &diag);
+    if (err != TALLY_OK) return context_fail(context, err, &diag);
+    ++*deleted;
+    return TALLY_OK;
+}
+
+enum tally_err erase_documents(struct workflow_run *run, const struct tally_hash *hashes,
+                               size_t count, uint32_t *ret_deleted)
+{
+    struct inventory inventory = {.only = hashes, .only_count = count};
+    struct tally_diag diag = {""};
+    struct documents store;
+    bool any = false;
+    enum tally_err err = workflow_store(run, &store, &diag);
+
+    *ret_deleted = 0;
+    if (err == TALLY_E_INVALID && !store.configured) return TALLY_OK; /* there is no store */
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    for (size_t i = 0; i < count && !any; i++)
+        any = documents_has(&store, &(struct document_id){hashes[i], false}) ||
+              documents_has(&store, &(struct document_id){hashes[i], true});
+    /* A default store that this user cannot reach never received anything. */
+    if (!any || (!store.configured && !disk_exists(store.path))) return TALLY_OK;
+    err = history_scan(run->cluster, add_event, &inventory, &diag);
+    if (err != TALLY_OK) (void)cluster_refused(run->context, err, &diag);
+    inventory_finish(&inventory);
+    for (uint32_t i = 0; err == TALLY_OK && i < inventory.count; i++)
+        err = erase_one(run->context, &store, &inventory.entries[i], ret_deleted);
+    inventory_close(&inventory);
+    return err;
+}

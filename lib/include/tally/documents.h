@@ -1,0 +1,79 @@
+/* tally/documents.h - Reads, stores and erases the documents that events name.
+ *
+ * A document is a file that stays off the ledger, such as a report. An event names it by its
+ * SHA-256 or by a salted commitment, and a folder called the document store holds it.
+ *
+ * The functions are thread-safe, but only one thread may use a client at a time. */
+#ifndef TALLY_DOCUMENTS_H
+#define TALLY_DOCUMENTS_H
+
+#include <stddef.h>
+#include <stdint.h>
+#include <tally/client.h>
+#include <tally/err.h>
+#include <tally/workflow.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Selects a document store. */
+struct tally_documents {
+    /* The store's folder. NULL selects $TALLY_DOCUMENTS, or else the ledger's default store. */
+    const char *folder;
+    /* The 32 bytes of the ledger's id, which select the default store. If this is NULL and the
+     * id is needed, `client` asks a node for it. */
+    const uint8_t *ledger_id;
+    /* A client that was opened with the option `fresh`; may be NULL except for erasing. */
+    struct tally_client *client;
+    /* Receives warnings; may be NULL. */
+    tally_note *note;
+    /* The first argument of `note`. */
+    void *context;
+};
+
+/* Reads the document with this SHA-256 or commitment, and verifies it. Free *ret_data with
+ * tally_document_free(). The errors are those of tally/client.h, and these:
+ *   TALLY_E_NOT_FOUND  The store does not have the document.
+ *   TALLY_E_CORRUPT    The stored document does not match the hash.
+ *   TALLY_E_IO         The store cannot be read.
+ *   TALLY_E_INVALID    No store is configured, and there is no default store. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_document_read(const struct tally_documents *store, const uint8_t hash[32],
+                    uint8_t **ret_data, size_t *ret_size, struct tally_diag *diag);
+
+/* Frees a result of tally_document_read(). NULL is accepted. */
+TALLY_API void tally_document_free(uint8_t *data);
+
+/* Deletes documents and their salts after an erasure.executed event was recorded. `hashes`
+ * holds `count` hashes of 32 bytes. A document is deleted only if the log shows that it was
+ * erased for every event that names it; otherwise `note` receives a warning. The function reads
+ * the whole log, and is idempotent. The errors are those of tally/client.h, and TALLY_E_IO. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_documents_erase(const struct tally_documents *store, const uint8_t *hashes, size_t count,
+                      struct tally_diag *diag);
+
+/* The documents of an event, in memory. */
+struct tally_staged;
+
+/* Builds an event as tally_workflow_make() does, but returns its documents instead of storing
+ * them, so that an event that is never sent leaves nothing behind. *ret_staged is NULL if there
+ * are none. Free it with tally_staged_free(). */
+TALLY_API TALLY_NODISCARD enum tally_err tally_workflow_stage(
+    struct tally_client *client, const struct tally_workflow *workflow, char **ret_event,
+    struct tally_staged **ret_staged, struct tally_diag *diag);
+
+/* Puts staged documents into a store; call it before the event is sent. A file that is too
+ * large, and a default store that cannot be written, cause only a warning. The errors are
+ * TALLY_E_IO and TALLY_E_INVALID. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_staged_store(const struct tally_documents *store,
+                                                            const struct tally_staged *staged,
+                                                            struct tally_diag *diag);
+
+/* Frees a result of tally_workflow_stage(). NULL is accepted. */
+TALLY_API void tally_staged_free(struct tally_staged *staged);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

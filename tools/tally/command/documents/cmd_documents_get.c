@@ -1,0 +1,144 @@
+/* `tally documents get`: reads one document from the store and verifies it. */
+#include <jansson.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/limits.h"
+#include "base/os/file.h"
+#include "cli/out.h"
+#include "command/commands.h"
+#include "formats/note/trust.h"
+#include "log/holdings.h"
+
+/* Opens the store. The trust file supplies the ledger's id, which selects the default store. */
+static enum tally_err open_store(struct cli *cli, struct arena *arena,
+                                 struct documents *ret_store)
+{
+    const char *path = cli_text(cli, "trust");
+    struct trust *trust = arena_alloc(arena, sizeof *trust);
+    struct tally_diag diag = {""};
+    struct bytes text;
+
+    if (cli_text(cli, "documents") != NULL) return holdings_open(cli, NULL, ret_store);
+    if (path == NULL)
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "give --documents=DIR, or --trust=FILE for the ledger's default store");
+    if (trust == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, arena, &text, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = trust_parse(text.data, text.size, trust, &diag);
+    if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
+    return holdings_open(cli, trust->has_ledger ? &trust->ledger_id : NULL, ret_store);
+}
+
+/* Returns the content as a JSON string, or NULL unless it is UTF-8 without control characters
+ * other than tabs and line ends. */
+static json_t *text_of(struct bytes content)
+{
+    for (size_t i = 0; i < content.size; i++) {
+        const uint8_t c = content.data[i], next = content.data[i + 1]; /* a NUL ends it */
+
+        if (c == '\n' || c == '\t' || (c == '\r' && next == '\n')) continue;
+        if (c < ' ' || c == 0x7f || (c == 0xc2 && next < 0xa0)) return NULL;
+    }
+    return json_stringn((const char *)content.data, content.size);
+}
+
+static enum tally_err deliver(struct cli *cli, const struct document *document)
+{
+    const struct bytes content = bytes_of(document->data, (size_t)document->size);
+    const char *out = cli_text(cli, "out");
+    struct tally_diag diag = {""};
+    const enum tally_err err = out == NULL ? TALLY_OK : file_create(out, content, 0600, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (cli_flag(cli, "json"))
+        return out_json(cli, json_pack("{s:o, s:b, s:o, s:s*, s:o*}", "hash",
+                                       out_json_hex(document->id.hash.bytes, TALLY_HASH_BYTES),
+                                       "salted", document->id.salted, "size",
+                                       out_json_number(document->size), "out", out, "text",
+                                       out == NULL ? text_of(content) : NULL));
+    if (out != NULL) {
+        out_line(cli, "verified", "%zu bytes, written to %s", content.size, out);
+        return TALLY_OK;
+    }
+    if (isatty(fileno(cli->out))) {
+        json_t *text = text_of(content);
+
+        if (text == NULL)
+            return cli_failf(cli, TALLY_E_INVALID,
+                             "the document is not plain text, so it is not printed on a "
+                             "terminal; save it with --out=FILE");
+        json_decref(text);
+    }
+    if (fwrite(content.data, 1, content.size, cli->out) == content.size) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_IO, "cannot write the document to standard output");
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    const char *hex = cli->arguments[0];
+    struct tally_diag diag = {""};
+    struct arena *arena = NULL;
+    struct document document;
+    struct documents store;
+    struct tally_hash hash;
+
+    if (!bytes_unhex(hex, strlen(hex), hash.bytes, sizeof hash.bytes))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "'%.200s' is not the hash of a document (64 lower-case hex digits)",
+                         hex);
+    if (arena_open(0, &arena) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = open_store(cli, arena, &store);
+    arena_close(arena);
+    if (err != TALLY_OK) return err;
+    err = documents_find(&store, &hash, &document, &diag);
+    if (err == TALLY_E_NOT_FOUND)
+        return cli_failf(cli, err, "%s; 'tally documents check' tells whether it was erased",
+                         diag.text);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = deliver(cli, &document);
+    document_free(&document);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    {.name = "out",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "new file to write the document to (default: standard output)"},
+    CLI_DOCUMENTS,
+    {.name = "trust",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "trust file of the ledger whose default store is used without --documents",
+     .variable = "TALLY_TRUST"},
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID, "HASH is invalid, no store is known, or the document is not plain text "
+                      "and the output is a terminal"},
+    {TALLY_E_CORRUPT, "the stored document is damaged"},
+    {TALLY_E_NOT_FOUND, "the store does not have the document"},
+    {TALLY_E_IO, "a file cannot be read or written"},
+    {TALLY_E_CONFLICT, "the file of --out exists"},
+};
+const struct cli_command command_documents_get = {
+    .name = "documents get",
+    .arguments = "HASH",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "read a document from the document store and verify it",
+    .description =
+        "HASH is the digest or the commitment that an event records; 'tally get' shows it. "
+        "Nothing is written unless the content matches that hash. The command does not contact "
+        "a node.\n\nWith --json, the result includes the content if it is plain text and --out "
+        "is not given.",
+    .examples = "tally documents get HASH --out=report.pdf",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};
