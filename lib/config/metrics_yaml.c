@@ -9,16 +9,20 @@ struct raw_threshold {
     struct config_text name, group;
     struct config_text limits[THRESHOLD_KIND_LAST + 1]; /* by enum threshold_kind */
 };
-#define LABEL(member, needed)                                                                  \
+struct raw_metric {
+    struct config_location location;
+    struct config_text name, group, value;
+};
+#define LABEL(structure, member, needed)                                                       \
     {.key = #member,                                                                           \
      .type = CONFIG_TEXT,                                                                      \
      .required = (needed),                                                                     \
      .min = 1,                                                                                 \
      .max = LIMIT_METRIC_NAME_SIZE,                                                            \
-     .offset = offsetof(struct raw_threshold, member)}
+     .offset = offsetof(structure, member)}
 static const struct config_field threshold_fields[] = {
-    LABEL(name, true),
-    LABEL(group, false),
+    LABEL(struct raw_threshold, name, true),
+    LABEL(struct raw_threshold, group, false),
     POLICY_YAML_TEXT("at_least", struct raw_threshold, limits[THRESHOLD_AT_LEAST], false),
     POLICY_YAML_TEXT("at_most", struct raw_threshold, limits[THRESHOLD_AT_MOST], false),
     POLICY_YAML_TEXT("max_gap", struct raw_threshold, limits[THRESHOLD_MAX_GAP], false),
@@ -27,6 +31,14 @@ static const struct config_field threshold_fields[] = {
 };
 const struct config_table metrics_yaml_threshold_table =
     POLICY_YAML_TABLE(threshold_fields, struct raw_threshold);
+
+static const struct config_field metric_fields[] = {
+    LABEL(struct raw_metric, name, true),
+    LABEL(struct raw_metric, group, false),
+    POLICY_YAML_TEXT("value", struct raw_metric, value, true),
+};
+const struct config_table metrics_yaml_metric_table =
+    POLICY_YAML_TABLE(metric_fields, struct raw_metric);
 
 bool metrics_yaml_number(struct config *config, const struct config_text *text,
                          struct decimal *ret_number)
@@ -76,6 +88,23 @@ static const char *copy_text(struct arena *arena, const struct config_text *text
     return (const char *)arena_copy(arena, bytes_of(text->text, strlen(text->text))).data;
 }
 
+/* Report an at_most below its at_least, which precedes it in the list. */
+static void check_ranges(const struct list *list, struct config_location location)
+{
+    for (uint32_t i = 1; i < list->count; i++) {
+        const struct threshold *high = &list->items[i];
+        struct threshold low = *high;
+
+        low.kind = THRESHOLD_AT_LEAST;
+        if (high->kind == THRESHOLD_AT_MOST && threshold_order(high - 1, &low) == 0 &&
+            metric_number_compare(high[-1].limit, high->limit) > 0)
+            config_fault(
+                list->config, location,
+                "no value of '%s' can meet both limits, because at_least is above at_most",
+                high->name);
+    }
+}
+
 static enum tally_err add_entry(struct list *list, const struct raw_threshold *raw,
                                 bool relative, struct arena *arena)
 {
@@ -119,9 +148,27 @@ enum tally_err metrics_yaml_thresholds(struct config *config, const struct confi
     for (uint32_t i = 0; i < raw->count && err == TALLY_OK; i++)
         err = add_entry(&list, (const struct raw_threshold *)raw->items + i, relative, arena);
     if (err != TALLY_OK || list.count == 0) return err;
+    check_ranges(&list, raw->location);
     items = arena_zalloc(arena, list.count, sizeof *items);
     if (items == NULL) return TALLY_E_NO_MEMORY;
     memcpy(items, list.items, list.count * sizeof *items);
     *ret_thresholds = (struct thresholds){list.count, items};
+    return TALLY_OK;
+}
+
+enum tally_err metrics_yaml_metrics(struct config *config, const struct config_maps *raw,
+                                    struct arena *arena, struct metrics *ret_metrics)
+{
+    const struct raw_metric *from = raw->items;
+    struct metric *items = arena_zalloc(arena, raw->count, sizeof *items);
+
+    if (items == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < raw->count; i++) {
+        items[i].name = copy_text(arena, &from[i].name);
+        items[i].group = copy_text(arena, &from[i].group);
+        if (items[i].name == NULL || items[i].group == NULL) return TALLY_E_NO_MEMORY;
+        (void)metrics_yaml_number(config, &from[i].value, &items[i].value);
+    }
+    *ret_metrics = (struct metrics){raw->count, items};
     return TALLY_OK;
 }

@@ -27,6 +27,12 @@ TALLY_NODISCARD enum tally_err metrics_yaml_thresholds(struct config *config,
                                                        const struct config_maps *raw,
                                                        bool relative, struct arena *arena,
                                                        struct thresholds *ret_thresholds);
+/* The same for measured values, such as [{name: tpr, group: sex=female, value: 0.9}]. */
+extern const struct config_table metrics_yaml_metric_table;
+TALLY_NODISCARD enum tally_err metrics_yaml_metrics(struct config *config,
+                                                    const struct config_maps *raw,
+                                                    struct arena *arena,
+                                                    struct metrics *ret_metrics);
 /* Convert a number. Returns false if it is absent, and after reporting a fault. */
 bool metrics_yaml_number(struct config *config, const struct config_text *text,
                          struct decimal *ret_number);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text/duration.h"
+#include "config/metrics_yaml.h"
 #include "config/policy_cases_raw.h"
 #include "config/policy_yaml.h"
 #include "formats/event/event_types.h"
@@ -110,18 +111,25 @@ static void put_approvals(struct work *work, const struct config_maps *maps,
     }
 }
 
-static void put_results(struct work *work, const struct config_maps *maps,
-                        struct policy_result *to, uint32_t *count)
+/* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err put_results(struct work *work, const struct config_maps *maps,
+                                  struct policy_result *to, uint32_t *count)
 {
     const struct raw_result *raw = maps->items;
+    enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < maps->count; i++)
-        to[(*count)++] = (struct policy_result){
+    for (uint32_t i = 0; i < maps->count && err == TALLY_OK; i++) {
+        const bool measured = strcmp(text_or(&raw[i].verdict, ""), "measured") == 0;
+
+        to[*count] = (struct policy_result){
             .kind = (enum policy_evidence_kind)policy_yaml_word(POLICY_WORD_EVIDENCE,
                                                                 &raw[i].kind, 0),
             .suite = text_or(&raw[i].suite, ""),
-            .verdict = (enum policy_verdict)policy_yaml_word(
-                POLICY_WORD_VERDICT, &raw[i].verdict, POLICY_VERDICT_PASSED),
+            .measured = measured,
+            .verdict = measured ? POLICY_VERDICT_INCONCLUSIVE
+                                : (enum policy_verdict)policy_yaml_word(POLICY_WORD_VERDICT,
+                                                                        &raw[i].verdict,
+                                                                        POLICY_VERDICT_PASSED),
             .names_data = policy_yaml_given(&raw[i].tested_on),
             .training_data =
                 strcmp(text_or(&raw[i].tested_on, ""), policy_cases_test_data[0]) == 0
@@ -131,6 +139,10 @@ static void put_results(struct work *work, const struct config_maps *maps,
             .by = person_of(work, &raw[i].by),
             .time_ms = time_of(work, &raw[i].age),
             .index = raw[i].index.value};
+        err = metrics_yaml_metrics(work->config, &raw[i].metrics, work->arena,
+                                   &to[(*count)++].metrics);
+    }
+    return err;
 }
 
 static void put_fields(struct work *work, const struct config_maps *maps,
@@ -186,12 +198,22 @@ static enum tally_err put_lists(struct work *work, const struct raw_case *raw,
     struct policy_result *results = arena_zalloc(
         work->arena, raw->results.count + raw->more_results.count, sizeof *results);
     struct policy_field *fields = arena_zalloc(work->arena, raw->fields.count, sizeof *fields);
+    struct policy_result *baselines =
+        arena_zalloc(work->arena, raw->results_in_use.count, sizeof *baselines);
+    enum tally_err err;
 
-    if (approvals == NULL || results == NULL || fields == NULL) return TALLY_E_NO_MEMORY;
+    if (approvals == NULL || results == NULL || fields == NULL || baselines == NULL)
+        return TALLY_E_NO_MEMORY;
     put_approvals(work, &raw->approvals, approvals, &view->approvals_count);
     put_approvals(work, &raw->more_approvals, approvals, &view->approvals_count);
-    put_results(work, &raw->results, results, &view->results_count);
-    put_results(work, &raw->more_results, results, &view->results_count);
+    err = put_results(work, &raw->results, results, &view->results_count);
+    if (err == TALLY_OK)
+        err = put_results(work, &raw->more_results, results, &view->results_count);
+    if (err == TALLY_OK)
+        err = put_results(work, &raw->results_in_use, baselines, &view->baselines_count);
+    if (err != TALLY_OK) return err;
+    if (raw->results_in_use.location.line != 0) view->version_in_use = "that version";
+    view->baselines = baselines;
     put_fields(work, &raw->fields, fields);
     view->approvals = approvals;
     view->results = results;

@@ -2,6 +2,7 @@
 
 #include <stddef.h>
 
+#include "config/metrics_yaml.h"
 #include "config/policy_yaml.h"
 
 enum { CASE_NAME_SIZE = 200, FAILED_MAX = 64, LICENCE_SIZE = 256 };
@@ -27,10 +28,17 @@ static const struct config_table approval_table =
     POLICY_YAML_TABLE(approval_fields, struct raw_approval);
 
 const char *const policy_cases_test_data[] = {"training_data", "other_data", NULL};
+static const char *const result_verdicts[] = {"failed", "inconclusive", "passed", "measured",
+                                              NULL};
 static const struct config_field result_fields[] = {
     POLICY_YAML_WORD("kind", struct raw_result, kind, EVIDENCE, true),
     POLICY_YAML_TEXT("suite", struct raw_result, suite, false),
-    POLICY_YAML_WORD("verdict", struct raw_result, verdict, VERDICT, false),
+    {.key = "verdict",
+     .type = CONFIG_CHOICE,
+     .choices = result_verdicts,
+     .offset = offsetof(struct raw_result, verdict)},
+    POLICY_YAML_MAPS("metrics", struct raw_result, metrics, metrics_yaml_metric_table,
+                     LIMIT_REPEATED, false),
     POLICY_YAML_TEXT("age", struct raw_result, age, false),
     POLICY_YAML_TEXT("by", struct raw_result, by, false),
     {.key = "tested_on",
@@ -112,6 +120,8 @@ static const char *const environment_kinds[] = {"development", "test", "staging"
                          POLICY_RESULTS_MAX / 2, false),                                       \
         POLICY_YAML_MAPS("more_evidence", struct raw_case, more_results, result_table,         \
                          POLICY_RESULTS_MAX / 2, false),                                       \
+        POLICY_YAML_MAPS("evidence_in_use", struct raw_case, results_in_use, result_table,     \
+                         POLICY_RESULTS_MAX, false),                                           \
         POLICY_YAML_MAPS("fields", struct raw_case, fields, field_table, POLICY_FIELDS_MAX,    \
                          false),                                                               \
         POLICY_YAML_MAPS("licences", struct raw_case, licences, licence_table,                 \

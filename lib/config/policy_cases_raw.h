@@ -22,6 +22,7 @@ struct raw_result {
     struct config_text kind, suite, verdict, age, by;
     struct config_text tested_on;
     struct config_number retracted, index;
+    struct config_maps metrics;
 };
 
 struct raw_licence {
@@ -43,7 +44,7 @@ struct raw_case {
     struct config_texts unknown, requesters, authors, evaluators, deployers, owners, states,
         incidents, failed;
     struct config_maps approvals, more_approvals, results, more_results, fields;
-    struct config_maps licences;
+    struct config_maps licences, results_in_use;
 };
 
 struct raw_cases {

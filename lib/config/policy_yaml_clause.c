@@ -32,6 +32,7 @@ struct raw_evidence {
     struct config_text kind, suite, at_least, max_age, test_data;
     struct config_number count, exclude_author;
     struct config_texts by;
+    struct config_maps metrics;
 };
 static const struct config_field evidence_fields[] = {
     POLICY_YAML_WORD("kind", struct raw_evidence, kind, EVIDENCE, true),
@@ -42,6 +43,7 @@ static const struct config_field evidence_fields[] = {
     POLICY_YAML_TEXTS("by", struct raw_evidence, by, POLICY_NAMES_MAX, false),
     POLICY_YAML_BOOL("exclude_author", struct raw_evidence, exclude_author),
     POLICY_YAML_WORD("test_data", struct raw_evidence, test_data, TEST_DATA, false),
+    METRICS_YAML_THRESHOLDS("metrics", struct raw_evidence, metrics, false),
 };
 static const struct config_table evidence_table =
     POLICY_YAML_TABLE(evidence_fields, struct raw_evidence);
@@ -192,7 +194,10 @@ static enum tally_err put_evidence(struct config *config, const struct raw_evide
     if (policy_yaml_given(&raw->max_age) && to->max_age_ms == 0)
         config_fault(config, raw->max_age.location,
                      "max_age must be greater than zero; omit it to allow any age");
-    return TALLY_OK;
+    if (raw->metrics.count > 0 && to->kind > POLICY_EVIDENCE_ROBUSTNESS)
+        config_fault(config, raw->metrics.location,
+                     "only evaluations have metrics; remove 'metrics' from this clause");
+    return metrics_yaml_thresholds(config, &raw->metrics, true, arena, &to->thresholds);
 }
 
 static bool field_text_valid(const char *text)

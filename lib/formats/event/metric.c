@@ -151,3 +151,13 @@ bool metric_difference(struct decimal a, struct decimal b, struct decimal *ret_d
     *ret_difference = (struct decimal){(int64_t)sum.value, (int32_t)sum.exponent};
     return true;
 }
+
+const struct metric *metrics_find(const struct metrics *metrics, const char *name,
+                                  const char *group)
+{
+    for (uint32_t i = 0; i < metrics->count; i++)
+        if (strcmp(metrics->items[i].name, name) == 0 &&
+            strcmp(metrics->items[i].group, group) == 0)
+            return &metrics->items[i];
+    return NULL;
+}

@@ -47,6 +47,10 @@ struct metrics {
     const struct metric *items;
 };
 
+/* The first metric with this name and group, or NULL. */
+const struct metric *metrics_find(const struct metrics *metrics, const char *name,
+                                  const char *group);
+
 /* Result and MonitoringOutcome of proto/event.proto: nobody typed a verdict. */
 enum { METRIC_MEASURED = 4 };
 

@@ -112,14 +112,15 @@ enum tally_err compromise_check_result(const struct entries *entries,
     enum tally_err err = result_get(entries, root, number, ret_result);
 
     if (err != TALLY_OK) return err;
-    if (compromises->keeps_pass_retractions && ret_result->verdict == POLICY_VERDICT_PASSED)
+    const bool may_pass = ret_result->verdict == POLICY_VERDICT_PASSED || ret_result->measured;
+
+    if (compromises->keeps_pass_retractions && may_pass)
         err = retracted_get(entries, &ret_result->event, ret_retracted, NULL);
     else
         err =
             compromise_check_retracted(entries, compromises, &ret_result->event, ret_retracted);
     /* A failure counts even if its key is compromised, because ignoring it would allow
      * something. */
-    if (err != TALLY_OK || *ret_retracted || ret_result->verdict != POLICY_VERDICT_PASSED)
-        return err;
+    if (err != TALLY_OK || *ret_retracted || !may_pass) return err;
     return compromise_check_record(entries, compromises, ret_result->index, ret_retracted);
 }

@@ -242,9 +242,10 @@ static const char *predicate_of(struct inquiry *inquiry, const struct finding *f
         return inquiry_text(inquiry, "is withdrawn with effect from %s",
                             inquiry_date(inquiry, finding->effective_ms));
     case FINDING_FAILURE:
-        return inquiry_text(inquiry, "failed the %s test%s%s",
+        return inquiry_text(inquiry, "failed the %s test%s%s%s%s",
                             policy_word_text(POLICY_WORD_EVIDENCE, finding->detail),
-                            finding->label[0] == '\0' ? "" : " ", finding->label);
+                            finding->label[0] == '\0' ? "" : " ", finding->label,
+                            finding->miss[0] == '\0' ? "" : ": ", finding->miss);
     case FINDING_ADVISORY:
         return "has an advisory";
     default:

@@ -43,6 +43,7 @@ static void take_evidence(const struct policy *policy,
     to->span_ms = clause->max_age_ms;
     to->evidence_kind = (uint8_t)clause->kind;
     to->suite = clause->suite;
+    to->thresholds = clause->thresholds;
     to->test_data = (uint8_t)clause->test_data;
 }
 
@@ -92,10 +93,41 @@ enum tally_err requirements_of(const struct policy *policy, const struct policy_
     return TALLY_OK;
 }
 
+enum tally_err requirements_add_permit(const struct policy *policy,
+                                       const struct policy_view *view, struct arena *arena,
+                                       struct requirements *requirements)
+{
+    struct policy_decision decision;
+
+    policy_decide(policy, view, &decision, NULL);
+    const struct policy_rule *rule = policy_rule_of(policy, decision.permitted_by);
+
+    for (uint32_t i = 0; rule != NULL && i < rule->clauses_count; i++) {
+        struct requirement requirement;
+
+        if (!take_clause(policy, &rule->clauses[i], &requirement) ||
+            requirement.thresholds.count == 0)
+            continue;
+        requirements->items =
+            arena_grow(arena, requirements->items, requirements->count, sizeof requirement);
+        if (requirements->items == NULL) return TALLY_E_NO_MEMORY;
+        requirements->items[requirements->count++] = requirement;
+    }
+    return TALLY_OK;
+}
+
+bool requirement_limits(const struct requirement *requirement, uint8_t kind, struct bytes suite)
+{
+    return requirement->thresholds.count > 0 && requirement->evidence_kind == kind &&
+           (requirement->suite[0] == '\0' ||
+            bytes_equal(suite, text_bytes(requirement->suite)));
+}
+
 static bool is_as_strict(const struct requirement *met, const struct requirement *wanted)
 {
     if (met->type != wanted->type || met->fingerprint != wanted->fingerprint) return false;
     if (met->test_data < wanted->test_data) return false;
+    if (!thresholds_imply(&met->thresholds, &wanted->thresholds)) return false;
     if (met->type == POLICY_CLAUSE_DELAY) return met->span_ms >= wanted->span_ms;
     return met->count >= wanted->count &&
            (wanted->span_ms == 0 || (met->span_ms != 0 && met->span_ms <= wanted->span_ms));

@@ -12,6 +12,15 @@ TALLY_NODISCARD enum tally_err requirements_of(const struct policy *policy,
                                                const struct policy_view *view,
                                                struct arena *arena,
                                                struct requirements *ret_requirements);
+/* Add the evidence clauses with thresholds of the permit rule that allows the view's event. An
+ * approval had to meet those, too. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err requirements_add_permit(const struct policy *policy,
+                                                       const struct policy_view *view,
+                                                       struct arena *arena,
+                                                       struct requirements *requirements);
+/* Does the requirement have thresholds for evaluations of this kind and suite? */
+bool requirement_limits(const struct requirement *requirement, uint8_t kind,
+                        struct bytes suite);
 /* The first requirement of `wanted` that none of `met` is at least as strict as; or NULL. */
 const struct requirement *requirements_unmet(const struct requirements *wanted,
                                              const struct requirements *met);

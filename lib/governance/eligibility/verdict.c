@@ -79,11 +79,13 @@ static enum tally_err judge_concern(struct inquiry *inquiry, struct verdict *ver
 /* ---- the approval ---- */
 
 enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict *verdict,
-                                   uint8_t kind, const char *suite, uint64_t others_before,
+                                   uint8_t kind, const char *suite,
+                                   const struct thresholds *thresholds, uint64_t others_before,
                                    struct result *ret_pass)
 {
     const struct entries *entries = inquiry->entries;
     const struct tally_hash *root = &verdict->registration.root;
+    const bool limited = thresholds != NULL && thresholds->count > 0;
     uint32_t count = 0;
     uint64_t model = 0;
     enum tally_err err = owning_subject_of(entries, verdict->version, &model);
@@ -95,12 +97,15 @@ enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict
         bool counts = false;
 
         err = result_get(entries, root, i - 1, &result);
-        if (err != TALLY_OK || result.verdict != POLICY_VERDICT_PASSED || result.kind != kind ||
-            result.index < ret_pass->index ||
+        if (err != TALLY_OK ||
+            (result.verdict != POLICY_VERDICT_PASSED && !(limited && result.measured)) ||
+            result.kind != kind || result.index < ret_pass->index ||
             (suite != NULL && !bytes_equal(result.suite, text_bytes(suite))) ||
             (result.owning_subject != model && result.index >= others_before))
             continue;
         err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
+        if (err == TALLY_OK && counts && limited)
+            err = measurement_meets(entries, &result, i - 1, thresholds, &counts);
         if (counts) *ret_pass = result;
     }
     return err;
@@ -110,12 +115,16 @@ enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict
 static enum tally_err judge_pass(struct inquiry *inquiry, struct verdict *verdict,
                                  const struct approval_pass *ground)
 {
+    const struct thresholds *met =
+        ground->requirement == 0
+            ? NULL
+            : &verdict->terms.requirements.items[ground->requirement - 1].thresholds;
     struct result newest;
     bool counts = false;
     enum tally_err err = inquiry_pass_counts(inquiry, &ground->event, ground->index, &counts);
 
     if (err != TALLY_OK || counts) return err;
-    err = verdict_newest_pass(inquiry, verdict, ground->kind, ground->suite, 0, &newest);
+    err = verdict_newest_pass(inquiry, verdict, ground->kind, ground->suite, met, 0, &newest);
     if (err != TALLY_OK || newest.index > ground->index) return err;
     verdict->reasons |= REASON(EVIDENCE_RETRACTED);
     if (verdict->lost_ground == NULL) verdict->lost_ground = ground;

@@ -49,10 +49,10 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
 
 /* The newest pass of the verdict's artifact of this kind and suite (NULL: of any suite) that
  * counts. A pass under another model counts only if its record is before `others_before`.
- * ret_pass->index is 0 if there is none. */
-TALLY_NODISCARD enum tally_err verdict_newest_pass(struct inquiry *inquiry,
-                                                   const struct verdict *verdict, uint8_t kind,
-                                                   const char *suite, uint64_t others_before,
-                                                   struct result *ret_pass);
+ * With thresholds (NULL: none), a pass is a passed or measured result that meets the absolute
+ * ones. ret_pass->index is 0 if there is none. */
+TALLY_NODISCARD enum tally_err verdict_newest_pass(
+    struct inquiry *inquiry, const struct verdict *verdict, uint8_t kind, const char *suite,
+    const struct thresholds *thresholds, uint64_t others_before, struct result *ret_pass);
 
 #endif

@@ -229,15 +229,35 @@ static enum tally_err read_requirements(const struct inquiry *inquiry,
     return err == TALLY_E_NO_MEMORY ? err : entry_damaged(inquiry->entries, "policy");
 }
 
+/* Name the first threshold of a requirement that the approval did not have to meet. */
+static const char *stricter_threshold(struct inquiry *inquiry, const struct requirement *wanted,
+                                      const struct requirements *met)
+{
+    char text[THRESHOLD_TEXT_SIZE];
+
+    for (uint32_t i = 0; i < wanted->thresholds.count; i++) {
+        const struct thresholds one = {1, &wanted->thresholds.items[i]};
+        bool implied = false;
+
+        for (uint32_t k = 0; k < met->count && !implied; k++)
+            implied = met->items[k].evidence_kind == wanted->evidence_kind &&
+                      thresholds_imply(&met->items[k].thresholds, &one);
+        if (!implied) return inquiry_text(inquiry, " (%s)", threshold_text(one.items, text));
+    }
+    return "";
+}
+
 static const char *requirement_text(struct inquiry *inquiry,
-                                    const struct requirement *requirement)
+                                    const struct requirement *requirement,
+                                    const struct requirements *met)
 {
     switch (requirement->type) {
     case POLICY_CLAUSE_APPROVALS:
         return "further approvals";
     case POLICY_CLAUSE_EVIDENCE:
-        return inquiry_text(inquiry, "further %s evidence",
-                            policy_word_text(POLICY_WORD_EVIDENCE, requirement->evidence_kind));
+        return inquiry_text(inquiry, "further %s evidence%s",
+                            policy_word_text(POLICY_WORD_EVIDENCE, requirement->evidence_kind),
+                            stricter_threshold(inquiry, requirement, met));
     case POLICY_CLAUSE_DELAY:
         return "a longer waiting time";
     default:
@@ -278,7 +298,8 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
             inquiry_text(inquiry,
                          "the policy in force (version %" PRIu64
                          ") is stricter than the terms of this approval: it requires %s",
-                         version, requirement_text(inquiry, unmet)));
+                         version,
+                         requirement_text(inquiry, unmet, &verdict->terms.requirements)));
     return TALLY_OK;
 }
 
@@ -295,7 +316,7 @@ static enum tally_err add_stale(struct inquiry *inquiry, const struct verdict *v
     if (requirement->type != POLICY_CLAUSE_EVIDENCE || requirement->span_ms == 0)
         return TALLY_OK;
     err = verdict_newest_pass(inquiry, verdict, requirement->evidence_kind, suite,
-                              verdict->stage.index, &pass);
+                              &requirement->thresholds, verdict->stage.index, &pass);
     if (err != TALLY_OK || pass.index == 0) return err;
     stale_ms = time_after(pass.time_ms + 1, requirement->span_ms); /* exactly max_age counts */
     if (stale_ms > inquiry->time_ms) {

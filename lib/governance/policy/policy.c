@@ -48,6 +48,8 @@ bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type)
 
 static uint32_t clause_level(const struct policy_clause *clause)
 {
+    if (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.thresholds.count > 0)
+        return LEVEL_ELIGIBILITY;
     const bool untraced = clause->type == POLICY_CLAUSE_STATE &&
                           (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0;
 

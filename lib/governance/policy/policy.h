@@ -82,6 +82,7 @@ struct policy_evidence_need {
     uint64_t max_age_ms;
     uint64_t by_roles;
     bool exclude_author;
+    struct thresholds thresholds;    /* only for the kinds of evaluations */
     enum policy_test_data test_data; /* 0: any; only for the kinds of evaluations */
 };
 

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "governance/policy/licence.h"
+#include "governance/policy/policy_thresholds.h"
 
 /* ---- approvals ----------------------------------------------------------------------- */
 
@@ -62,13 +63,8 @@ uint64_t policy_clause_eligible(const struct policy_approvals *clause,
 static bool concerns(const struct policy_evidence_need *need,
                      const struct policy_result *result)
 {
-    return !result->retracted && result->kind == need->kind &&
+    return (!result->retracted || result->may_fail) && result->kind == need->kind &&
            (need->suite[0] == '\0' || strcmp(result->suite, need->suite) == 0);
-}
-
-static bool newer(const struct policy_result *a, const struct policy_result *b)
-{
-    return a->time_ms > b->time_ms || (a->time_ms == b->time_ms && a->index > b->index);
 }
 
 bool policy_test_data_accepted(enum policy_test_data need, const struct policy_result *result)
@@ -78,44 +74,53 @@ bool policy_test_data_accepted(enum policy_test_data need, const struct policy_r
            (need != POLICY_TEST_DATA_DECLARED || result->names_data);
 }
 
-/* Does the result reach the required verdict, and does the clause accept its age and the person
- * who recorded it? */
-static bool counts(const struct policy_evidence_need *need, const struct policy_view *view,
-                   const struct policy_result *result)
+/* What one result means for a clause. */
+enum reading { READING_NOTHING, READING_LACKING, READING_PASS, READING_FAILURE };
+
+static enum reading read_result(const struct policy_evidence_need *need,
+                                const struct policy_view *view,
+                                const struct policy_result *result)
 {
-    if (result->verdict < need->at_least) return false;
-    if (!fresh(view->now_ms, result->time_ms, need->max_age_ms)) return false;
-    if (!policy_test_data_accepted(need->test_data, result)) return false;
-    if (need->by_roles != 0 && (result->by == POLICY_NOBODY ||
-                                (view->persons[result->by].roles & need->by_roles) == 0))
-        return false;
-    /* An unknown person could be the author. */
-    return !need->exclude_author ||
-           (result->by != POLICY_NOBODY && (view->authors >> result->by & 1) == 0 &&
-            (view->authors & result->behind) == 0);
+    const bool by_thresholds = result->measured && need->thresholds.count > 0;
+
+    if (!by_thresholds && result->verdict < need->at_least) return READING_FAILURE;
+    const enum threshold_outcome outcome = policy_thresholds_judge(need, view, result, NULL);
+
+    if (outcome == THRESHOLD_LACKING) return READING_LACKING;
+    if (outcome != THRESHOLD_MET) return READING_FAILURE;
+    return !result->retracted && fresh(view->now_ms, result->time_ms, need->max_age_ms) &&
+                   policy_test_data_accepted(need->test_data, result) &&
+                   policy_recorder_accepted(need, view, result)
+               ? READING_PASS
+               : READING_NOTHING;
 }
 
-/* The outcome of one suite: its newest failure is compared with its newest pass that counts. If
- * time and index are equal, the failure wins. */
-enum suite_outcome { SUITE_NOTHING, SUITE_HOLDS, SUITE_FAILS };
-
-static enum suite_outcome ask_suite(const struct policy_evidence_need *need,
-                                    const struct policy_view *view, const char *suite)
+static void keep_newest(const struct policy_result **newest, const struct policy_result *result)
 {
-    const struct policy_result *pass = NULL, *failure = NULL;
+    if (result != NULL && (*newest == NULL || policy_result_newer(result, *newest)))
+        *newest = result;
+}
+
+/* Find the newest result of a suite for each reading. The newest failure is compared with the
+ * newest pass, and only one of them is kept. If time and index are equal, the failure wins. */
+static void ask_suite(const struct policy_evidence_need *need, const struct policy_view *view,
+                      const char *suite,
+                      const struct policy_result *ret_newest[READING_FAILURE + 1])
+{
+    const struct policy_result **pass = &ret_newest[READING_PASS],
+                               **failure = &ret_newest[READING_FAILURE];
 
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];
 
-        if (!concerns(need, result) || strcmp(result->suite, suite) != 0) continue;
-        if (result->verdict < need->at_least) {
-            if (failure == NULL || newer(result, failure)) failure = result;
-        } else if (counts(need, view, result)) {
-            if (pass == NULL || newer(result, pass)) pass = result;
-        }
+        if (!concerns(need, result) || strcmp(result->suite, suite) != 0 ||
+            (*pass != NULL && policy_result_newer(*pass, result)) ||
+            (*failure != NULL && policy_result_newer(*failure, result)))
+            continue;
+        keep_newest(&ret_newest[read_result(need, view, result)], result);
     }
-    if (failure != NULL && (pass == NULL || !newer(pass, failure))) return SUITE_FAILS;
-    return pass != NULL ? SUITE_HOLDS : SUITE_NOTHING;
+    if (*pass != NULL && *failure != NULL)
+        *(policy_result_newer(*pass, *failure) ? failure : pass) = NULL;
 }
 
 /* Is results[at] the first of its suite that the clause is about? */
@@ -133,25 +138,24 @@ static bool first_of_suite(const struct policy_evidence_need *need,
 static bool evidence_holds(const struct policy_evidence_need *need,
                            const struct policy_view *view, struct policy_miss *miss)
 {
+    const struct policy_result *failure = NULL, *lacking = NULL;
     uint32_t holding = 0, failing = 0;
 
     for (uint32_t i = 0; i < view->results_count; i++) {
+        const struct policy_result *newest[READING_FAILURE + 1] = {NULL};
+
         if (!first_of_suite(need, view, i)) continue;
-        switch (ask_suite(need, view, view->results[i].suite)) {
-        case SUITE_NOTHING:
-            break;
-        case SUITE_HOLDS:
-            holding++;
-            break;
-        case SUITE_FAILS:
-            failing++;
-            break;
-        }
+        ask_suite(need, view, view->results[i].suite, newest);
+        holding += newest[READING_PASS] != NULL;
+        failing += newest[READING_FAILURE] != NULL;
+        keep_newest(&failure, newest[READING_FAILURE]);
+        if (newest[READING_PASS] == NULL) keep_newest(&lacking, newest[READING_LACKING]);
     }
     if (failing == 0 && holding >= need->count) return true;
     miss->lack = failing > 0 ? POLICY_LACK_FAILURE : POLICY_LACK_EVIDENCE;
     miss->have = failing > 0 ? failing : holding;
     miss->need = need->count;
+    miss->result = failing > 0 ? failure : lacking;
     return false;
 }
 

@@ -32,6 +32,16 @@ static bool persons_valid(const struct policy_view *view)
     return true;
 }
 
+static bool results_valid(const struct policy_view *view, const struct policy_result *results,
+                          uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if ((results[i].by >= view->persons_count && results[i].by != POLICY_NOBODY) ||
+            results[i].suite == NULL)
+            return false;
+    return count <= POLICY_RESULTS_MAX;
+}
+
 static bool facts_valid(const struct policy_view *view)
 {
     for (uint32_t i = 0; i < view->approvals_count; i++)
@@ -39,11 +49,9 @@ static bool facts_valid(const struct policy_view *view)
             view->approvals[i].meaning < POLICY_MEANING_AUTHOR ||
             view->approvals[i].meaning > POLICY_MEANING_EXECUTE)
             return false;
-    for (uint32_t i = 0; i < view->results_count; i++)
-        if ((view->results[i].by >= view->persons_count &&
-             view->results[i].by != POLICY_NOBODY) ||
-            view->results[i].suite == NULL)
-            return false;
+    if (!results_valid(view, view->results, view->results_count) ||
+        !results_valid(view, view->baselines, view->baselines_count))
+        return false;
     for (uint32_t i = 0; i < view->fields_count; i++)
         for (uint32_t k = 0; k <= i; k++)
             if (view->fields[i].name == NULL ||

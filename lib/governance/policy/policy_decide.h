@@ -16,7 +16,8 @@
  * Evidence  For each kind and suite, the newest unretracted failure hides every pass that is
  *           not newer, regardless of who recorded it. A pass that the clause does not accept
  *           (too old, or by the wrong principal) neither counts nor hides a failure. Removing a
- *           pass can therefore never allow an event. */
+ *           pass can therefore never allow an event. A result that misses a threshold of
+ *           the clause is a failure, and one that lacks a metric is not accepted. */
 #ifndef POLICY_POLICY_DECIDE_H
 #define POLICY_POLICY_DECIDE_H
 
@@ -56,7 +57,13 @@ struct policy_result {
     enum policy_evidence_kind kind;
     const char *suite; /* "": none */
     enum policy_verdict verdict;
+    bool measured; /* nobody typed a verdict; `verdict` is then INCONCLUSIVE */
     bool retracted;
+    /* With `retracted`: its recorder has not retracted it with a sound key. It is never a pass,
+     * but it can still be a failure. */
+    bool may_fail;
+    struct tally_hash test_digest; /* zeros if it has no metrics */
+    struct metrics metrics;
     uint8_t by;      /* index in `persons`, or POLICY_NOBODY */
     uint64_t behind; /* persons on whose behalf, or under whose responsibility, it was given */
     uint64_t time_ms, index;   /* ordered by time, then by record index */
@@ -98,6 +105,10 @@ struct policy_view {
     const struct policy_approval *approvals;
     const struct policy_result *results;
     const struct policy_field *fields;
+    /* The version that max_drop and max_rise compare with, and its results. NULL: none. */
+    const char *version_in_use;
+    uint32_t baselines_count;
+    const struct policy_result *baselines;
     uint8_t actor; /* index in `persons` */
     /* Sets in which bit n stands for persons[n]. They include everyone on whose behalf, or
      * under whose responsibility, the action was taken. Evaluators are all who recorded a
@@ -151,6 +162,8 @@ struct policy_miss {
     uint8_t clause;
     enum policy_lack lack;
     uint64_t have, need;
+    /* EVIDENCE: the newest result that fails, or else that lacks a metric; or NULL. */
+    const struct policy_result *result;
 };
 
 /* The clauses that do not hold, of each REQUIRE and PERMIT that failed. */

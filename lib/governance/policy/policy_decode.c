@@ -175,7 +175,13 @@ static enum tally_err take_evidence(const struct work *work, const Tally__Policy
                                         .by_roles = from->by_roles,
                                         .test_data = (enum policy_test_data)from->test_data,
                                         .exclude_author = from->exclude_author != 0};
-    return TALLY_OK;
+    if (from->n_thresholds > 0 && to->kind > POLICY_EVIDENCE_ROBUSTNESS)
+        return malformed(work, "only an evidence clause for evaluations can have thresholds");
+    const enum tally_err err = thresholds_from_messages(from->thresholds, from->n_thresholds,
+                                                        work->arena, &to->thresholds);
+    const char *fault = err == TALLY_OK ? thresholds_fault(&to->thresholds) : NULL;
+
+    return fault != NULL ? malformed(work, fault) : err;
 }
 
 static enum tally_err take_field(const struct work *work, const Tally__PolicyField *from,

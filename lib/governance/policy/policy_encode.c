@@ -169,18 +169,25 @@ static void put_rule(const struct policy_rule *from, struct rule_messages *to)
     to->rule.clauses = to->pointers;
 }
 
-/* Add the thresholds of a rule's MONITOR clauses. Returns false if memory runs out. */
-static bool put_monitors(const struct policy_rule *from, struct arena *arena,
-                         struct rule_messages *to)
+/* Add the thresholds of the rule's clauses. Returns false if out of memory. */
+static bool put_thresholds(const struct policy_rule *from, struct arena *arena,
+                           struct rule_messages *to)
 {
     for (uint32_t i = 0; i < from->clauses_count; i++) {
-        const struct thresholds *thresholds = &from->clauses[i].monitor.thresholds;
-        Tally__PolicyMonitor *monitor = &to->clauses[i].monitor;
+        const struct policy_clause *clause = &from->clauses[i];
+        struct clause_messages *messages = &to->clauses[i];
 
-        if (from->clauses[i].type != POLICY_CLAUSE_MONITOR) continue;
-        monitor->n_thresholds = thresholds->count;
-        monitor->thresholds = thresholds_to_messages(thresholds, arena);
-        if (monitor->thresholds == NULL) return false;
+        if (clause->type == POLICY_CLAUSE_EVIDENCE) {
+            messages->evidence.n_thresholds = clause->evidence.thresholds.count;
+            messages->evidence.thresholds =
+                thresholds_to_messages(&clause->evidence.thresholds, arena);
+            if (messages->evidence.thresholds == NULL) return false;
+        } else if (clause->type == POLICY_CLAUSE_MONITOR) {
+            messages->monitor.n_thresholds = clause->monitor.thresholds.count;
+            messages->monitor.thresholds =
+                thresholds_to_messages(&clause->monitor.thresholds, arena);
+            if (messages->monitor.thresholds == NULL) return false;
+        }
     }
     return true;
 }
@@ -194,7 +201,7 @@ struct bytes policy_encode(const struct policy *policy, struct arena *arena)
     if (messages == NULL || pointers == NULL) return (struct bytes){0};
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         put_rule(&policy->rules[i], &messages[i]);
-        if (!put_monitors(&policy->rules[i], arena, &messages[i])) return (struct bytes){0};
+        if (!put_thresholds(&policy->rules[i], arena, &messages[i])) return (struct bytes){0};
         pointers[i] = &messages[i].rule;
     }
     encoded.name = (char *)policy->name;

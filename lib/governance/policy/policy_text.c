@@ -6,6 +6,7 @@
 #include "base/text/text.h"
 #include "governance/policy/licence.h"
 #include "governance/policy/policy_clauses.h"
+#include "governance/policy/policy_thresholds.h"
 
 static void put_names(struct text *text, uint64_t bits, const char *const *names,
                       uint32_t count)
@@ -57,15 +58,31 @@ static void put_approvals(struct text *text, const struct policy *policy,
     put_age(text, clause->max_age_ms);
 }
 
+static void put_thresholds(struct text *text, const struct thresholds *thresholds)
+{
+    enum { SHOWN_MAX = 6 };
+    char one[THRESHOLD_TEXT_SIZE];
+
+    text_put(text, " whose newest result has");
+    for (uint32_t i = 0; i < thresholds->count && i < SHOWN_MAX; i++)
+        text_put(text, "%s %s", i == 0 ? "" : " and",
+                 threshold_text(&thresholds->items[i], one));
+    if (thresholds->count > SHOWN_MAX)
+        text_put(text, " and meets %u more thresholds", thresholds->count - SHOWN_MAX);
+}
+
 static void put_evidence(struct text *text, const struct policy *policy,
                          const struct policy_evidence_need *clause)
 {
     text_put(text, "%s evidence", policy_word_text(POLICY_WORD_EVIDENCE, clause->kind));
     if (clause->suite[0] != '\0') text_put(text, " from suite %s", clause->suite);
     if (clause->count > 1) text_put(text, " from %u suites", clause->count);
-    text_put(text, " whose newest result is %s%s",
-             policy_word_text(POLICY_WORD_VERDICT, clause->at_least),
-             clause->at_least == POLICY_VERDICT_PASSED ? "" : " or better");
+    if (clause->thresholds.count > 0)
+        put_thresholds(text, &clause->thresholds);
+    else
+        text_put(text, " whose newest result is %s%s",
+                 policy_word_text(POLICY_WORD_VERDICT, clause->at_least),
+                 clause->at_least == POLICY_VERDICT_PASSED ? "" : " or better");
     put_age(text, clause->max_age_ms);
     if (clause->by_roles != 0) {
         text_put(text, ", recorded by a principal with role ");
@@ -257,6 +274,33 @@ static void put_test_data_lack(struct text *text, const struct policy_evidence_n
         text_put(text, "names no data set, so evaluate with --tested-on");
 }
 
+/* Explain why this result fails the clause, or lacks a metric. */
+static void put_result_lack(struct text *text, const struct policy_evidence_need *need,
+                            const struct policy_view *view, const struct policy_result *result)
+{
+    struct threshold_miss miss = {.outcome = THRESHOLD_MET};
+    char one[THRESHOLD_TEXT_SIZE];
+
+    if (result != NULL) (void)policy_thresholds_judge(need, view, result, &miss);
+    if (result != NULL && result->measured && need->thresholds.count == 0) {
+        text_put(text,
+                 "the newest result of suite %s has no verdict, and this clause has no "
+                 "thresholds; evaluate with --result",
+                 result->suite);
+    } else if (miss.outcome == THRESHOLD_MET ||
+               (miss.outcome != THRESHOLD_MISSED && !result->measured &&
+                result->verdict < need->at_least)) {
+        text_put(text, "the newest result is worse than the required verdict");
+    } else {
+        text_put(text, "in suite %s, %s", result->suite, threshold_miss_text(&miss, one));
+        if (miss.outcome == THRESHOLD_NO_BASELINE)
+            text_put(text, "; evaluate %s with the same suite and tests", view->version_in_use);
+        else if (miss.outcome == THRESHOLD_MISSED &&
+                 threshold_is_relative(miss.threshold->kind))
+            text_put(text, " (the version in use is %s)", view->version_in_use);
+    }
+}
+
 const char *policy_text_lack(const struct policy_clause *clause, const struct policy_view *view,
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE])
 {
@@ -284,9 +328,12 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
     case POLICY_LACK_EVIDENCE:
         put_count(&text, miss, "found");
         put_test_data_lack(&text, &clause->evidence, view);
+        if (miss->result == NULL) break;
+        text_put(&text, "; ");
+        put_result_lack(&text, &clause->evidence, view, miss->result);
         break;
     case POLICY_LACK_FAILURE:
-        text_put(&text, "the newest result is worse than the required verdict");
+        put_result_lack(&text, &clause->evidence, view, miss->result);
         break;
     case POLICY_LACK_INPUT_NONE:
         text_put(&text, "no such input is named");
@@ -383,7 +430,9 @@ const char *policy_text_result(const struct policy_view *view,
 
     text_put(&text, "%s", policy_word_text(POLICY_WORD_EVIDENCE, result->kind));
     if (result->suite[0] != '\0') text_put(&text, ", suite %s", result->suite);
-    text_put(&text, ": %s%s", policy_word_text(POLICY_WORD_VERDICT, result->verdict),
+    text_put(&text, ": %s%s",
+             result->measured ? "measured"
+                              : policy_word_text(POLICY_WORD_VERDICT, result->verdict),
              result->retracted ? ", retracted" : "");
     if (result->training_data != NULL) text_put(&text, ", measured on the training data");
     if (result->time_ms <= view->now_ms)

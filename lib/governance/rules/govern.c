@@ -139,6 +139,8 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     facts->inputs.deprecated = false;
     facts->stage = (struct stage){.approved = false};
     facts->version = NULL;
+    facts->recheck = RECHECK_NONE;
+    facts->recheck_text = "";
     facts->usage = (struct usage){.known = false};
     facts->authority = (struct authority){.count = 0};
     if (err != TALLY_OK) return err;
@@ -204,6 +206,8 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (err == TALLY_OK) err = artifacts_change(govern, event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(govern, event, facts);
     if (err == TALLY_OK) err = delegations_change(govern, event, facts);
+    if (err == TALLY_OK && event->type == EVENT_EVALUATION_RETRACTED)
+        err = evidence_retract(govern, event, facts);
     if (err == TALLY_OK) err = people_change(govern, event, facts);
     return err == TALLY_OK ? change_ledger(govern, event, facts) : err;
 }

@@ -18,6 +18,7 @@
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/legacy/inputs.h"
 #include "governance/eligibility/provenance.h"
+#include "governance/rules/artifacts/recheck.h"
 #include "governance/rules/decide.h"
 #include "governance/state/auth_chain.h"
 #include "governance/state/duty.h"
@@ -77,6 +78,8 @@ struct facts {
     struct auth_chain *auth_chain; /* its authorisation chain; NULL if it will not be needed */
     struct parties parties;        /* of the event */
     struct tally_hash actor_key;   /* that signed with the meaning that the type requires */
+    enum recheck recheck; /* evaluation.recorded: by the thresholds of current approvals */
+    const char *recheck_text;
     uint32_t result_slot; /* the number of the new result among those of its artifact */
 
     struct registration registration; /* that the event creates */

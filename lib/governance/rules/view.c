@@ -440,6 +440,7 @@ enum tally_err view_gather(const struct govern *govern, const struct batch *batc
                             event->type == EVENT_STAGE_TRANSITIONED))
         err = view_results(&maker);
     if (err == TALLY_OK) err = view_request(&maker);
+    if (err == TALLY_OK) err = view_baselines(&maker);
     if (err != TALLY_OK || event->bytes.size == 0 ||
         !asks(govern->policy.fields, to->view.event))
         return err;

@@ -3,31 +3,85 @@
 #include "governance/eligibility/training_data.h"
 #include "governance/rules/release/votes.h"
 #include "governance/rules/view.h"
+#include "governance/state/in_use.h"
+#include "governance/state/measurements.h"
 
 /* ---- results ---- */
 
-static enum tally_err add_result(struct view_maker *maker, const struct result *result,
-                                 bool retracted)
+/* Add what thresholds need to a result that has this number. */
+static enum tally_err put_metrics(const struct view_maker *maker, const struct result *result,
+                                  uint32_t number, struct policy_result *to)
 {
-    struct policy_view *view = &maker->to->view;
-    enum tally_err err = TALLY_OK;
-    const char *by = view_text(maker, result->by.items[0], &err);
-    struct policy_result *to = &maker->to->results[view->results_count];
+    struct measurement measurement;
+    bool retracted = true;
+    enum tally_err err = measurement_get(maker->entries, result, number, &measurement);
 
-    *to = (struct policy_result){.kind = (enum policy_evidence_kind)result->kind,
-                                 .suite = view_text(maker, result->suite, &err),
-                                 .verdict = (enum policy_verdict)result->verdict,
+    to->test_digest = measurement.test_digest;
+    to->metrics = measurement.metrics;
+    if (err != TALLY_OK || !to->retracted ||
+        !(to->measured || to->verdict == POLICY_VERDICT_PASSED))
+        return err;
+    err = compromise_check_retracted(maker->entries, &maker->facts->compromises, &result->event,
+                                     &retracted);
+    to->may_fail = !retracted || measurement.contested;
+    return err;
+}
+
+/* Read result `number` of an artifact, and add the principals that recorded it. */
+static enum tally_err read_result(struct view_maker *maker, const struct tally_hash *root,
+                                  uint32_t number, struct policy_result *to,
+                                  struct tally_hash *ret_event)
+{
+    struct result result;
+    bool retracted;
+    enum tally_err err = compromise_check_result(maker->entries, &maker->facts->compromises,
+                                                 root, number, &result, &retracted);
+
+    if (err != TALLY_OK) return err;
+    const char *by = view_text(maker, result.by.items[0], &err);
+
+    *to = (struct policy_result){.kind = (enum policy_evidence_kind)result.kind,
+                                 .suite = view_text(maker, result.suite, &err),
+                                 .verdict = (enum policy_verdict)result.verdict,
+                                 .measured = result.measured,
                                  .retracted = retracted,
-                                 .time_ms = result->time_ms,
-                                 .index = result->index};
-    maker->to->result_events[view->results_count] = result->event;
-    view->results_count++;
+                                 .time_ms = result.time_ms,
+                                 .index = result.index};
+    *ret_event = result.event;
     maker->crowded = false;
     if (err == TALLY_OK) err = view_person(maker, by, &to->by);
     if (err == TALLY_OK)
-        err = view_parties(maker, result->by.items, result->by.count, &to->behind);
+        err = view_parties(maker, result.by.items, result.by.count, &to->behind);
     if (maker->crowded) to->by = POLICY_NOBODY;
-    view->evaluators |= to->behind;
+    if (err != TALLY_OK || maker->facts->governance.level < LEVEL_ELIGIBILITY) return err;
+    return put_metrics(maker, &result, number, to);
+}
+
+enum tally_err view_baselines(struct view_maker *maker)
+{
+    const struct entries *entries = maker->entries;
+    struct policy_view *view = &maker->to->view;
+    struct policy_result *baselines;
+    struct subject_state state;
+    struct tally_hash event;
+    uint32_t count = 0;
+    bool found;
+    enum tally_err err;
+
+    if (view->results_count == 0 || maker->facts->governance.level < LEVEL_ELIGIBILITY)
+        return TALLY_OK;
+    err = in_use_find(entries, view->subject, text_bytes(view->environment),
+                      &view->version_in_use);
+    if (err != TALLY_OK || view->version_in_use == NULL) return err;
+    err = subject_state_find(entries, view->version_in_use, strlen(view->version_in_use),
+                             &found, &state);
+    if (err == TALLY_OK) err = results_count(entries, &state.manifest_root, &count);
+    baselines = arena_zalloc(entries->arena, count, sizeof *baselines);
+    if (baselines == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        err = read_result(maker, &state.manifest_root, count - 1 - i, &baselines[i], &event);
+    view->baselines = baselines;
+    view->baselines_count = count;
     return err;
 }
 
@@ -56,12 +110,11 @@ enum tally_err view_results(struct view_maker *maker)
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         const bool newest_first = maker->facts->governance.level >= LEVEL_STATUS_PROOFS;
         const uint32_t number = newest_first ? count - 1 - i : i;
-        struct result result;
-        bool retracted;
 
-        err = compromise_check_result(maker->entries, &maker->facts->compromises,
-                                      &subject->manifest_root, number, &result, &retracted);
-        if (err == TALLY_OK) err = add_result(maker, &result, retracted);
+        err = read_result(maker, &subject->manifest_root, number, &maker->to->results[i],
+                          &maker->to->result_events[i]);
+        maker->to->view.results_count++;
+        if (err == TALLY_OK) maker->to->view.evaluators |= maker->to->results[i].behind;
         if (err == TALLY_OK) put_test_data(maker, &tested, number);
     }
     return err;

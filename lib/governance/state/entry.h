@@ -17,6 +17,8 @@
  *   F P W          content.h          findings about weights and data, and passes
  *   C T            terms.h            the terms of approvals
  *   K              licences.h         the licences of bases and data sets
+ *   L              in_use.h, terms.h  versions in use; environments with thresholds
+ *   M              measurements.h     the metrics of results
  *   S              test_data.h        the data on which artifacts were evaluated
  *   U d j          serving.h          endpoints, aliases, and since when artifacts serve
  *   c q V x X      stage.h            requests, votes, stages

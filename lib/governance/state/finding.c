@@ -99,6 +99,7 @@ static void decode_finding(struct value_reader *reader, struct finding *finding)
     finding->label = value_string(reader);
     if (has_root(finding->kind)) value_hash(reader, &finding->root);
     if (kind == FINDING_FAILURE) value_hash(reader, &finding->test_digest);
+    finding->miss = kind == FINDING_FAILURE ? value_string(reader) : "";
     if (kind == FINDING_WITHDRAWAL) {
         finding->effective_ms = bytes_get_u64(bytes);
         finding->grace_ms = bytes_get_u64(bytes);
@@ -126,6 +127,7 @@ static void encode_finding(struct bytes_writer *writer, const struct finding *fi
     value_put_string(writer, finding->label);
     if (has_root(finding->kind)) value_put_hash(writer, &finding->root);
     if (finding->kind == FINDING_FAILURE) value_put_hash(writer, &finding->test_digest);
+    if (finding->kind == FINDING_FAILURE) value_put_string(writer, finding->miss);
     if (finding->kind == FINDING_WITHDRAWAL) {
         bytes_put_u64(writer, finding->effective_ms);
         bytes_put_u64(writer, finding->grace_ms);

@@ -57,8 +57,9 @@ struct finding {
     uint8_t detail;
     uint64_t index; /* of its record */
     const char *subject, *actor, *label;
-    struct tally_hash root;          /* FAILURE, ROLLBACK, BREACH: the artifact */
-    struct tally_hash test_digest;   /* FAILURE; zeros for an attestation */
+    struct tally_hash root;        /* FAILURE, ROLLBACK, BREACH: the artifact */
+    struct tally_hash test_digest; /* FAILURE; zeros for an attestation */
+    const char *miss; /* FAILURE: the threshold that it missed, as text; "": it was typed */
     uint64_t effective_ms, grace_ms; /* WITHDRAWAL */
     struct authority authority;
     uint32_t endings_count;

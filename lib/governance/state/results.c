@@ -3,6 +3,7 @@
 #include "base/assert.h"
 
 enum { RESULT_VERSION = 3 };
+enum { INCONCLUSIVE = 2, MEASURED = 4 }; /* stored verdicts: enum policy_verdict, or MEASURED */
 
 static bool decode_count(struct bytes value, void *ret)
 {
@@ -33,6 +34,8 @@ static bool decode_result(struct bytes value, void *ret)
     bytes_get_copy(&reader, result->root.bytes, sizeof result->root.bytes);
     result->kind = bytes_get_u8(&reader);
     result->verdict = bytes_get_u8(&reader);
+    result->measured = result->verdict == MEASURED;
+    if (result->measured) result->verdict = INCONCLUSIVE;
     result->time_ms = bytes_get_u64(&reader);
     result->index = bytes_get_u64(&reader);
     result->owning_subject = bytes_get_u64(&reader);
@@ -71,7 +74,7 @@ enum tally_err result_put(const struct entries *entries, const struct tally_hash
     bytes_put(&writer, result->event.bytes, sizeof result->event.bytes);
     bytes_put(&writer, result->root.bytes, sizeof result->root.bytes);
     bytes_put_u8(&writer, result->kind);
-    bytes_put_u8(&writer, result->verdict);
+    bytes_put_u8(&writer, result->measured ? (uint8_t)MEASURED : result->verdict);
     bytes_put_u64(&writer, result->time_ms);
     bytes_put_u64(&writer, result->index);
     bytes_put_u64(&writer, result->owning_subject);

@@ -13,6 +13,7 @@
 struct result {
     struct tally_hash event, root; /* root: the exact artifact that was evaluated */
     uint8_t kind, verdict;         /* enum policy_evidence_kind, enum policy_verdict */
+    bool measured; /* nobody typed a verdict, so it is inconclusive; from feature level 4 on */
     uint64_t time_ms, index;
     uint64_t owning_subject; /* the model of the evaluated version; see owning_subject_of() */
     struct parties by;

@@ -44,6 +44,7 @@ uint32_t shown_since(struct bytes key)
     case 'O':
     case 'T':
         return LEVEL_ELIGIBILITY;
+    case 'M':
     case 'P':
     case 'S':
     case 'U':
@@ -96,6 +97,7 @@ static struct bytes group_of(struct bytes key)
     case 'f':
     case 'l':
     case 'v':
+    case 'M':
     case 'P':
     case 'S':
     case 'U':

@@ -28,6 +28,7 @@ static void decode_terms(struct value_reader *reader, void *ret)
         terms->passes[i].index = bytes_get_u64(bytes);
         terms->passes[i].kind = bytes_get_u8(bytes);
         terms->passes[i].suite = value_string(reader);
+        terms->passes[i].requirement = bytes_get_u16(bytes);
     }
     required->items = value_list(reader, sizeof *required->items, &required->count);
     for (uint32_t i = 0; i < required->count; i++) {
@@ -38,7 +39,10 @@ static void decode_terms(struct value_reader *reader, void *ret)
         required->items[i].evidence_kind = bytes_get_u8(bytes);
         required->items[i].suite = value_string(reader);
         required->items[i].test_data = bytes_get_u8(bytes);
+        value_thresholds(reader, &required->items[i].thresholds);
     }
+    for (uint32_t i = 0; i < terms->passes_count; i++)
+        if (terms->passes[i].requirement > required->count) bytes->bad = true;
 }
 
 static void encode_terms(struct bytes_writer *writer, const void *from)
@@ -61,6 +65,7 @@ static void encode_terms(struct bytes_writer *writer, const void *from)
         bytes_put_u64(writer, terms->passes[i].index);
         bytes_put_u8(writer, terms->passes[i].kind);
         value_put_string(writer, terms->passes[i].suite);
+        bytes_put_u16(writer, terms->passes[i].requirement);
     }
     value_put_count(writer, required->count);
     for (uint32_t i = 0; i < required->count; i++) {
@@ -71,6 +76,7 @@ static void encode_terms(struct bytes_writer *writer, const void *from)
         bytes_put_u8(writer, required->items[i].evidence_kind);
         value_put_string(writer, required->items[i].suite);
         bytes_put_u8(writer, required->items[i].test_data);
+        value_put_thresholds(writer, &required->items[i].thresholds);
     }
 }
 
@@ -92,6 +98,47 @@ enum tally_err terms_put(const struct entries *entries, const char *version,
 
     key_of(version, environment, &key);
     return value_put(entries, &key, encode_terms, terms);
+}
+
+static void environments_key(const struct tally_hash *root, struct entry_key *ret_key)
+{
+    const struct bytes parts[] = {text_bytes("e"), bytes_of(root->bytes, sizeof root->bytes)};
+
+    entry_key_parts('L', parts, 2, ret_key);
+}
+
+static void decode_environments(struct value_reader *reader, void *ret)
+{
+    value_names(reader, ret);
+}
+
+static void encode_environments(struct bytes_writer *writer, const void *from)
+{
+    value_put_names(writer, from);
+}
+
+enum tally_err limited_environments_get(const struct entries *entries,
+                                        const struct tally_hash *root,
+                                        struct names *ret_environments)
+{
+    struct entry_key key;
+
+    *ret_environments = (struct names){.count = 0};
+    environments_key(root, &key);
+    return value_get(entries, &key, "list of environments", decode_environments,
+                     ret_environments);
+}
+
+enum tally_err limited_environments_add(const struct entries *entries,
+                                        const struct tally_hash *root, const char *environment)
+{
+    struct names environments;
+    struct entry_key key;
+    enum tally_err err = limited_environments_get(entries, root, &environments);
+
+    if (err == TALLY_OK) err = names_add(entries->arena, &environments, environment);
+    environments_key(root, &key);
+    return err == TALLY_OK ? value_put(entries, &key, encode_environments, &environments) : err;
 }
 
 enum tally_err transition_environment_get(const struct entries *entries,

@@ -2,22 +2,24 @@
  *
  *   key                          value
  *   'T' version, 0, environment  struct terms of its newest approval
- *   'C' event hash               the environment of this stage.transitioned */
+ *   'C' event hash               the environment of this stage.transitioned
+ *   'L' 'e', 0, manifest root    the environments where an approval of it had thresholds */
 #ifndef GOVERNANCE_STATE_TERMS_H
 #define GOVERNANCE_STATE_TERMS_H
 
-#include "governance/state/value.h"
+#include "governance/state/measurements.h"
 
 /* One clause that a policy requires of an approval, in a form that can be compared with the
  * clauses of another policy. */
 struct requirement {
-    uint64_t fingerprint;  /* of everything in the clause but count, span_ms and test_data */
+    uint64_t fingerprint;  /* of the clause without count, span_ms, test_data, thresholds */
     uint8_t type;          /* enum policy_clause_type */
     uint8_t count;         /* of approvals or suites */
     uint64_t span_ms;      /* max_age, delay or valid_for; 0: none */
     uint8_t evidence_kind; /* of an evidence clause; otherwise 0 */
     const char *suite;     /* of an evidence clause; "": any */
     uint8_t test_data;     /* of an evidence clause: enum policy_test_data, or 0 */
+    struct thresholds thresholds; /* of an evidence clause */
 };
 struct requirements {
     uint32_t count;
@@ -40,6 +42,9 @@ struct terms {
         uint64_t index;
         uint8_t kind; /* enum policy_evidence_kind */
         const char *suite;
+        /* 1 + the position of a requirement whose thresholds it met; 0: none. A pass that met
+         * several is listed once for each. */
+        uint16_t requirement;
     } *passes;
     struct requirements requirements; /* that the approval met */
 };
@@ -48,6 +53,14 @@ TALLY_NODISCARD enum tally_err terms_get(const struct entries *entries, const ch
                                          struct bytes environment, struct terms *ret_terms);
 TALLY_NODISCARD enum tally_err terms_put(const struct entries *entries, const char *version,
                                          struct bytes environment, const struct terms *terms);
+
+/* The environments in which an approval of this artifact has ever had thresholds. */
+TALLY_NODISCARD enum tally_err limited_environments_get(const struct entries *entries,
+                                                        const struct tally_hash *root,
+                                                        struct names *ret_environments);
+TALLY_NODISCARD enum tally_err limited_environments_add(const struct entries *entries,
+                                                        const struct tally_hash *root,
+                                                        const char *environment);
 
 /* The data of *ret_environment is NULL if the event is not an allowed stage.transitioned. */
 TALLY_NODISCARD enum tally_err transition_environment_get(const struct entries *entries,

@@ -37,6 +37,12 @@ static bool is_warning(const struct event *event)
            event->type == EVENT_VERSION_DEPRECATED;
 }
 
+/* Only the ledger knows whether an evaluation missed a threshold, so --event must name it. */
+static bool may_miss(const struct event *event)
+{
+    return event->type == EVENT_EVALUATION_RECORDED && event->metrics.count > 0;
+}
+
 static bool is_override(const struct event *event, const char *kind)
 {
     return event->type == EVENT_CORRECTION_RECORDED &&
@@ -93,7 +99,9 @@ static void list_candidates(const struct workflow_run *run, const struct history
         const struct event *event = &item->event;
 
         if (strcmp(event->subject, run->subject) != 0 ||
-            !(is_finding(event) || (level >= LEVEL_ELIGIBILITY && is_warning(event))))
+            !(is_finding(event) ||
+              (level >= LEVEL_ELIGIBILITY &&
+               (is_warning(event) || (wanted != NULL && may_miss(event))))))
             continue;
         if (wanted != NULL) { /* also one that was ended with a compromised key */
             if (strcmp(wanted, out_hex(event->hash.bytes, hex)) == 0)

@@ -5,6 +5,7 @@
 #include "governance/rules/artifacts/tested_data.h"
 #include "governance/rules/govern.h"
 #include "governance/state/legacy/weights.h"
+#include "governance/state/measurements.h"
 
 enum { CATEGORY_LAST = 6, KIND_MODEL_CARD = 6, KIND_ANNEX_IV = 8, KIND_DPIA = 9 };
 
@@ -29,18 +30,32 @@ uint8_t evidence_kind(const struct event *event)
 
 /* Convert Result and AttestationVerdict of event.proto. Anything other than a pass or a failure
  * is inconclusive. A risk assessment counts as passed because it was made. */
-uint8_t evidence_verdict(const struct event *event, uint32_t level)
+uint8_t evidence_verdict(const struct event *event, const struct facts *facts)
 {
     enum { RESULT_PASSED = 1, RESULT_FAILED = 2, VERIFIED = 1, NOT_VERIFIED = 3 };
     const bool attests = event->type == EVENT_ATTESTATION_ATTACHED;
     const uint32_t verdict = event->judged.verdict;
 
     if (event->type == EVENT_RISK_ASSESSED) return POLICY_VERDICT_PASSED;
-    if (attests && level >= LEVEL_STATUS_PROOFS && !event_is_compared(event))
+    if (facts->recheck == RECHECK_MISSED) return POLICY_VERDICT_FAILED;
+    if (attests && facts->governance.level >= LEVEL_STATUS_PROOFS && !event_is_compared(event))
         return POLICY_VERDICT_INCONCLUSIVE;
     if (verdict == (attests ? VERIFIED : RESULT_PASSED)) return POLICY_VERDICT_PASSED;
     if (verdict == (attests ? NOT_VERIFIED : RESULT_FAILED)) return POLICY_VERDICT_FAILED;
     return POLICY_VERDICT_INCONCLUSIVE;
+}
+
+static bool is_measured(const struct event *event, const struct facts *facts)
+{
+    return event->type == EVENT_EVALUATION_RECORDED &&
+           event->judged.verdict == METRIC_MEASURED && facts->recheck != RECHECK_MISSED;
+}
+
+bool evidence_clears(const struct event *event, const struct facts *facts)
+{
+    if (is_measured(event, facts)) return facts->recheck == RECHECK_MET;
+    return evidence_verdict(event, facts) == POLICY_VERDICT_PASSED &&
+           facts->recheck != RECHECK_LACKING;
 }
 
 bool evidence_adds(const struct event *event)
@@ -146,7 +161,8 @@ static enum tally_err make_result(const struct govern *govern, const struct even
     *ret_result = (struct result){.event = event->hash,
                                   .root = event->judged.manifest_root,
                                   .kind = evidence_kind(event),
-                                  .verdict = evidence_verdict(event, facts->governance.level),
+                                  .verdict = evidence_verdict(event, facts),
+                                  .measured = is_measured(event, facts),
                                   .time_ms = govern->time_ms,
                                   .index = govern->index,
                                   .by = facts->parties,
@@ -164,8 +180,12 @@ enum tally_err evidence_gather(const struct govern *govern, const struct event *
     struct result result;
     uint32_t number;
     bool full = false;
-    enum tally_err err = make_result(govern, event, facts, &result);
+    enum tally_err err = TALLY_OK;
 
+    if (event->type == EVENT_EVALUATION_RECORDED &&
+        facts->governance.level >= LEVEL_ELIGIBILITY)
+        err = recheck_evaluation(govern, event, &facts->recheck, &facts->recheck_text);
+    if (err == TALLY_OK) err = make_result(govern, event, facts, &result);
     if (err == TALLY_OK)
         err = find_slot(entries, root, &result, legacy_result, &facts->result_slot,
                         &facts->facts.results_full);
@@ -190,10 +210,37 @@ enum tally_err evidence_change(struct govern *govern, const struct event *event,
     enum tally_err err = make_result(govern, event, facts, &result);
 
     if (err == TALLY_OK) err = result_put(entries, root, facts->result_slot, &result);
+    if (err == TALLY_OK && event->metrics.count > 0)
+        err = measurement_put(entries, root, facts->result_slot,
+                              &(struct measurement){govern->index, event->judged.suite_digest,
+                                                    false, event->metrics});
     if (err == TALLY_OK) err = tested_data_change(entries, event, facts->result_slot);
     if (err != TALLY_OK || facts->governance.level >= LEVEL_ELIGIBILITY) return err;
     err = weights_in(entries, root, &weights);
     if (err != TALLY_OK || hash_equal(&weights, root)) return err;
     err = find_slot(entries, &weights, &result, true, &number, &full);
     return err != TALLY_OK || full ? err : result_put(entries, &weights, number, &result);
+}
+
+enum tally_err evidence_retract(const struct govern *govern, const struct event *event,
+                                const struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const struct tally_hash *root = &facts->subject.manifest_root;
+    const struct tally_hash *retracted = &event_ref(event, REL_CORRECTS)->event_hash;
+    uint32_t count = 0;
+    enum tally_err err = results_count(entries, root, &count);
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct measurement measurement;
+        struct result result;
+
+        err = result_get(entries, root, i, &result);
+        if (err != TALLY_OK || !hash_equal(&result.event, retracted)) continue;
+        err = measurement_get(entries, &result, i, &measurement);
+        if (err != TALLY_OK || measurement.metrics.count == 0) return err;
+        measurement.contested = !bytes_equal(result.by.items[0], text_bytes(event->actor));
+        return measurement_put(entries, root, i, &measurement);
+    }
+    return err;
 }

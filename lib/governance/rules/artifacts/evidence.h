@@ -13,13 +13,20 @@ struct govern;
 
 /* Return the event's enum policy_evidence_kind, or 0 if it is not evidence. */
 uint8_t evidence_kind(const struct event *event);
-/* enum policy_verdict of an event that has a kind, at this feature level. */
-uint8_t evidence_verdict(const struct event *event, uint32_t level);
+/* enum policy_verdict of an event that has a kind. Call it after evidence_gather(). */
+uint8_t evidence_verdict(const struct event *event, const struct facts *facts);
+/* Can the result clear an earlier failure of its test? */
+bool evidence_clears(const struct event *event, const struct facts *facts);
 /* Does the event add such a result? Call the next two functions only if it does. */
 bool evidence_adds(const struct event *event);
 TALLY_NODISCARD enum tally_err evidence_gather(const struct govern *govern,
                                                const struct event *event, struct facts *facts);
 TALLY_NODISCARD enum tally_err evidence_change(struct govern *govern, const struct event *event,
                                                const struct facts *facts);
+/* Note whether an evaluation.retracted event comes from the recorder of the metrics. As with a
+ * typed failure, nobody else can remove a result that misses a threshold. */
+TALLY_NODISCARD enum tally_err evidence_retract(const struct govern *govern,
+                                                const struct event *event,
+                                                const struct facts *facts);
 
 #endif

@@ -58,12 +58,13 @@ enum tally_err findings_of_event(const struct entries *entries, const struct fin
 
 /* ---- the finding that an event records ---- */
 
-static void describe_result(const struct event *event, uint32_t level, struct finding *to)
+static void describe_result(const struct event *event, const struct facts *facts,
+                            struct finding *to)
 {
     if (event->type == EVENT_RISK_ASSESSED) {
         to->kind = FINDING_ASSESSMENT;
         to->detail = (uint8_t)event->judged.tier;
-    } else if (evidence_verdict(event, level) == POLICY_VERDICT_FAILED) {
+    } else if (evidence_verdict(event, facts) == POLICY_VERDICT_FAILED) {
         to->kind = FINDING_FAILURE;
         to->detail = evidence_kind(event);
         to->label = event->judged.suite == NULL ? "" : event->judged.suite;
@@ -104,9 +105,10 @@ static struct finding finding_of(const struct govern *govern, const struct event
                               .subject = event->subject,
                               .actor = event->actor,
                               .label = "",
+                              .miss = facts->recheck_text,
                               .authority = facts->authority};
 
-    if (evidence_adds(event)) describe_result(event, facts->governance.level, &finding);
+    if (evidence_adds(event)) describe_result(event, facts, &finding);
     return finding;
 }
 
@@ -162,8 +164,7 @@ enum tally_err findings_gather(const struct govern *govern, const struct batch *
 
     if (finding.kind == FINDING_FAILURE && level >= LEVEL_ELIGIBILITY)
         err = check_limit(&govern->entries, event, &finding, facts);
-    if (finding.kind == 0 && evidence_adds(event) &&
-        evidence_verdict(event, level) == POLICY_VERDICT_PASSED) {
+    if (finding.kind == 0 && evidence_adds(event) && evidence_clears(event, facts)) {
         const struct test test = test_of(event);
 
         err = test_has_failed(&govern->entries, &test, &needed);

@@ -1,6 +1,7 @@
 #include "governance/rules/release/endpoints.h"
 
 #include "crypto/hash.h"
+#include "governance/state/in_use.h"
 
 struct change {
     const struct govern *govern;
@@ -42,6 +43,10 @@ static enum tally_err count_live(const struct change *change, const struct serve
     if (item->how != SERVED_LIVE) return TALLY_OK;
     err = stage_get(entries, item->version, change->environment, &stage);
     stage.live += (uint32_t)difference;
+    if (err == TALLY_OK)
+        err = difference > 0
+                  ? in_use_add(entries, IN_USE_SERVING, item->version, change->environment)
+                  : in_use_remove(entries, IN_USE_SERVING, item->version, change->environment);
     return err == TALLY_OK ? stage_put(entries, item->version, change->environment, &stage)
                            : err;
 }
@@ -160,9 +165,18 @@ static enum tally_err change_alias(const struct change *change, const struct eve
                                   .manifest_root = event->alias.new_root,
                                   .index = govern->index,
                                   .time_ms = govern->time_ms};
-    const enum tally_err err = alias_put(&govern->entries, event->subject, event->environment,
-                                         event->alias.alias, &target);
+    const struct entries *entries = &govern->entries;
+    struct served old;
+    enum tally_err err =
+        alias_get(entries, event->subject, event->environment, event->alias.alias, &old);
 
+    if (err == TALLY_OK)
+        err = in_use_remove(entries, IN_USE_SERVING, old.version, change->environment);
+    if (err == TALLY_OK)
+        err = in_use_add(entries, IN_USE_SERVING, target.version, change->environment);
+    if (err == TALLY_OK)
+        err =
+            alias_put(entries, event->subject, event->environment, event->alias.alias, &target);
     if (err != TALLY_OK || !sets || change->environment.size == 0) return err;
     return update_service(change, &target.manifest_root, 0, true);
 }

@@ -8,6 +8,7 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/subjects.h"
+#include "governance/state/in_use.h"
 #include "governance/state/terms.h"
 
 /* ---- facts ---- */
@@ -391,6 +392,8 @@ static enum tally_err approve(struct govern *govern, const struct event *event,
 
     if (err == TALLY_OK && legacy) err = keep_consent(entries, event, &facts->request);
     if (err == TALLY_OK) err = approval_terms_put(govern, event, facts);
+    if (err == TALLY_OK)
+        err = in_use_add(entries, IN_USE_APPROVED, event->subject, environment);
     facts->stage.approved = true;
     facts->stage.transition = event->hash;
     facts->stage.index = govern->index;
@@ -407,8 +410,10 @@ static enum tally_err withdraw_approval(const struct govern *govern, const struc
 {
     const struct bytes environment = facts->request.environment;
     const struct terms none = {.changed_index = govern->index};
-    const enum tally_err err = terms_put(&govern->entries, event->subject, environment, &none);
+    enum tally_err err = terms_put(&govern->entries, event->subject, environment, &none);
 
+    if (err == TALLY_OK)
+        err = in_use_remove(&govern->entries, IN_USE_APPROVED, event->subject, environment);
     facts->stage.approved = false;
     facts->stage.transition = facts->stage.request = (struct tally_hash){{0}};
     return err == TALLY_OK

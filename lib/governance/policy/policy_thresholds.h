@@ -1,0 +1,29 @@
+/* policy_thresholds - Judges a result by the thresholds of an evidence clause, and finds the
+ * results of the version in use that it is compared with. Pure and thread-safe. */
+#ifndef POLICY_POLICY_THRESHOLDS_H
+#define POLICY_POLICY_THRESHOLDS_H
+
+#include "governance/policy/policy_decide.h"
+
+/* Do `by` and `exclude_author` of the clause accept the person who recorded the result? */
+bool policy_recorder_accepted(const struct policy_evidence_need *need,
+                              const struct policy_view *view,
+                              const struct policy_result *result);
+
+/* The newest result of the version in use that is of the same test as `result`, has this
+ * metric, and was recorded by a person whom the clause accepts; NULL if there is none. */
+const struct policy_result *policy_baseline(const struct policy_evidence_need *need,
+                                            const struct policy_view *view,
+                                            const struct policy_result *result,
+                                            const char *name, const char *group);
+
+/* Like thresholds_judge(), with the baselines that the view has for the result. */
+enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need *need,
+                                               const struct policy_view *view,
+                                               const struct policy_result *result,
+                                               struct threshold_miss *ret_miss);
+
+/* Results are ordered by time, and then by record index. */
+bool policy_result_newer(const struct policy_result *a, const struct policy_result *b);
+
+#endif
