@@ -296,7 +296,11 @@ static enum tally_err put_view(struct work *work, const struct raw_case *raw,
         .requested_ms = policy_yaml_given(&raw->requested) ? time_of(work, &raw->requested) : 0,
         .now_ms = NOW_MS};
     check_basics(work, raw, view);
-    return put_lists(work, raw, view);
+    view->report_kind =
+        (enum policy_monitoring)policy_yaml_word(POLICY_WORD_MONITORING, &raw->report_kind, 0);
+    const enum tally_err err = metrics_yaml_metrics(work->config, &raw->report_metrics,
+                                                    work->arena, &view->report_metrics);
+    return err == TALLY_OK ? put_lists(work, raw, view) : err;
 }
 
 /* The ids of the rules that a case expects to fail. Errors: TALLY_E_NO_MEMORY. */
@@ -407,6 +411,12 @@ static enum tally_err put_case(struct work *work, const struct raw_case *raw,
         (!to->allowed || to->view.event != policy_event_of(EVENT_STAGE_TRANSITIONED)))
         config_fault(work->config, raw->valid_for.location,
                      "only an allowed stage.transitioned has a lifetime; remove 'valid_for'");
+    to->has_breach = raw->breach.location.line != 0;
+    to->breach = raw->breach.value != 0;
+    if (to->has_breach && (to->view.report_kind == 0 ||
+                           to->view.event != policy_event_of(EVENT_MONITORING_REPORTED)))
+        config_fault(work->config, raw->breach.location,
+                     "'breach' needs the event monitoring.reported and a 'report_kind'");
     if (to->allowed && raw->failed.count > 0)
         config_fault(
             work->config, raw->failed.location,

@@ -31,9 +31,10 @@ struct policy_case {
     bool expected; /* the case has an `expect` key */
     bool allowed;
     uint32_t failed_count;
-    const uint16_t *failed; /* ascending */
-    bool has_valid_for;     /* it states the lifetime of the approval */
-    uint64_t valid_for_ms;  /* 0: unlimited */
+    const uint16_t *failed;  /* ascending */
+    bool has_valid_for;      /* it states the lifetime of the approval */
+    uint64_t valid_for_ms;   /* 0: unlimited */
+    bool has_breach, breach; /* it states whether the thresholds make its report a breach */
 };
 
 struct policy_cases {

@@ -126,6 +126,9 @@ static const char *const environment_kinds[] = {"development", "test", "staging"
                          false),                                                               \
         POLICY_YAML_MAPS("licences", struct raw_case, licences, licence_table,                 \
                          POLICY_LICENCES_MAX, false),                                          \
+        POLICY_YAML_WORD("report_kind", struct raw_case, report_kind, MONITORING, false),      \
+        POLICY_YAML_MAPS("report_metrics", struct raw_case, report_metrics,                    \
+                         metrics_yaml_metric_table, LIMIT_REPEATED, false),                    \
         POLICY_YAML_WORD("base", struct raw_case, base, INPUT, false),                         \
         POLICY_YAML_WORD("data", struct raw_case, data, INPUT, false),                         \
         POLICY_YAML_TEXTS("states", struct raw_case, states, POLICY_WORDS_MAX, false),         \
@@ -134,8 +137,11 @@ static const char *const environment_kinds[] = {"development", "test", "staging"
         POLICY_YAML_TEXT("requested", struct raw_case, requested, false)
 
 static const struct config_field case_fields[] = {
-    CASE_NAME("case"), VIEW_FIELDS, CASE_CHOICE("expect", expect, policy_cases_verdicts),
+    CASE_NAME("case"),
+    VIEW_FIELDS,
+    CASE_CHOICE("expect", expect, policy_cases_verdicts),
     POLICY_YAML_TEXTS("failed", struct raw_case, failed, FAILED_MAX, false),
+    POLICY_YAML_BOOL("breach", struct raw_case, breach),
     POLICY_YAML_TEXT("valid_for", struct raw_case, valid_for, false)};
 static const struct config_table case_table = POLICY_YAML_TABLE(case_fields, struct raw_case);
 static const struct config_field template_fields[] = {CASE_NAME("template"), VIEW_FIELDS};

@@ -44,6 +44,9 @@ struct raw_case {
     struct config_texts unknown, requesters, authors, evaluators, deployers, owners, states,
         incidents, failed;
     struct config_maps approvals, more_approvals, results, more_results, fields;
+    struct config_text report_kind;
+    struct config_maps report_metrics;
+    struct config_number breach;
     struct config_maps licences, results_in_use;
 };
 

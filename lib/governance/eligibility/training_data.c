@@ -19,15 +19,30 @@ const char *training_data_of(const struct provenance *provenance,
     return NULL;
 }
 
-bool training_data_accepted(const struct provenance *provenance,
-                            const struct test_data_list *list, uint32_t number,
-                            enum policy_test_data need)
+enum tally_err training_data_accepted(const struct entries *entries,
+                                      const struct verdict *verdict,
+                                      const struct result *result, uint32_t number,
+                                      bool *ret_accepted)
 {
-    const struct policy_result result = {
-        .training_data = training_data_of(provenance, list, number),
-        .names_data = number < list->count && list->items[number].named};
+    const struct requirements *met = &verdict->terms.requirements;
+    struct test_data_list list = {.count = 0};
+    uint8_t need = 0;
 
-    return policy_test_data_accepted(need, &result);
+    for (uint32_t i = 0; i < met->count; i++) {
+        const struct requirement *clause = &met->items[i];
+
+        if (clause->test_data > need && clause->evidence_kind == result->kind &&
+            (clause->suite[0] == '\0' || bytes_equal(result->suite, text_bytes(clause->suite))))
+            need = clause->test_data;
+    }
+    const enum tally_err err =
+        need == 0 ? TALLY_OK : test_data_get(entries, &result->root, &list);
+    const struct policy_result data = {
+        .training_data = training_data_of(&verdict->concerns.provenance, &list, number),
+        .names_data = number < list.count && list.items[number].named};
+
+    *ret_accepted = policy_test_data_accepted((enum policy_test_data)need, &data);
+    return err;
 }
 
 /* ---- the warning ---- */

@@ -5,17 +5,18 @@
 #define GOVERNANCE_ELIGIBILITY_TRAINING_DATA_H
 
 #include "governance/eligibility/warnings.h"
-#include "governance/policy/policy_words.h"
 #include "governance/state/test_data.h"
 
 /* The subject of the first training data set of the provenance that the result with this number
  * was measured on, or NULL. */
 const char *training_data_of(const struct provenance *provenance,
                              const struct test_data_list *list, uint32_t number);
-/* Would an evidence clause with this `test_data` accept the result with this number? */
-bool training_data_accepted(const struct provenance *provenance,
-                            const struct test_data_list *list, uint32_t number,
-                            enum policy_test_data need);
+/* Do the terms of the verdict's approval accept the data on which a result of its artifact was
+ * measured? `number` is the result's. */
+TALLY_NODISCARD enum tally_err training_data_accepted(const struct entries *entries,
+                                                      const struct verdict *verdict,
+                                                      const struct result *result,
+                                                      uint32_t number, bool *ret_accepted);
 /* Add the warnings of the type tested_on_training_data. */
 TALLY_NODISCARD enum tally_err training_data_warn(struct inquiry *inquiry,
                                                   const struct verdict *verdict,

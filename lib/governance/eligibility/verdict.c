@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "governance/authority/in_force.h"
+#include "governance/eligibility/training_data.h"
 
 enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
 
@@ -106,6 +107,8 @@ enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict
         err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
         if (err == TALLY_OK && counts && limited)
             err = measurement_meets(entries, &result, i - 1, thresholds, &counts);
+        if (err == TALLY_OK && counts)
+            err = training_data_accepted(entries, verdict, &result, i - 1, &counts);
         if (counts) *ret_pass = result;
     }
     return err;

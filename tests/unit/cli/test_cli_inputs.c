@@ -155,6 +155,20 @@ START_TEST(a_policy_can_demand_a_named_data_set)
 }
 END_TEST
 
+START_TEST(it_does_not_replace_a_retracted_pass)
+{
+    require("{evidence: {kind: quality, test_data: not_training}}");
+    team_register("m/1", "a", "--trained-on=train");
+    team_do("eve", EVALUATE "--version=m/1 --tests=holdout");
+    team_approve("m/1");
+    team_do("eve", "evaluate retract --version=m/1 --cause=mistake");
+    team_do("eve", EVALUATE "--version=m/1 --tests=train");
+    team_answer("a", "evidence_retracted");
+    team_do("eve", EVALUATE "--version=m/1 --tests=report");
+    team_answer("a", "yes");
+}
+END_TEST
+
 START_TEST(a_new_demand_is_a_stricter_policy)
 {
     require("{evidence: {kind: quality}}");
@@ -246,10 +260,50 @@ START_TEST(a_report_that_nothing_judges_changes_nothing)
 }
 END_TEST
 
+/* ---- test cases of a policy ---- */
+
+#define REPORT                                                                                 \
+    "event: monitoring.reported, subject: endpoint/e, report_kind: drift, expect: allowed, "
+#define HIGH "report_metrics: [{name: psi, value: 0.3}], "
+#define RUN  "event: run.started, subject: model/m/run/r, "
+
+static const struct {
+    const char *keys, *command;
+    int status;
+    const char *printed;
+} cases[] = {
+    {REPORT HIGH "breach: true", "test --every-rule", 0, ""},
+    {REPORT HIGH "breach: false", "test", TALLY_E_INVALID, "expected no breach, got one"},
+    {REPORT HIGH "breach: true", "explain", 0, "psi is 0.3, but must be at most 0.2"},
+    {RUN "licences: [{input: base/b, licence: gpl-3.0 OR MIT}, {input: dataset/d}], expect: "
+         "allowed",
+     "test", 0, "rule 'gate' is not covered"},
+    {RUN "licences: [{input: base/b, licence: M I T}]", "explain", 0,
+     "base/b has the licence 'M I T', which is not an SPDX expression"},
+};
+
+START_TEST(policy_cases)
+{
+    char text[512];
+
+    cli_run_write_text("p.yaml",
+                       "name: p\nroles: [admin]\nrules:\n  - {id: 1100, permit: all}\n"
+                       "  - {id: 1200, require: gate, clauses: [" DRIFT
+                       ", {licences: {base: [mit]}}]}\n");
+    (void)snprintf(text, sizeof text,
+                   "persons: [{id: ada}]\ncases: [{case: c, actor: ada, %s}]\n",
+                   cases[_i].keys);
+    cli_run_write_text("c.yaml", text);
+    ck_assert_msg(cli_run("policy %s p.yaml c.yaml", cases[_i].command) == cases[_i].status,
+                  "%s%s", cli_run_out, cli_run_err);
+    cli_must_print(cases[_i].printed);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli inputs");
-    TCase *all = tcase_create("all");
+    TCase *all = tcase_create("all"), *offline = tcase_create("offline");
 
     tcase_add_checked_fixture(all, setup, team_close);
     tcase_add_loop_test(all, every_surface_flags_training_data, 0,
@@ -258,6 +312,7 @@ int main(void)
     tcase_add_test(all, the_default_policy_refuses_it);
     tcase_add_test(all, inputs_that_are_declared_elsewhere_count);
     tcase_add_test(all, a_policy_can_demand_a_named_data_set);
+    tcase_add_test(all, it_does_not_replace_a_retracted_pass);
     tcase_add_test(all, a_new_demand_is_a_stricter_policy);
     tcase_add_test(all, another_name_does_not_change_a_licence);
     tcase_add_test(all, a_later_registration_only_fills_a_gap);
@@ -265,5 +320,8 @@ int main(void)
     tcase_add_test(all, thresholds_overrule_the_outcome);
     tcase_add_test(all, a_report_that_nothing_judges_changes_nothing);
     suite_add_tcase(suite, all);
+    tcase_add_checked_fixture(offline, cli_run_open, cli_run_close);
+    tcase_add_loop_test(offline, policy_cases, 0, sizeof cases / sizeof cases[0]);
+    suite_add_tcase(suite, offline);
     return check_main(suite);
 }

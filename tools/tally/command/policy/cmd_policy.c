@@ -7,6 +7,7 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "explain/policy_load.h"
+#include "governance/policy/policy_monitor.h"
 
 /* ---- compile ------------------------------------------------------------------------- */
 
@@ -78,7 +79,7 @@ const struct cli_command command_policy_compile = {
 /* ---- test ---------------------------------------------------------------------------- */
 
 /* Rule coverage. A PERMIT rule is covered by a case that it permits. Any other rule is covered
- * by a case in which it fails or sets the expected lifetime. */
+ * by a case in which it fails, sets the expected lifetime or finds the expected breach. */
 struct seen {
     bool rules[POLICY_RULES_MAX];
 };
@@ -100,6 +101,13 @@ static bool sets_lifetime(const struct policy *policy, const struct policy_rule 
     return false;
 }
 
+static bool finds_breach(const struct policy *policy, const struct policy_rule *rule,
+                         const struct policy_case *test)
+{
+    return test->breach && policy_matches(policy, rule, &test->view) &&
+           policy_monitor_rule(rule, &test->view, NULL) == POLICY_REPORT_BREACH;
+}
+
 static void note_seen(const struct policy *policy, const struct policy_case *test,
                       const struct policy_decision *decision, struct seen *seen)
 {
@@ -110,7 +118,8 @@ static void note_seen(const struct policy *policy, const struct policy_case *tes
             seen->rules[i] |= decision->permitted_by == rule->id;
         else
             seen->rules[i] |= has(decision->failed, decision->failed_count, rule->id) ||
-                              sets_lifetime(policy, rule, test);
+                              sets_lifetime(policy, rule, test) ||
+                              finds_breach(policy, rule, test);
     }
 }
 
@@ -120,11 +129,18 @@ static bool lifetime_as_expected(const struct policy *policy, const struct polic
            test->valid_for_ms == policy_valid_for_ms(policy, &test->view);
 }
 
+static bool breach_as_expected(const struct policy *policy, const struct policy_case *test)
+{
+    return !test->has_breach ||
+           test->breach == (policy_monitor(policy, &test->view, NULL) == POLICY_REPORT_BREACH);
+}
+
 static bool as_expected(const struct policy *policy, const struct policy_case *test,
                         const struct policy_decision *decision)
 {
     return test->expected && lifetime_as_expected(policy, test) &&
-           test->allowed == decision->allowed && test->failed_count == decision->failed_count &&
+           breach_as_expected(policy, test) && test->allowed == decision->allowed &&
+           test->failed_count == decision->failed_count &&
            memcmp(test->failed, decision->failed, test->failed_count * sizeof(uint16_t)) == 0;
 }
 
@@ -188,6 +204,9 @@ static void print_difference(struct cli *cli, const struct policy *policy,
         (void)fprintf(cli->out, "      expected valid_for %s, got %s\n",
                       lifetime_text(test->valid_for_ms, expected),
                       lifetime_text(policy_valid_for_ms(policy, &test->view), actual));
+    if (!breach_as_expected(policy, test))
+        (void)fprintf(cli->out, "      expected %s\n",
+                      test->breach ? "a breach, got none" : "no breach, got one");
     print_names(cli, policy, "-", test->failed, test->failed_count, decision->failed,
                 decision->failed_count);
     print_names(cli, policy, "+", decision->failed, decision->failed_count, test->failed,
