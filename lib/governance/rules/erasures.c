@@ -67,6 +67,7 @@ static enum tally_err gather_commitments(const struct entries *entries,
     for (uint32_t i = 0; i < facts->commitments_count; i++) {
         const struct commitment *one = &facts->commitments[i];
 
+        if (one->plain && facts->governance.level < LEVEL_ELIGIBILITY) continue;
         for (uint32_t k = 0; k < payload->commitments_count; k++) {
             if (!hash_equal(&payload->commitments[k], &one->hash)) continue;
             known++;
@@ -150,27 +151,25 @@ void erasures_decide(const struct decide_erasure *erasure, const struct event *e
 
 /* ---- state changes ---- */
 
-/* Store the event's commitments, so that their erasure can be requested. From feature level 4
- * on, the digests of its other documents follow them. */
-static enum tally_err remember(const struct entries *entries, const struct event *event,
-                               uint32_t level)
+/* Store the event's commitments and the digests of its other documents, so that their erasure
+ * can be requested. */
+static enum tally_err remember(const struct entries *entries, const struct event *event)
 {
-    struct event_documents named = {0};
+    struct event_documents named;
     uint32_t count = event->commitments_count;
     struct commitment *items;
+    const enum tally_err err = event_documents(event, entries->arena, &named);
 
-    if (level >= LEVEL_ELIGIBILITY &&
-        event_documents(event, entries->arena, &named) != TALLY_OK)
-        return TALLY_E_NO_MEMORY;
-    if (count + named.count == 0) return TALLY_OK;
-    items = arena_zalloc(entries->arena, count + named.count, sizeof *items);
+    if (err != TALLY_OK || named.count == 0) return err;
+    items = arena_zalloc(entries->arena, named.count, sizeof *items);
     if (items == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count; i++) {
         items[i].hash = event->commitments[i].hash;
         items[i].erase_not_before_ms = event->commitments[i].erase_not_before_ms;
     }
     for (uint32_t i = 0; i < named.count; i++)
-        if (!named.items[i].id.salted) items[count++].hash = named.items[i].id.hash;
+        if (!named.items[i].id.salted)
+            items[count++] = (struct commitment){.hash = named.items[i].id.hash, .plain = true};
     return commitments_put(entries, &event->hash, items, count);
 }
 
@@ -228,7 +227,7 @@ enum tally_err erasures_change(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    const enum tally_err err = remember(entries, event, facts->governance.level);
+    const enum tally_err err = remember(entries, event);
 
     if (err != TALLY_OK) return err;
     switch (event->type) {

@@ -94,6 +94,8 @@ enum tally_err open_emergencies_put(const struct entries *entries, const char *e
 
 /* ---- commitments ---- */
 
+enum { COMMITMENT_ERASED = 1, COMMITMENT_PLAIN = 2 };
+
 enum tally_err commitments_get(const struct entries *entries, const struct tally_hash *event,
                                struct commitment **ret_items, uint32_t *ret_count)
 {
@@ -112,13 +114,14 @@ enum tally_err commitments_get(const struct entries *entries, const struct tally
     if (*ret_items == NULL) return TALLY_E_NO_MEMORY;
     reader = bytes_reader(value.data, value.size);
     for (uint32_t i = 0; i < *ret_count; i++) {
-        uint8_t erased;
+        uint8_t flags;
 
         bytes_get_copy(&reader, (*ret_items)[i].hash.bytes, 32);
         (*ret_items)[i].erase_not_before_ms = bytes_get_u64(&reader);
-        erased = bytes_get_u8(&reader);
-        (*ret_items)[i].erased = erased == 1;
-        if (erased > 1) reader.bad = true;
+        flags = bytes_get_u8(&reader);
+        (*ret_items)[i].erased = (flags & COMMITMENT_ERASED) != 0;
+        (*ret_items)[i].plain = (flags & COMMITMENT_PLAIN) != 0;
+        if (flags > (COMMITMENT_ERASED | COMMITMENT_PLAIN)) reader.bad = true;
     }
     return bytes_reader_done(&reader)
                ? TALLY_OK
@@ -137,7 +140,8 @@ enum tally_err commitments_put(const struct entries *entries, const struct tally
     for (uint32_t i = 0; i < count; i++) {
         bytes_put(&writer, items[i].hash.bytes, 32);
         bytes_put_u64(&writer, items[i].erase_not_before_ms);
-        bytes_put_u8(&writer, items[i].erased ? 1 : 0);
+        bytes_put_u8(&writer, (uint8_t)((items[i].erased ? COMMITMENT_ERASED : 0) |
+                                        (items[i].plain ? COMMITMENT_PLAIN : 0)));
     }
     ASSERT(!writer.bad && writer.at == size);
     entry_key_make('u', event->bytes, sizeof event->bytes, &key);

@@ -4,8 +4,8 @@
  *   key                        value
  *   'h' opening (event hash)   struct emergency
  *   'h' environment, 0         struct open_emergencies: its open and unreviewed emergencies
- *   'u' event hash             array of struct commitment: the commitments of that event and,
- *                              from feature level 4 on, the digests of its documents
+ *   'u' event hash             array of struct commitment: the commitments of that event,
+ *                              followed by the digests of its other documents
  *   'u' event hash, 1          for an erasure.requested: the event whose commitments it names
  *   'o' scope                  struct hold_list: the holds on exactly this scope
  *   'o' 0, hold                the scope of that hold
@@ -47,6 +47,7 @@ struct commitment {
     struct tally_hash hash;
     uint64_t erase_not_before_ms;
     bool erased;
+    bool plain; /* the SHA-256 of a document, which rules ignore below feature level 4 */
 };
 /* Read the commitments of an event into the arena; *ret_items is NULL if it has none. */
 TALLY_NODISCARD enum tally_err commitments_get(const struct entries *entries,

@@ -204,6 +204,25 @@ START_TEST(an_erasure)
 }
 END_TEST
 
+/* A document that is named by its SHA-256 can be erased from level 4 on, and only then. */
+START_TEST(an_erasure_of_a_plain_digest)
+{
+    struct tally_hash target, request;
+
+    stage_run_close(&run);
+    stage_run_open_level(&run, (uint32_t)_i);
+    ck_assert_uint_eq(
+        stage_run_append(&run, EVENT_ANNOTATION_ADDED, FIXTURE_AUTHOR, VERSION, &target,
+                         "{\"annotation_added\": {\"kind\": \"minutes\", \"digest\": \"%H\"}}",
+                         salted()),
+        0);
+    ck_assert_uint_eq(ask(&target, &request), _i < 4 ? RULE_COMMITMENT_ABSENT : 0);
+    if (_i < 4) return;
+    ck_assert_uint_eq(erase(&request), 0);
+    ck_assert_uint_eq(erase(&request), RULE_COMMITMENT_GONE);
+}
+END_TEST
+
 /* A hold on a path covers all below it, until it is released or over. */
 START_TEST(holds)
 {
@@ -273,6 +292,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, one_at_a_time);
     tcase_add_test(tc, its_times);
     tcase_add_test(tc, an_erasure);
+    tcase_add_loop_test(tc, an_erasure_of_a_plain_digest, 3, 5);
     tcase_add_test(tc, holds);
     tcase_add_test(tc, retention);
     suite_add_tcase(suite, tc);
