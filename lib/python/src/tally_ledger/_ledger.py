@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._calls import call, chars, closing, enter_network, setting, text, waits
+from ._documents import Store
 from ._files import rereadable
 from ._folder import Manifest, Progress, manifest_root, manifests
 from ._present import Answer, Cache, Question, answer_of, is_root, refusal
@@ -101,7 +102,9 @@ class Ledger:
         outbox: str | os.PathLike[str] | None,
         timeout_s: float,
         left_over: Callable[[Future[Receipt]], None] | None,
+        documents: str | os.PathLike[str] | None = None,
     ) -> None:
+        self._documents = documents
         self._cluster, self._ca, self._trust = cluster, ca, trust
         self._outbox, self._left_over = outbox, left_over
         self._timeout_s, self._timeout_ms = timeout_s, max(1, round(timeout_s * 1000))
@@ -264,12 +267,40 @@ class Ledger:
                 preconditions fail, such as a duplicate name or a missing signature, raise
                 `DeniedError` without recording the denial.
         """
+        return self._record(event, None, self._documents, record_denial=record_denial)
+
+    @waits
+    def _record(
+        self,
+        event: Event,
+        staged: Any,
+        folder: str | os.PathLike[str] | None,
+        *,
+        record_denial: bool,
+    ) -> Receipt:
+        """Record an event. Its staged documents are stored first, unless a denial is expected."""
         service = self._service()
-        if record_denial:
-            return service.record(event)
-        batch = self._sign(event, service.trust)
-        self._ask_first(batch.events[0])
-        posted = service.post_batch(batch)
+        if record_denial and not staged:
+            receipt = service.record(event)
+        else:
+            batch = self._sign(event, service.trust)
+            allowed = self._ask_first(batch.events[0], record_denial=record_denial)
+            if allowed:
+                self._store(staged, folder)
+            receipt = self._wait(service.post_batch(batch))
+            if not allowed:
+                self._store(staged, folder)
+        if erasure := event.get("erasure_executed"):
+            with self._client() as client:
+                Store(folder, self._trust, client).erase(erasure["commitments"])
+        return receipt
+
+    def _store(self, staged: Any, folder: str | os.PathLike[str] | None) -> None:
+        if staged:
+            with self._client() as client:
+                Store(folder, self._trust, client).put(staged)
+
+    def _wait(self, posted: Posted) -> Receipt:
         try:
             return posted.result(self._timeout_s)
         except FutureTimeoutError:  # only the wait has ended; the event may still be recorded
@@ -414,7 +445,9 @@ class Ledger:
         """
         self._signers.demand()
         record_denial = bool(options.pop("record_denial", False))
-        return self.record(self.draft(name, folder, **options), record_denial=record_denial)
+        store = self._store_of(options)
+        event, staged = self._stage(name, folder, {**options, "documents": store})
+        return self._record(event, staged, store, record_denial=record_denial)
 
     @waits
     def draft(
@@ -426,8 +459,24 @@ class Ledger:
     ) -> dict[str, Any]:
         """Build the event that `command()` would record, for `record()` or `post()`.
 
-        The event includes its id, so recording the same draft again is idempotent.
+        The event includes its id, so recording the same draft again is idempotent. Its documents
+        are put into the document store at once; pass `dry_run=True` if it will not be recorded.
         """
+        dry_run, store = options.pop("dry_run", False), self._store_of(options)
+        event, staged = self._stage(name, folder, {**options, "documents": store})
+        if not dry_run:
+            self._store(staged, store)
+        return event
+
+    def _store_of(self, options: Mapping[str, Option]) -> str | None:
+        given = options.get("documents") or self._documents
+        return option(given) if given else setting("TALLY_DOCUMENTS")
+
+    @waits
+    def _stage(
+        self, name: str, folder: str | os.PathLike[str] | None, options: Mapping[str, Option]
+    ) -> tuple[dict[str, Any], Any]:
+        """Build an event, and return it with its documents, or with None if it has none."""
         keep: list[Any] = []
         given = [
             {
@@ -443,16 +492,30 @@ class Ledger:
         workflow.options, workflow.options_count = keep[-1], len(given)
         workflow.signers, workflow.signers_count = self._signers.array, self._signers.count
         workflow.note, workflow.progress = lib.on_note, lib.on_progress
-        made = ffi.new("char **")
+        made, staged = ffi.new("char **"), ffi.new("struct tally_staged **")
         with self._client() as client, Progress() as workflow.context:
-            call(lib.tally_workflow_make, client, workflow, made)
+            call(lib.tally_workflow_stage, client, workflow, made, staged)
         try:
             event: dict[str, Any] = json.loads(text(made[0]))
         finally:
             lib.tally_event_free(made[0])
-        return event
+        return event, ffi.gc(staged[0], lib.tally_staged_free) if staged[0] else None
 
     # ---- read ----
+
+    @waits
+    def document(self, digest: str, /) -> bytes:
+        """Read a document from the document store, and verify it.
+
+        Args:
+            digest: The SHA-256 or the commitment that an event records, as 64 hex digits.
+
+        Raises:
+            NotFoundError: The store does not have the document, which may have been erased.
+            CorruptError: The stored document does not match `digest`.
+        """
+        with self._client() as client:
+            return Store(self._documents, self._trust, client).read(digest)
 
     def follow(
         self, start: int = 0, *, subject: str = "", wait: bool = True
@@ -549,12 +612,18 @@ class Ledger:
         )
         return ffi.gc(batch[0], lib.tally_batch_free)
 
-    def _ask_first(self, event: Any) -> None:
-        """Raise DeniedError, without recording it, if only preconditions would fail."""
-        with contextlib.suppress(MalformedError):  # an older node does not support dry runs
-            rules = self._ask(_slips, lib.tally_client_ask, event.data, event.size)
-            if rules:
+    def _ask_first(self, event: Any, *, record_denial: bool) -> bool:
+        """Do a dry run, and return False if it denies the event.
+
+        Unless `record_denial` is set, raise DeniedError if only preconditions would fail.
+        """
+        # An older node does not support dry runs.
+        with contextlib.suppress(TallyError if record_denial else MalformedError):
+            allowed, rules = self._ask(_dry_run, lib.tally_client_ask, event.data, event.size)
+            if rules and not record_denial:
                 raise denied(rules)
+            return allowed
+        return True
 
 
 class Pages:
@@ -611,9 +680,10 @@ def option(value: Option) -> str:
     return ",".join(map(str, value)) if isinstance(value, Sequence) else str(value)
 
 
-def _slips(result: Any) -> tuple[int, ...]:
-    outcome = result.outcome
-    return failed(outcome.failed_rules_count, outcome.failed_rules) if result.slip else ()
+def _dry_run(result: Any) -> tuple[bool, tuple[int, ...]]:
+    """Return whether the event would be allowed, and the failed rules if all are preconditions."""
+    rules = failed(result.outcome.failed_rules_count, result.outcome.failed_rules)
+    return not rules, rules if result.slip else ()
 
 
 def _status(result: Any) -> Status:
@@ -647,6 +717,7 @@ def connect(
     outbox: str | os.PathLike[str] | None = None,
     timeout: float = 30.0,
     left_over: Callable[[Future[Receipt]], None] | None = None,
+    documents: str | os.PathLike[str] | None = None,
 ) -> Ledger:
     """Return a `Ledger` for a cluster.
 
@@ -667,6 +738,8 @@ def connect(
         timeout: The time limit of each call, in seconds.
         left_over: A callback that receives a completed future for each event that an earlier
             process left in the outbox.
+        documents: The folder of the document store. The default is TALLY_DOCUMENTS, or else the
+            ledger's folder below ~/.local/share/tally.
     """
     cluster = cluster or setting("TALLY_CLUSTER")
     if not cluster:
@@ -676,4 +749,4 @@ def connect(
     ca = ca or setting("TALLY_CA")
     if not ca and cluster.startswith("tls+"):
         ca = os.fspath(trust or setting("TALLY_TRUST") or "") or None
-    return Ledger(cluster, ca, trust, keys, outbox, timeout, left_over)
+    return Ledger(cluster, ca, trust, keys, outbox, timeout, left_over, documents)

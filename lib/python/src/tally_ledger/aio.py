@@ -66,6 +66,7 @@ class Ledger:
     remove_version = _awaited(_ledger.Ledger.remove_version)
     command = _awaited(_ledger.Ledger.command)
     draft = _awaited(_ledger.Ledger.draft)
+    document = _awaited(_ledger.Ledger.document)
     status = _awaited(_ledger.Ledger.status)
     verify = _awaited(_ledger.Ledger.verify)
     approved = _awaited(_ledger.Ledger.approved)

@@ -84,7 +84,14 @@ class _Import(Outbox):
             if options["base"] == NO_BASE:  # a draft needs the placeholder, which may be missing
                 manifest_root(folder)
             else:
-                ledger.draft("register", folder, model="dry-run", version=str(number), **options)
+                ledger.draft(
+                    "register",
+                    folder,
+                    model="dry-run",
+                    version=str(number),
+                    dry_run=True,
+                    **options,
+                )
         return "planned", f"on {options['base']}"
 
 

@@ -1,0 +1,55 @@
+"""Access to the document store, through tally/documents.h."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from typing import TYPE_CHECKING, Any
+
+from ._calls import call, chars, setting
+from ._receipt import trusted
+from ._tally import ffi, lib
+from .errors import InvalidError, TallyError
+
+if TYPE_CHECKING:
+    import os
+    from collections.abc import Sequence
+
+
+def _hash(digits: str) -> bytes:
+    if not re.fullmatch(r"[0-9a-f]{64}", digits):
+        raise InvalidError("the hash of a document must be 64 lower-case hex digits")
+    return bytes.fromhex(digits)
+
+
+class Store:
+    """A document store. Without a folder or a trust file, `client` asks for the ledger's id."""
+
+    def __init__(
+        self,
+        folder: str | os.PathLike[str] | None,
+        trust: str | os.PathLike[str] | None,
+        client: Any,
+    ) -> None:
+        self._keep: list[Any] = [client]
+        self._struct = ffi.new("struct tally_documents *")
+        self._struct.folder = chars(folder or setting("TALLY_DOCUMENTS"), self._keep)
+        self._struct.client, self._struct.note = client, lib.on_note
+        with contextlib.suppress(TallyError, OSError):
+            if found := re.search(rb"(?m)^# tally ledger ([0-9a-f]{64})", trusted(trust)):
+                self._keep.append(ffi.new("uint8_t[]", _hash(found[1].decode())))
+                self._struct.ledger_id = self._keep[-1]
+
+    def read(self, digest: str) -> bytes:
+        data, size = ffi.new("uint8_t **"), ffi.new("size_t *")
+        call(lib.tally_document_read, self._struct, _hash(digest), data, size)
+        try:
+            return bytes(ffi.buffer(data[0], size[0]))
+        finally:
+            lib.tally_document_free(data[0])
+
+    def put(self, staged: Any) -> None:
+        call(lib.tally_staged_store, self._struct, staged)
+
+    def erase(self, digests: Sequence[str]) -> None:
+        call(lib.tally_documents_erase, self._struct, b"".join(map(_hash, digests)), len(digests))
