@@ -64,11 +64,16 @@ static int learn_hashes(struct page *page, uint32_t position, const struct repla
         status |= json_object_set_new(page->compromised,
                                       out_hex(event->key_revoked.key_id.bytes, hex),
                                       json_integer(position));
-    if (event->type == EVENT_POLICY_PUBLISHED) {
+    const bool founds = page->pack->edition >= 2 && event->type == EVENT_LEDGER_GENESIS &&
+                        event->genesis.policy.size > 0;
+
+    if (event->type == EVENT_POLICY_PUBLISHED || founds) {
+        const struct bytes policy =
+            founds ? event->genesis.policy : event->policy_published.policy;
         struct tally_hash digest;
 
-        hash_sha256(event->policy_published.policy.data, event->policy_published.policy.size,
-                    &digest);
+        page->events[position].publishes = true;
+        hash_sha256(policy.data, policy.size, &digest);
         status |= json_object_set_new(page->policies, out_hex(digest.bytes, hex),
                                       json_integer((json_int_t)item->record.index));
     }

@@ -30,6 +30,7 @@ struct page_event {
     uint32_t kind;                         /* AttestationKind, or EnvironmentKind */
     const struct event *delegation;        /* of a delegation.granted that was allowed */
     uint64_t revoked_by; /* of such a delegation: the record that revoked it, or 0 */
+    bool publishes;      /* it puts a policy into force; also set in edition 1 */
     bool retracted;      /* a later record retracted it */
     bool refuted;        /* of an attestation.attached: its signature did not verify */
     bool withdrawn;      /* of a stage.transitioned: a later record withdrew this approval */

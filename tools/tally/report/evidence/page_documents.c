@@ -207,7 +207,6 @@ static void put_text(struct page *page, const struct pack_document *document)
 static void put_document(struct page *page, const struct pack_document *document)
 {
     const struct page_event *event = &page->events[document->position];
-    const enum page_document kind = page_document_kind(page, document);
     struct pack_file *file = document->file;
 
     (void)fprintf(page->to, "<li id=d%u><p><b>The ",
@@ -217,19 +216,16 @@ static void put_document(struct page *page, const struct pack_document *document
     html_word(page->to, event->subject);
     page_mark(page, event->index);
     if (event->retracted) (void)fputs(" <b class=denied>(retracted)</b>", page->to);
-    (void)fputs(": ", page->to);
+    (void)fputs(" \xc2\xb7 ", page->to);
     if (!pack_document_present(document)) {
         put_absence(page, document);
-        (void)fputs(".</p></li>\n", page->to);
+        (void)fputs("</p></li>\n", page->to);
         return;
     }
     (void)fprintf(page->to, "<a href=\"%s\">file</a> of ", file->path);
     page_amount(page->to, file->size, "byte");
-    (void)fputs(".</p>\n", page->to);
-    /* A text that several records name is shown once, and a short quotation is not repeated. */
-    const bool quoted =
-        kind == PAGE_NAME || (is_quoted(page, document) && file->size <= QUOTE_MAX);
-    if (file->text != NULL && !quoted && !file->visited) {
+    (void)fputs("</p>\n", page->to);
+    if (file->text != NULL && !file->visited) { /* several records can name one text */
         put_text(page, document);
         file->visited = true;
     }

@@ -201,15 +201,20 @@ static void put_metric(struct results *results, const struct event *event,
                        const struct metric *metric)
 {
     struct page *page = results->page;
+    bool limited = false;
 
     begin_row(page->to, metric->name, metric->group);
     page_decimal(page->to, metric->value.value, metric->value.exponent);
     (void)fputs("</td><td>", page->to);
-    for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
-        for (uint32_t i = 0; applies(gate, event) && i < gate->thresholds.count; i++)
-            if (limits(&gate->thresholds.items[i], metric))
-                put_threshold(page, gate, &gate->thresholds.items[i], &event->metrics);
-    (void)fputs("</td></tr>\n", page->to);
+    for (const struct gate *gate = results->first; gate != NULL; gate = gate->next) {
+        for (uint32_t i = 0; applies(gate, event) && i < gate->thresholds.count; i++) {
+            if (!limits(&gate->thresholds.items[i], metric)) continue;
+            limited = true;
+            put_threshold(page, gate, &gate->thresholds.items[i], &event->metrics);
+        }
+    }
+    (void)fputs(limited ? "</td></tr>\n" : "<span class=details>none</span></td></tr>\n",
+                page->to);
 }
 
 /* Adds a row for each threshold whose metric the result lacks. */

@@ -97,7 +97,7 @@ static const char additions[] =
     ".documents p{margin:0}\n"
     "summary{color:var(--mark);cursor:pointer;font-size:.88rem}\n"
     ".results{margin:.25rem 0 1.25rem}.results th,.results td{padding:.2rem .75rem .2rem 0}\n"
-    ".results tr>:nth-child(2){width:18%}.results tr>:nth-child(3){width:49%}\n"
+    ".results tr>:nth-child(2){width:26%}.results tr>:nth-child(3){width:41%}\n"
     "sup{line-height:0}\n"
     "@media (max-width:34rem){.facts{grid-template-columns:minmax(0,1fr)}}\n"
     "</style>\n";

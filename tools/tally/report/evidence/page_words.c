@@ -383,6 +383,14 @@ static void put_founders(struct page *page, const struct event_genesis *genesis)
     (void)fputs("</p>\n", page->to);
 }
 
+/* The commitments of an allowed record appear as its documents, which show no retention. */
+static bool is_listed(const struct replay_item *item, const char *key)
+{
+    for (uint32_t i = 0; i < item->event.commitments_count; i++)
+        if (item->event.commitments[i].erase_not_before_ms != 0) return false;
+    return strcmp(key, "commitments") == 0 && report_allowed(item);
+}
+
 void page_details(struct page *page, const struct replay_item *item, const json_t *details)
 {
     const struct page_words *words = words_for(page, &item->event);
@@ -401,6 +409,7 @@ void page_details(struct page *page, const struct replay_item *item, const json_
         const struct event_value *plain = find(&values, key, strlen(key));
 
         if (is_told(words, key) || strcmp(key, "expected_head") == 0) continue;
+        if (!is_first_edition(page) && is_listed(item, key)) continue;
         (void)fputs(first ? "<p class=details>" : " \xc2\xb7 ", page->to);
         first = false;
         if (strcmp(key, "refs") == 0) {
