@@ -14,8 +14,6 @@
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
-#include "support/command/ledger_cluster.h"
-#include "support/ledger/policy_run.h"
 
 #define AS      cli_fleet_as
 #define VERSION "--subject=model/a/version/1"
@@ -91,7 +89,7 @@ static bool find(const char *pattern, const char *text, char to[256])
     to[0] = '\0';
     (void)glob(pattern, 0, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++)
-        if (bytes_begin_with(cli_run_read(found.gl_pathv[i]), text_bytes(text)))
+        if (bytes_begin_with(cli_run_read(found.gl_pathv[i]), bytes_of(text, strlen(text))))
             (void)snprintf(to, 256, "%s", found.gl_pathv[i]);
     globfree(&found);
     return to[0] != '\0';
@@ -148,6 +146,38 @@ START_TEST(older_proof_is_refused)
     make(VERSION);
     ck_assert_int_eq(rename("old/" PROOF, "pack/" PROOF), 0);
     fails(TALLY_E_MISMATCH, PROOF);
+}
+END_TEST
+
+START_TEST(metrics_beside_thresholds)
+{
+    static const char policy[] =
+        "name: test\nroles: [admin, approver, author, deployer, evaluator]\n"
+        "environments: [production, staging]\nrules:\n"
+        "  - {id: 1200, permit: anybody}\n"
+        "  - id: 1300\n    require: good\n    events: [stage.transitioned]\n    clauses:\n"
+        "      - evidence: {kind: quality, metrics: [{name: auc, at_least: 0.8, max_drop: "
+        "0.01},"
+        " {name: loss, at_most: 1.5}, {name: recall, at_least: 0.5}]}\n"
+        "  - id: 1301\n    require: other\n    events: [stage.transitioned]\n"
+        "    environments: [staging]\n    clauses:\n"
+        "      - evidence: {kind: quality, metrics: [{name: auc, at_least: 0.99}]}\n";
+
+    cli_run_write_text("own.yaml", policy);
+    AS("admin", 0, "policy publish --policy=test --file=own.yaml --with=everyone");
+    cli_fleet_register("a/2", 2, "");
+    AS("everyone", 0,
+       "evaluate --version=a/2 --category=quality --suite=s --tests=why.md "
+       "--result=passed --metrics=auc=0.51,loss=1.5,f1=0.7");
+    AS("author", 0, "request --version=a/2 --environment=production");
+    make("--subject=model/a/version/2");
+    says("auc0.51at least 0.8: missed (rule good, for production)"
+         "at most 0.01 below the version in use (rule good");
+    says("loss1.5at most 1.5: met");
+    says("f10.7none");
+    says("recallnoneat least 0.5: not measured");
+    omits("0.99");
+    says("Other requests for the model");
 }
 END_TEST
 
@@ -276,6 +306,7 @@ int main(void)
     tcase_add_loop_test(all, verdict_follows_findings, 0, 2);
     tcase_add_test(all, proof_is_checked);
     tcase_add_test(all, older_proof_is_refused);
+    tcase_add_test(all, metrics_beside_thresholds);
     tcase_add_test(all, documents_are_inert);
     tcase_add_test(all, every_change_is_found);
     tcase_add_loop_test(all, left_out, 0, 3);

@@ -85,12 +85,11 @@ static enum tally_err add_policy(struct results *results, const struct page_even
             const struct policy_evidence_need *need = &rule->clauses[k].evidence;
 
             if (rule->clauses[k].type != POLICY_CLAUSE_EVIDENCE) continue;
-            err = add_gate(results, (struct gate){
-                                        .rule = rule->name,
-                                        .event = event,
-                                        .category = need->kind,
-                                        .suite = need->suite,
-                                    });
+            err = add_gate(results, (struct gate){.rule = rule->name,
+                                                  .event = event,
+                                                  .category = need->kind,
+                                                  .suite = need->suite,
+                                                  .thresholds = need->thresholds});
         }
     }
     return err;

@@ -39,6 +39,7 @@ static const char *const warnings[][2] = {
     {"deprecated", "The version or its base is deprecated, or the base has an advisory"},
     {"model_archived", "The model is archived"},
     {"untraced", "The version names none of the versions that it was made from"},
+    {"tested_on_training_data", "An evaluation used the version's own training data"},
     {"next_level", "The answer would be no after an upgrade of the ledger"},
     {"unspecified", "The ledger's feature level does not identify the warning"},
     {NULL, NULL},
