@@ -117,7 +117,7 @@ target_link_options(test_client_connect PRIVATE
   -Wl,--wrap=getaddrinfo,--wrap=nng_aio_abort,--wrap=nng_aio_result,--wrap=nng_sleep_aio)
 # The policies that are installed, with their own cases and persons.
 set(policies ${PROJECT_SOURCE_DIR}/tools/policies)
-foreach(pack default small)
+foreach(pack default small pipeline)
   set(pack_path ${policies}/${pack})
   tally_test(unit/${pack}_policy unit 60 tally policy test --every-rule ${pack_path}.yaml ${pack_path}.cases.yaml)
   tally_test(unit/${pack}_policy_persons unit 60 tally policy check --persons=${pack_path}.persons.yaml ${pack_path}.yaml)

@@ -94,6 +94,7 @@ void *rpc_answer_message(const struct tally_answer *answer, struct arena *arena)
     to->valid_until_ms = answer->valid_until_ms;
     to->model = text_of(answer->model);
     to->same_weights = text_of(answer->same_weights);
+    to->recipe = text_of(answer->recipe);
     return fill_check(&answer->check, arena, to) && fill_inputs(answer, arena, to) &&
                    fill_warnings(answer, arena, to)
                ? to
@@ -194,7 +195,8 @@ enum tally_err rpc_answer_of_check(const struct tally_check_result *check, struc
                               .base = {.subject = ""},
                               .warnings = warning,
                               .warnings_count = check->warning[0] == '\0' ? 0 : 1,
-                              .same_weights = ""};
+                              .same_weights = "",
+                              .recipe = ""};
     return TALLY_OK;
 }
 
@@ -220,7 +222,8 @@ enum tally_err rpc_answer_read(const void *message, struct arena *arena,
                                         .inputs_count = from->n_inputs,
                                         .warnings = warnings,
                                         .warnings_count = from->n_warnings,
-                                        .same_weights = from->same_weights};
+                                        .same_weights = from->same_weights,
+                                        .recipe = from->recipe};
     for (size_t i = 0; i < from->n_warnings; i++)
         warnings[i] = (struct tally_warning){from->warnings[i]->type, from->warnings[i]->text,
                                              from->warnings[i]->index};

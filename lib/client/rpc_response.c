@@ -391,6 +391,7 @@ static bool fill(const struct rpc_response *from, struct parts *parts, Tally__Re
         tally__ask_response__init(to->ask);
         to->ask->outcome = &parts->ask.outcome;
         to->ask->slip = from->ask.slip;
+        if (from->ask.why != NULL) to->ask->why = (char *)(uintptr_t)from->ask.why;
         return fill_outcome(parts, &from->ask.outcome, to->ask->outcome);
     case RPC_CONFIGS:
         to->body_case = TALLY__RESPONSE__BODY_CONFIGS;

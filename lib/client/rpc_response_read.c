@@ -331,6 +331,7 @@ static enum tally_err take_body(struct arena *arena, const Tally__Response *from
     case TALLY__RESPONSE__BODY_ASK:
         to->kind = RPC_ASK;
         to->ask.slip = from->ask->slip != 0;
+        to->ask.why = from->ask->why;
         if (from->ask->outcome == NULL) return refuse(diag, "the response has no outcome");
         return take_outcome(arena, from->ask->outcome, &to->ask.outcome, diag);
     case TALLY__RESPONSE__BODY_CONFIGS:

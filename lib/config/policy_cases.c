@@ -190,6 +190,25 @@ static enum tally_err put_licences(struct work *work, const struct config_maps *
 }
 
 /* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err put_recipe(struct work *work, const struct config_maps *maps,
+                                 struct policy_view *view)
+{
+    const struct raw_approval *raw = maps->items;
+    struct policy_recipe_approval *to = arena_zalloc(work->arena, maps->count, sizeof *to);
+
+    if (to == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < maps->count; i++)
+        to[i] =
+            (struct policy_recipe_approval){.person = person_of(work, &raw[i].by),
+                                            .roles = raw[i].stale.value != 0 ? 0 : UINT64_MAX,
+                                            .time_ms = time_of(work, &raw[i].age)};
+    view->by_recipe = maps->location.line != 0;
+    view->recipe_approvals = to;
+    view->recipe_approvals_count = maps->count;
+    return TALLY_OK;
+}
+
+/* Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err put_lists(struct work *work, const struct raw_case *raw,
                                 struct policy_view *view)
 {
@@ -296,6 +315,7 @@ static enum tally_err put_view(struct work *work, const struct raw_case *raw,
         .requested_ms = policy_yaml_given(&raw->requested) ? time_of(work, &raw->requested) : 0,
         .now_ms = NOW_MS};
     check_basics(work, raw, view);
+    if (put_recipe(work, &raw->recipe, view) != TALLY_OK) return TALLY_E_NO_MEMORY;
     view->report_kind =
         (enum policy_monitoring)policy_yaml_word(POLICY_WORD_MONITORING, &raw->report_kind, 0);
     const enum tally_err err = metrics_yaml_metrics(work->config, &raw->report_metrics,
@@ -334,27 +354,6 @@ static enum tally_err put_failed(struct work *work, const struct config_texts *t
     return TALLY_OK;
 }
 
-static size_t target_size(enum config_type type)
-{
-    switch (type) {
-    case CONFIG_TEXT:
-    case CONFIG_PATH:
-    case CONFIG_CHOICE:
-        return sizeof(struct config_text);
-    case CONFIG_NUMBER:
-    case CONFIG_BOOL:
-        return sizeof(struct config_number);
-    case CONFIG_TEXTS:
-    case CONFIG_PATHS:
-        return sizeof(struct config_texts);
-    case CONFIG_MAPS:
-        return sizeof(struct config_maps);
-    case CONFIG_MAP:
-        break;
-    }
-    return 0; /* a case has none */
-}
-
 /* Copy every key that `to` lacks from the template that it names, which must be among the first
  * `count`. */
 static void inherit(struct work *work, const struct raw_case *templates, uint32_t count,
@@ -375,7 +374,7 @@ static void inherit(struct work *work, const struct raw_case *templates, uint32_
 
         if (((const struct config_location *)(const void *)into)->line == 0)
             memcpy(into, (const uint8_t *)&templates[at] + field->offset,
-                   target_size(field->type));
+                   policy_cases_value_size(field->type));
     }
 }
 

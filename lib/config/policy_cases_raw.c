@@ -116,6 +116,7 @@ static const char *const environment_kinds[] = {"development", "test", "staging"
                          POLICY_GIVEN_MAX / 2, false),                                         \
         POLICY_YAML_MAPS("more_approvals", struct raw_case, more_approvals, approval_table,    \
                          POLICY_GIVEN_MAX / 2, false),                                         \
+        POLICY_YAML_MAPS("recipe", struct raw_case, recipe, approval_table, 32, false),        \
         POLICY_YAML_MAPS("evidence", struct raw_case, results, result_table,                   \
                          POLICY_RESULTS_MAX / 2, false),                                       \
         POLICY_YAML_MAPS("more_evidence", struct raw_case, more_results, result_table,         \
@@ -159,3 +160,24 @@ const struct config_table policy_cases_file_table =
     POLICY_YAML_TABLE(cases_fields, struct raw_cases);
 const struct config_table policy_cases_persons_table = {cases_fields, 1,
                                                         sizeof(struct raw_cases)};
+
+size_t policy_cases_value_size(enum config_type type)
+{
+    switch (type) {
+    case CONFIG_TEXT:
+    case CONFIG_PATH:
+    case CONFIG_CHOICE:
+        return sizeof(struct config_text);
+    case CONFIG_NUMBER:
+    case CONFIG_BOOL:
+        return sizeof(struct config_number);
+    case CONFIG_TEXTS:
+    case CONFIG_PATHS:
+        return sizeof(struct config_texts);
+    case CONFIG_MAPS:
+        return sizeof(struct config_maps);
+    case CONFIG_MAP:
+        break;
+    }
+    return 0; /* a case has none */
+}

@@ -43,6 +43,7 @@ struct raw_case {
     struct config_text base, data, breakglass, requested, expect, environment_kind, valid_for;
     struct config_texts unknown, requesters, authors, evaluators, deployers, owners, states,
         incidents, failed;
+    struct config_maps recipe; /* the approvals of the recipe that the event names */
     struct config_maps approvals, more_approvals, results, more_results, fields;
     struct config_text report_kind;
     struct config_maps report_metrics;
@@ -62,5 +63,8 @@ extern const char *const policy_cases_verdicts[];  /* allowed, denied */
 extern const struct config_table policy_cases_template_table; /* struct raw_case */
 extern const struct config_table policy_cases_file_table;     /* struct raw_cases */
 extern const struct config_table policy_cases_persons_table;  /* the same, `persons` only */
+
+/* The size of the member of struct raw_case that a key of this type is read into. */
+size_t policy_cases_value_size(enum config_type type);
 
 #endif

@@ -83,7 +83,7 @@ uint32_t policy_yaml_event(struct config *config, const struct config_text *text
 const char *policy_yaml_like(const char *text, const char *const *words, uint32_t count);
 
 extern const struct config_table policy_yaml_clause_table;
-enum { POLICY_YAML_CLAUSE_SIZE = 1024 }; /* of one raw clause, at most */
+enum { POLICY_YAML_CLAUSE_SIZE = 1280 }; /* of one raw clause, at most */
 
 /* Turn the raw clause number `index` of a rule's list into one of the policy.
  * Errors: TALLY_E_NO_MEMORY. */

@@ -27,6 +27,16 @@ static const struct config_field approvals_fields[] = {
 static const struct config_table approvals_table =
     POLICY_YAML_TABLE(approvals_fields, struct raw_approvals);
 
+/* A recipe clause has some of the keys of an approvals clause. */
+static const struct config_field recipe_fields[] = {
+    POLICY_YAML_TEXTS("role", struct raw_approvals, role, POLICY_NAMES_MAX, true),
+    POLICY_YAML_NUMBER("count", struct raw_approvals, count, 1, POLICY_COUNT_MAX, true),
+    POLICY_YAML_TEXTS("exclude", struct raw_approvals, exclude, POLICY_WORDS_MAX, false),
+    POLICY_YAML_TEXT("max_age", struct raw_approvals, max_age, false),
+};
+static const struct config_table recipe_table =
+    POLICY_YAML_TABLE(recipe_fields, struct raw_approvals);
+
 struct raw_evidence {
     struct config_location location;
     struct config_text kind, suite, at_least, max_age, test_data;
@@ -105,7 +115,7 @@ static const struct config_table monitor_table =
 struct raw_clause {
     struct config_location location;
     struct config_texts actor_role, state, not_state;
-    struct raw_approvals approvals;
+    struct raw_approvals approvals, recipe;
     struct raw_evidence evidence;
     struct config_text base_ok, data_ok, delay, valid_for;
     struct raw_field field;
@@ -117,6 +127,7 @@ _Static_assert(sizeof(struct raw_clause) <= POLICY_YAML_CLAUSE_SIZE, "as the hea
 static const struct config_field clause_fields[] = {
     POLICY_YAML_TEXTS("actor_role", struct raw_clause, actor_role, POLICY_NAMES_MAX, false),
     POLICY_YAML_MAP("approvals", struct raw_clause, approvals, approvals_table),
+    POLICY_YAML_MAP("recipe", struct raw_clause, recipe, recipe_table),
     POLICY_YAML_MAP("evidence", struct raw_clause, evidence, evidence_table),
     {.key = "base_ok",
      .type = CONFIG_CHOICE,
@@ -158,6 +169,15 @@ static void put_approvals(struct config *config, const struct raw_approvals *raw
     if (policy_yaml_given(&raw->max_age) && to->max_age_ms == 0)
         config_fault(config, raw->max_age.location,
                      "max_age must be greater than zero; omit it to allow any age");
+}
+
+static void put_recipe(struct config *config, const struct raw_approvals *raw,
+                       const struct policy_yaml_names *roles, struct policy_recipe_need *to)
+{
+    struct policy_approvals same;
+
+    put_approvals(config, raw, roles, &same);
+    *to = (struct policy_recipe_need){same.roles, same.count, same.exclude, same.max_age_ms};
 }
 
 /* Errors: TALLY_E_NO_MEMORY. */
@@ -290,6 +310,7 @@ static enum policy_clause_type type_of(struct config *config, const struct raw_c
     } kinds[] = {
         {raw->actor_role.location, POLICY_CLAUSE_ACTOR_ROLE},
         {raw->approvals.location, POLICY_CLAUSE_APPROVALS},
+        {raw->recipe.location, POLICY_CLAUSE_RECIPE},
         {raw->evidence.location, POLICY_CLAUSE_EVIDENCE},
         {raw->base_ok.location, POLICY_CLAUSE_BASE_OK},
         {raw->data_ok.location, POLICY_CLAUSE_DATA_OK},
@@ -339,6 +360,9 @@ enum tally_err policy_yaml_clause(struct config *config, const struct config_map
         return TALLY_OK;
     case POLICY_CLAUSE_APPROVALS:
         put_approvals(config, &raw->approvals, roles, &ret_clause->approvals);
+        return TALLY_OK;
+    case POLICY_CLAUSE_RECIPE:
+        put_recipe(config, &raw->recipe, roles, &ret_clause->recipe);
         return TALLY_OK;
     case POLICY_CLAUSE_EVIDENCE:
         return put_evidence(config, &raw->evidence, roles, arena, &ret_clause->evidence);

@@ -60,6 +60,7 @@ struct ledger_event_result {
     uint16_t failed_rules_count;
     const uint16_t *failed_rules; /* ascending */
     uint64_t policy_version;      /* of the deciding policy; 0 if none was in force */
+    const char *why;              /* ledger_ask(): as in struct tally_ask_result; or NULL */
 };
 
 /* The outcome of one block. */

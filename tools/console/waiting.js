@@ -208,13 +208,15 @@ function card(request, me) {
   );
 }
 
+const DUTIES = new Map([
+  ['breakglass.opened', 'Emergency access to review: '],
+  ['recipe.proposed', 'Recipe to approve: '],
+]);
+
 const duty = (other) =>
   h.article(
     { class: 'card' },
-    h.h2(
-      other.event === 'breakglass.opened' ? 'Emergency access to review: ' : 'Erasure to carry out: ',
-      other.subject,
-    ),
+    h.h2(DUTIES.get(other.event) ?? 'Erasure to carry out: ', other.subject),
     h.p('Recorded by ', person(other.by), ', due ', ago(other.due)),
     command('To complete it, run', `${other.answer} --key=YOUR-KEY`),
   );

@@ -73,6 +73,9 @@ typedef enum tally_err workflow_policy(void *context, const char *file, const ch
                                        uint32_t level, struct arena *arena,
                                        struct bytes *ret_policy);
 
+/* Fill run->payload from the YAML file of a recipe. The callback reports its errors. */
+typedef enum tally_err workflow_recipe(struct workflow_run *run, const char *file);
+
 /* The state of building one event. */
 struct workflow_run {
     const struct command_context *context;
@@ -82,6 +85,7 @@ struct workflow_run {
     const struct tally_signer *signer;  /* the actor; `sign` is not used */
     const struct event *before;         /* the event of an earlier attempt, or NULL */
     workflow_policy *policy;            /* NULL: only compiled policies are accepted */
+    workflow_recipe *recipe;            /* NULL: only recipes in JSON are accepted */
     const struct tally_hash *ledger_id; /* NULL: a node is asked if it is needed */
 
     char subject[LIMIT_SUBJECT_SIZE + 1]; /* set by workflow_begin() */

@@ -76,6 +76,14 @@ static const struct workflow_option objection[] = {
     .take = take_override, .find = find_objection,                                             \
     .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"
 
+static const struct workflow_option recipe_file[] = {
+    {.name = "file",
+     .required = true,
+     .argument = "RECIPE",
+     .text = "the recipe's file (YAML)"},
+    {.name = ""},
+};
+
 const struct workflow workflow_rows_using[] = {
     /* ---- approval ---- */
     {.name = "request",
@@ -130,11 +138,46 @@ const struct workflow workflow_rows_using[] = {
      .find = find_promoted,
      .next = "tally deploy start --endpoint=ENDPOINT --version={version}",
      .summary = "complete a request, so that the version is approved for the environment",
-     .text = "The policy in force decides whether the approvals, results and waiting time are "
-             "sufficient; a denial lists the unmet requirements.\n\nIf the version is already "
-             "approved for the environment, the command renews the approval (from feature "
-             "level 4 on). The request must be newer than the last promotion or withdrawal.",
+     .text =
+         "The policy in force decides whether the approvals, results and waiting time are "
+         "sufficient; a denial lists the unmet requirements.\n\nIf the version is already "
+         "approved for the environment, the command renews the approval (from feature "
+         "level 4 on). The request must be newer than the last promotion or withdrawal."
+         "\n\nWith --recipe, the recipe's service gets a version approved without a request, "
+         "if the version matches the recipe and the policy accepts the recipe's approvals.",
      .example = "--version=credit-scorer/7 --environment=production"},
+    {.name = "recipe propose",
+     .type = EVENT_RECIPE_PROPOSED,
+     .found = "models environment risk_tier service expires_ms base_roots code_roots "
+              "data_roots datasets registrars suites",
+     .more = recipe_file,
+     .find = find_recipe,
+     .next =
+         "approvers read it with 'tally recipe show --recipe={recipe}', and then run: tally "
+         "recipe approve --recipe={recipe}",
+     .summary = "propose a recipe, by which a service gets matching versions approved",
+     .text =
+         "The file names the service, the models, the environment, the permitted bases, "
+         "training code and data, and the test suites with their thresholds. A recipe cannot "
+         "be changed; propose a new one under another name.",
+     .example = "--recipe=customer-lora --file=recipe.yaml"},
+    {.name = "recipe approve",
+     .type = EVENT_RECIPE_APPROVED,
+     .filled = "proposal",
+     .find = find_proposal,
+     .summary = "approve a recipe, and with it every version that will match it",
+     .text =
+         "Read the recipe first with 'tally recipe show'. The person who is responsible for "
+         "the recipe's service cannot approve it.",
+     .example = "--recipe=customer-lora"},
+    {.name = "recipe withdraw",
+     .type = EVENT_RECIPE_WITHDRAWN,
+     .filled = "proposal",
+     .find = find_proposal,
+     .summary = "withdraw a recipe, so that it approves no further versions",
+     .text = "This cannot be undone. Versions that the recipe has approved keep running, with "
+             "the warning recipe_withdrawn.",
+     .example = "--recipe=customer-lora"},
     {.name = "alias set",
      .type = EVENT_ALIAS_SET,
      .found = "new_root old_root",

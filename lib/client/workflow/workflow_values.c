@@ -369,6 +369,7 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
     case FORM_SEGMENT:
         if (strcmp(field->name, "environment") == 0)
             text = workflow_bare_name(SUBJECT_ENVIRONMENT, text);
+        if (strcmp(field->name, "recipe") == 0) text = workflow_bare_name(SUBJECT_RECIPE, text);
         break;
     case FORM_TEXT:
     case FORM_SCOPE:

@@ -18,6 +18,7 @@
 #include "formats/event/event_types.h"
 #include "formats/event/ledger_config.h"
 #include "formats/event/metric.h"
+#include "formats/event/recipe.h"
 
 enum { EVENT_ID_BYTES = 16, EVENT_KEY_BYTES = 32 };
 
@@ -142,6 +143,7 @@ struct event_merged {
 
 struct event_transition {
     const char *from_stage, *to_stage;
+    const char *recipe; /* transitioned: its name; "" or NULL: none */
     struct tally_hash manifest_root, policy_digest;
     struct tally_hash
         request;         /* granted, rejected, transitioned; withdrawn: the withdrawn event */
@@ -245,6 +247,7 @@ struct event {
             uint32_t kind; /* VersionKind */
             const char *base;
             const char *run; /* path segment, or "" */
+            bool pickle;
             uint32_t merged_count;
             const struct event_merged *merged; /* the sources of its merge recipe */
         } version_registered;
@@ -308,6 +311,10 @@ struct event {
             uint32_t retention, data_class; /* Retention; DataClass, or 0 */
             uint64_t keep_until_ms;         /* 0: the class decides */
         } retention_set;
+        struct recipe recipe; /* recipe.proposed */
+        struct {
+            struct tally_hash proposal; /* event */
+        } recipe_answer;                /* recipe.approved, recipe.withdrawn */
     };
 };
 
@@ -351,6 +358,14 @@ bool event_hash_plausible(struct bytes hash);
 const struct event_artifact *event_artifact(const struct event *event, const char *role);
 /* The only ref of this kind, or NULL when there is none or more than one. */
 const struct event_ref *event_ref(const struct event *event, enum event_rel rel);
+/* The name of the recipe by which a stage.transitioned approves its version, or NULL. */
+static inline const char *event_recipe(const struct event *event)
+{
+    const char *name =
+        event->type == EVENT_STAGE_TRANSITIONED ? event->transition.recipe : NULL;
+
+    return name == NULL || name[0] == '\0' ? NULL : name;
+}
 /* Did an attestation's verifier compare the artifact's files? If not, the verifier's name ends
  * in '-signature-only'. */
 bool event_is_compared(const struct event *event);

@@ -46,6 +46,7 @@ static const struct {
     {SUBJECT_INCIDENT, "incident/<id>", {"incident"}, 2, "incident/2026-17"},
     {SUBJECT_POLICY, "policy/<name>", {"policy"}, 2, "policy/main"},
     {SUBJECT_HOLD, "hold/<id>", {"hold"}, 2, "hold/2026-1"},
+    {SUBJECT_RECIPE, "recipe/<name>", {"recipe"}, 2, "recipe/customer-lora"},
 };
 enum { FORMS_COUNT = sizeof forms / sizeof forms[0], SEGMENTS_MAX = 4 };
 

@@ -46,6 +46,7 @@ enum event_subject_kind {
     SUBJECT_INCIDENT,     /* incident/<id> */
     SUBJECT_POLICY,       /* policy/<name> */
     SUBJECT_HOLD,         /* hold/<id> */
+    SUBJECT_RECIPE,       /* recipe/<name> */
     SUBJECT_ANY,          /* only as a requirement: any subject */
 };
 

@@ -43,6 +43,8 @@ static void survey(struct in_force *in_force)
 
             if (clause->type == POLICY_CLAUSE_APPROVALS)
                 in_force->quorum_roles |= clause->approvals.roles;
+            if (clause->type == POLICY_CLAUSE_RECIPE)
+                in_force->quorum_roles |= clause->recipe.roles;
             if (clause->type == POLICY_CLAUSE_ACTOR_ROLE &&
                 names_event(rule, policy_event_of(EVENT_POLICY_PUBLISHED)))
                 in_force->quorum_roles |= clause->actor_roles;

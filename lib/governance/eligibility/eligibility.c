@@ -367,6 +367,7 @@ static enum tally_err put_answer(struct inquiry *inquiry,
         answer->valid_until_ms = time_earlier(
             verdict->valid_until_ms, question->strict ? candidate->warnings.stale_ms : 0);
     answer->model = inquiry_text(inquiry, "%s", question->model == NULL ? "" : question->model);
+    answer->recipe = terms_automatic(&verdict->terms) ? verdict->terms.recipe : "";
     answer->warnings = candidate->warnings.items;
     answer->warnings_count = candidate->warnings.count;
     if (candidate->reason == REASON_UNKNOWN && !question->provable)

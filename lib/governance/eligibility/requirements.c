@@ -47,6 +47,16 @@ static void take_evidence(const struct policy *policy,
     to->test_data = (uint8_t)clause->test_data;
 }
 
+static void take_recipe(const struct policy *policy, const struct policy_recipe_need *clause,
+                        struct requirement *to)
+{
+    const uint8_t settings[] = {to->type, 0, (uint8_t)clause->exclude, 0, 0};
+
+    to->fingerprint = fingerprint_of(policy, clause->roles, "", settings);
+    to->count = (uint8_t)clause->count;
+    to->span_ms = clause->max_age_ms;
+}
+
 /* False for a clause that is only about the moment of the transition. */
 static bool take_clause(const struct policy *policy, const struct policy_clause *clause,
                         struct requirement *to)
@@ -59,6 +69,9 @@ static bool take_clause(const struct policy *policy, const struct policy_clause 
     case POLICY_CLAUSE_EVIDENCE:
         take_evidence(policy, &clause->evidence, to);
         return true;
+    case POLICY_CLAUSE_RECIPE:
+        take_recipe(policy, &clause->recipe, to);
+        return true;
     case POLICY_CLAUSE_DELAY:
         to->span_ms = clause->delay_ms;
         return true;
@@ -68,6 +81,18 @@ static bool take_clause(const struct policy *policy, const struct policy_clause 
     default:
         return false;
     }
+}
+
+enum tally_err requirements_add(const struct policy *policy, const struct policy_clause *clause,
+                                struct arena *arena, struct requirements *to)
+{
+    struct requirement requirement;
+
+    if (!take_clause(policy, clause, &requirement)) return TALLY_OK;
+    to->items = arena_grow(arena, to->items, to->count, sizeof *to->items);
+    if (to->items == NULL) return TALLY_E_NO_MEMORY;
+    to->items[to->count++] = requirement;
+    return TALLY_OK;
 }
 
 enum tally_err requirements_of(const struct policy *policy, const struct policy_view *view,
@@ -80,14 +105,9 @@ enum tally_err requirements_of(const struct policy *policy, const struct policy_
 
         if (rule->effect != POLICY_EFFECT_REQUIRE || !policy_matches(policy, rule, view))
             continue;
-        for (uint32_t k = 0; k < rule->clauses_count; k++) {
-            struct requirement requirement;
-
-            if (!take_clause(policy, &rule->clauses[k], &requirement)) continue;
-            found.items = arena_grow(arena, found.items, found.count, sizeof *found.items);
-            if (found.items == NULL) return TALLY_E_NO_MEMORY;
-            found.items[found.count++] = requirement;
-        }
+        for (uint32_t k = 0; k < rule->clauses_count; k++)
+            if (requirements_add(policy, &rule->clauses[k], arena, &found) != TALLY_OK)
+                return TALLY_E_NO_MEMORY;
     }
     *ret_requirements = found;
     return TALLY_OK;

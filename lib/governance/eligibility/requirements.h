@@ -6,8 +6,8 @@
 #include "governance/policy/policy_decide.h"
 #include "governance/state/terms.h"
 
-/* The approvals, evidence, delay and valid_for clauses of the require rules that match the
- * view. Suites borrow from the policy. Errors: TALLY_E_NO_MEMORY. */
+/* The approvals, recipe, evidence, delay and valid_for clauses of the require rules that match
+ * the view. Suites borrow from the policy. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err requirements_of(const struct policy *policy,
                                                const struct policy_view *view,
                                                struct arena *arena,
@@ -21,6 +21,10 @@ TALLY_NODISCARD enum tally_err requirements_add_permit(const struct policy *poli
 /* Does the requirement have thresholds for evaluations of this kind and suite? */
 bool requirement_limits(const struct requirement *requirement, uint8_t kind,
                         struct bytes suite);
+/* Add one clause to such a list, if it is of those types. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err requirements_add(const struct policy *policy,
+                                                const struct policy_clause *clause,
+                                                struct arena *arena, struct requirements *to);
 /* The first requirement of `wanted` that none of `met` is at least as strict as; or NULL. */
 const struct requirement *requirements_unmet(const struct requirements *wanted,
                                              const struct requirements *met);

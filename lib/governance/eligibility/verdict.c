@@ -277,6 +277,9 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
     const char *version = verdict->version;
     const struct approval_pass *ground = verdict->lost_ground;
 
+    if (reason == REASON_NONE && terms_automatic(&verdict->terms))
+        return inquiry_text(inquiry, "approved automatically as %s, by %s", version,
+                            verdict->terms.recipe);
     if (reason == REASON_NONE) return inquiry_text(inquiry, "approved as %s", version);
     if (verdict->causes[reason] != NULL)
         return cause_text(inquiry, verdict, verdict->causes[reason]);

@@ -204,7 +204,8 @@ static enum tally_err read_requirements(const struct inquiry *inquiry,
                                         uint8_t environment_kind,
                                         struct requirements *ret_requirements)
 {
-    static const struct policy_person somebody = {.kind = POLICY_ACTOR_HUMAN};
+    const struct policy_person somebody = {
+        .kind = terms_automatic(&verdict->terms) ? POLICY_ACTOR_SERVICE : POLICY_ACTOR_HUMAN};
     struct arena *arena = inquiry->entries->arena;
     const uint8_t kind = verdict->registration.kind;
     const struct policy_view view = {
@@ -258,6 +259,8 @@ static const char *requirement_text(struct inquiry *inquiry,
         return inquiry_text(inquiry, "further %s evidence%s",
                             policy_word_text(POLICY_WORD_EVIDENCE, requirement->evidence_kind),
                             stricter_threshold(inquiry, requirement, met));
+    case POLICY_CLAUSE_RECIPE:
+        return "further approvals of the recipe";
     case POLICY_CLAUSE_DELAY:
         return "a longer waiting time";
     default:
@@ -334,6 +337,25 @@ static enum tally_err add_stale(struct inquiry *inquiry, const struct verdict *v
     return TALLY_OK;
 }
 
+static enum tally_err add_recipe(struct inquiry *inquiry, const char *recipe,
+                                 struct warnings *warnings)
+{
+    struct subject_state state;
+    bool found;
+    enum tally_err err;
+
+    if (event_subject_kind(recipe, NULL) != SUBJECT_RECIPE)
+        return entry_damaged(inquiry->entries, "name of a recipe");
+    err = subject_state_find(inquiry->entries, recipe, strlen(recipe), &found, &state);
+    if (err == TALLY_OK && state.ended)
+        warnings_add(inquiry, warnings, "recipe_withdrawn", state.head_index,
+                     inquiry_text(inquiry,
+                                  "%s, by which the version was approved, has since been "
+                                  "withdrawn (record %" PRIu64 ")",
+                                  recipe, state.head_index));
+    return err;
+}
+
 enum tally_err warnings_of_terms(struct inquiry *inquiry, const struct verdict *verdict,
                                  struct warnings *warnings)
 {
@@ -344,6 +366,8 @@ enum tally_err warnings_of_terms(struct inquiry *inquiry, const struct verdict *
     if (err != TALLY_OK) return err;
     add_tier(inquiry, verdict, model.grade, warnings);
     err = add_policy(inquiry, verdict, environment.grade, &requirements, warnings);
+    if (err == TALLY_OK && terms_automatic(&verdict->terms))
+        err = add_recipe(inquiry, verdict->terms.recipe, warnings);
     for (uint32_t i = 0; i < requirements.count && err == TALLY_OK; i++)
         err = add_stale(inquiry, verdict, &requirements.items[i], warnings);
     return err;

@@ -50,6 +50,7 @@ static uint32_t clause_level(const struct policy_clause *clause)
 {
     if (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.thresholds.count > 0)
         return LEVEL_ELIGIBILITY;
+    if (clause->type == POLICY_CLAUSE_RECIPE) return LEVEL_ELIGIBILITY;
     const bool untraced = clause->type == POLICY_CLAUSE_STATE &&
                           (clause->state.states >> POLICY_STATE_UNTRACED & 1) != 0;
 

@@ -62,6 +62,7 @@ enum policy_clause_type {
     POLICY_CLAUSE_VALID_FOR, /* always holds; limits the lifetime of an approval */
     POLICY_CLAUSE_LICENCES,
     POLICY_CLAUSE_MONITOR, /* always holds; makes a monitoring report a breach */
+    POLICY_CLAUSE_RECIPE,
 };
 
 struct policy_approvals {
@@ -72,6 +73,13 @@ struct policy_approvals {
     bool human_only;
     uint64_t max_age_ms;
     uint32_t meanings; /* not 0 */
+};
+
+/* The approvals that the recipe of a transition needs. */
+struct policy_recipe_need {
+    uint64_t roles; /* not 0 */
+    uint32_t count, exclude;
+    uint64_t max_age_ms;
 };
 
 struct policy_evidence_need {
@@ -110,6 +118,7 @@ struct policy_clause {
     union {
         uint64_t actor_roles;
         struct policy_approvals approvals;
+        struct policy_recipe_need recipe;
         struct policy_evidence_need evidence;
         bool input_needed; /* BASE_OK, DATA_OK */
         struct policy_field_need field;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "governance/policy/licence.h"
+#include "governance/policy/policy_recipe.h"
 #include "governance/policy/policy_thresholds.h"
 
 /* ---- approvals ----------------------------------------------------------------------- */
@@ -260,6 +261,8 @@ bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect 
         return actor_holds(clause->actor_roles, effect, view, miss);
     case POLICY_CLAUSE_EVIDENCE:
         return evidence_holds(&clause->evidence, view, miss);
+    case POLICY_CLAUSE_RECIPE:
+        return policy_recipe_holds(&clause->recipe, view, miss);
     case POLICY_CLAUSE_BASE_OK:
         return input_holds(clause->input_needed, view->base, miss);
     case POLICY_CLAUSE_DATA_OK:

@@ -66,7 +66,7 @@ bool policy_view_valid(const struct policy_view *view)
            view->environment != NULL && view->tier <= POLICY_TIER_HIGH &&
            view->kind <= POLICY_KIND_QUANTISED && view->data_class <= POLICY_CLASS_PERSONAL &&
            view->persons_count <= POLICY_PERSONS_MAX &&
-           view->approvals_count <= POLICY_GIVEN_MAX &&
+           view->approvals_count <= POLICY_GIVEN_MAX && view->recipe_approvals_count <= 32 &&
            view->results_count <= POLICY_RESULTS_MAX &&
            view->fields_count <= POLICY_FIELDS_MAX && view->actor < view->persons_count &&
            view->base <= POLICY_INPUT_REVOKED && view->data <= POLICY_INPUT_REVOKED &&

@@ -52,6 +52,13 @@ struct policy_approval {
     uint64_t time_ms;
 };
 
+/* An approval of the recipe that a transition names. It is never a vote. */
+struct policy_recipe_approval {
+    uint8_t person; /* index in `persons`, or POLICY_NOBODY */
+    uint64_t roles; /* that the person has held ever since; 0: the approval does not count */
+    uint64_t time_ms;
+};
+
 /* A result for the artifact that the decision is about. */
 struct policy_result {
     enum policy_evidence_kind kind;
@@ -123,6 +130,9 @@ struct policy_view {
     uint32_t states;    /* 1 << enum policy_state */
     uint32_t incidents; /* 1 << enum policy_severity, of those that are open */
     bool unreviewed_breakglass;
+    bool by_recipe;                  /* it is a transition that names a recipe */
+    uint32_t recipe_approvals_count; /* at most 32 */
+    const struct policy_recipe_approval *recipe_approvals;
     uint64_t requested_ms; /* 0: there is no request */
     uint64_t now_ms;
 };
@@ -152,6 +162,7 @@ enum policy_lack {
     POLICY_LACK_FIELD,
     POLICY_LACK_REQUEST, /* there is no request from which to measure the delay */
     POLICY_LACK_DELAY,   /* only `have` of `need` milliseconds have passed */
+    POLICY_LACK_RECIPE,  /* none is named, or only `have` of `need` approvals of it count */
     POLICY_LACK_STATE,
     POLICY_LACK_OPEN,
     POLICY_LACK_LICENCE, /* view->licences[have] is not accepted */

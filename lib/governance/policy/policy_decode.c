@@ -184,6 +184,21 @@ static enum tally_err take_evidence(const struct work *work, const Tally__Policy
     return fault != NULL ? malformed(work, fault) : err;
 }
 
+static enum tally_err take_recipe(const struct work *work, const Tally__PolicyRecipe *from,
+                                  struct policy_recipe_need *to)
+{
+    if (from->roles == 0 || !names_known(from->roles, work->policy->roles_count))
+        return malformed(work,
+                         "a recipe clause must name at least one role, and only known roles");
+    if (from->count == 0 || from->count > POLICY_COUNT_MAX)
+        return malformed(work, "the count of a recipe clause must be 1 to 16");
+    if (!bits_known(POLICY_WORD_EXCLUDE, from->exclude))
+        return malformed(work, "a recipe clause has an unknown value in 'exclude'");
+    *to =
+        (struct policy_recipe_need){from->roles, from->count, from->exclude, from->max_age_ms};
+    return TALLY_OK;
+}
+
 static enum tally_err take_field(const struct work *work, const Tally__PolicyField *from,
                                  struct policy_field_need *to)
 {
@@ -271,6 +286,8 @@ static enum tally_err take_clause(struct work *work, const Tally__PolicyClause *
         return TALLY_OK;
     case TALLY__POLICY_CLAUSE__CLAUSE_APPROVALS:
         return take_approvals(work, from->approvals, &to->approvals);
+    case TALLY__POLICY_CLAUSE__CLAUSE_RECIPE:
+        return take_recipe(work, from->recipe, &to->recipe);
     case TALLY__POLICY_CLAUSE__CLAUSE_EVIDENCE:
         return take_evidence(work, from->evidence, &to->evidence);
     case TALLY__POLICY_CLAUSE__CLAUSE_BASE_OK:

@@ -10,6 +10,7 @@ struct clause_messages {
     union {
         Tally__PolicyActorRole actor_role;
         Tally__PolicyApprovals approvals;
+        Tally__PolicyRecipe recipe;
         Tally__PolicyEvidence evidence;
         Tally__PolicyInputs inputs;
         Tally__PolicyField field;
@@ -49,6 +50,16 @@ static void put_evidence(const struct policy_evidence_need *from, struct clause_
     to->clause.evidence = &to->evidence;
 }
 
+static void put_recipe(const struct policy_recipe_need *from, struct clause_messages *to)
+{
+    tally__policy_recipe__init(&to->recipe);
+    to->recipe.roles = from->roles;
+    to->recipe.count = from->count;
+    to->recipe.exclude = from->exclude;
+    to->recipe.max_age_ms = from->max_age_ms;
+    to->clause.recipe = &to->recipe;
+}
+
 static void put_field(const struct policy_field_need *from, struct clause_messages *to)
 {
     tally__policy_field__init(&to->field);
@@ -82,6 +93,9 @@ static void put_clause(const struct policy_clause *from, struct clause_messages 
         return;
     case POLICY_CLAUSE_APPROVALS:
         put_approvals(&from->approvals, to);
+        return;
+    case POLICY_CLAUSE_RECIPE:
+        put_recipe(&from->recipe, to);
         return;
     case POLICY_CLAUSE_EVIDENCE:
         put_evidence(&from->evidence, to);

@@ -326,6 +326,7 @@ uint64_t policy_gate_roles(const struct policy *policy, uint32_t event)
 
             if (clause->type == POLICY_CLAUSE_ACTOR_ROLE) roles |= clause->actor_roles;
             if (clause->type == POLICY_CLAUSE_APPROVALS) roles |= clause->approvals.roles;
+            if (clause->type == POLICY_CLAUSE_RECIPE) roles |= clause->recipe.roles;
         }
     }
     return roles;

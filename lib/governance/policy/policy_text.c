@@ -125,6 +125,19 @@ static void put_monitor(struct text *text, const struct policy_monitor *clause)
                  threshold_text(&clause->thresholds.items[i], threshold));
 }
 
+static void put_recipe(struct text *text, const struct policy *policy,
+                       const struct policy_recipe_need *clause)
+{
+    text_put(text, "a recipe with %u approval%s by people with role ", clause->count,
+             clause->count == 1 ? "" : "s");
+    put_names(text, clause->roles, policy->roles, policy->roles_count);
+    if (clause->exclude != 0) {
+        text_put(text, ", excluding any ");
+        put_words(text, POLICY_WORD_EXCLUDE, clause->exclude);
+    }
+    put_age(text, clause->max_age_ms);
+}
+
 static void put_field(struct text *text, const struct policy_field_need *clause)
 {
     static const char *const comparisons[] = {
@@ -171,6 +184,9 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
         break;
     case POLICY_CLAUSE_APPROVALS:
         put_approvals(&text, policy, &clause->approvals);
+        break;
+    case POLICY_CLAUSE_RECIPE:
+        put_recipe(&text, policy, &clause->recipe);
         break;
     case POLICY_CLAUSE_EVIDENCE:
         put_evidence(&text, policy, &clause->evidence);
@@ -301,6 +317,15 @@ static void put_result_lack(struct text *text, const struct policy_evidence_need
     }
 }
 
+static void put_recipe_lack(struct text *text, const struct policy_view *view,
+                            const struct policy_miss *miss)
+{
+    if (view->by_recipe)
+        put_count(text, miss, "required approvals of the recipe count");
+    else
+        text_put(text, "the event names no recipe; give one with --recipe");
+}
+
 const char *policy_text_lack(const struct policy_clause *clause, const struct policy_view *view,
                              const struct policy_miss *miss, char to[POLICY_TEXT_SIZE])
 {
@@ -320,6 +345,9 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
         break;
     case POLICY_LACK_APPROVALS:
         put_count(&text, miss, "found");
+        break;
+    case POLICY_LACK_RECIPE:
+        put_recipe_lack(&text, view, miss);
         break;
     case POLICY_LACK_SHARED:
         text_put(&text, "there are enough approvals for this clause alone, but another clause "

@@ -33,18 +33,11 @@ struct rest {
     uint64_t asked;              /* bits of the roles that the policy's rules require */
     struct facts *facts;
     struct principal principal; /* of the signer being examined */
-    struct auth_chain other;
 };
 
 static enum tally_err add_record(struct rest *rest, uint64_t index)
 {
-    const enum tally_err err = auth_chain_get(rest->entries, index, &rest->other);
-
-    for (uint32_t i = 0; i < rest->other.count && err == TALLY_OK; i++) {
-        if (!add_item(rest->facts->auth_chain, &rest->other.items[i]))
-            rest->facts->facts.trust.too_deep = true;
-    }
-    return err;
+    return authorisation_add_record(rest->entries, rest->facts, index);
 }
 
 /* Could the role be why the event is allowed? */
@@ -93,6 +86,7 @@ static bool is_looked_at(const struct event *event)
     case EVENT_ROLE_GRANTED:
     case EVENT_DELEGATION_GRANTED:
     case EVENT_APPROVAL_GRANTED:
+    case EVENT_RECIPE_APPROVED:
     case EVENT_STAGE_TRANSITIONED:
     case EVENT_CORRECTION_RECORDED:
     case EVENT_VERSION_RELEASED:
@@ -150,6 +144,23 @@ enum tally_err authorisation_gather(struct govern *govern, const struct batch *b
     if (is_early_release(event, facts) ||
         (!was_looked_at(event) && facts->governance.level < LEVEL_STATUS_PROOFS))
         facts->facts.trust = trust;
+    return err;
+}
+
+void authorisation_add_signature(struct facts *facts, const struct auth_chain_item *signature)
+{
+    if (facts->auth_chain != NULL && !add_item(facts->auth_chain, signature))
+        facts->facts.trust.too_deep = true;
+}
+
+enum tally_err authorisation_add_record(const struct entries *entries, struct facts *facts,
+                                        uint64_t index)
+{
+    struct auth_chain other;
+    const enum tally_err err = auth_chain_get(entries, index, &other);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < other.count; i++)
+        authorisation_add_signature(facts, &other.items[i]);
     return err;
 }
 

@@ -4,7 +4,10 @@
 #ifndef RULES_AUTHORISATION_H
 #define RULES_AUTHORISATION_H
 
+#include <stdint.h>
 #include <tally/err.h>
+
+#include "governance/state/auth_chain.h"
 
 struct batch;
 struct event;
@@ -17,6 +20,10 @@ TALLY_NODISCARD enum tally_err authorisation_gather(struct govern *govern,
                                                     const struct batch *batch,
                                                     const struct event *event,
                                                     struct facts *facts);
+/* Make the gathered chain depend on one more signature, or on the chain of record `index`. */
+void authorisation_add_signature(struct facts *facts, const struct auth_chain_item *signature);
+TALLY_NODISCARD enum tally_err authorisation_add_record(const struct entries *entries,
+                                                        struct facts *facts, uint64_t index);
 /* Store the authorisation chain of an allowed event. */
 TALLY_NODISCARD enum tally_err authorisation_change(const struct govern *govern,
                                                     const struct event *event,

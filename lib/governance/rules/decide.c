@@ -51,6 +51,7 @@ void decide(const struct decide_facts *facts, const struct event *event,
     artifacts_decide(&facts->assertion, event, &failures);
     endings_decide(&facts->objection, &failures);
     stages_decide(&facts->stage, event, &failures);
+    recipes_decide(&facts->recipe, &failures);
     deployments_decide(&facts->deploy, event, &failures);
     emergencies_decide(&facts->emergency, event, &failures);
     erasures_decide(&facts->erasure, event, &failures);

@@ -23,6 +23,7 @@
 #include "governance/rules/people/people.h"
 #include "governance/rules/people/policies.h"
 #include "governance/rules/people/roots.h"
+#include "governance/rules/recipes/recipes.h"
 #include "governance/rules/references.h"
 #include "governance/rules/release/deployments.h"
 #include "governance/rules/release/emergencies.h"
@@ -57,6 +58,7 @@ struct decide_facts {
     struct decide_assertion assertion;
     struct decide_objection objection;
     struct decide_stage stage; /* approval.*, stage.transitioned */
+    struct decide_recipe recipe;
     struct decide_emergency emergency;
     struct decide_erasure erasure; /* erasure.*, hold.placed */
     struct decide_deploy deploy;   /* alias.*, deployment.* but for deployment.observed */

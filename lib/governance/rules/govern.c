@@ -105,6 +105,7 @@ static enum tally_err gather_modules(struct govern *govern, const struct batch *
     if (err == TALLY_OK) err = people_gather(entries, event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_gather(govern, event, facts);
     if (err == TALLY_OK) err = stages_gather(govern, event, facts);
+    if (err == TALLY_OK) err = recipes_gather(govern, event, facts);
     if (err == TALLY_OK) err = deployments_gather(govern, event, facts);
     if (err == TALLY_OK) err = authorisation_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = people_gather_left(govern, event, facts);
@@ -123,6 +124,7 @@ static enum tally_err gather_modules(struct govern *govern, const struct batch *
                                                      &event->recovery_acknowledged.recovery);
     if (err == TALLY_OK) err = votes_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = policies_gather(govern, batch, event, facts);
+    if (err == TALLY_OK) err = recipes_gather_match(govern, event, facts);
     return err == TALLY_OK ? findings_gather(govern, batch, event, facts) : err;
 }
 
@@ -141,6 +143,7 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     facts->version = NULL;
     facts->recheck = RECHECK_NONE;
     facts->recheck_text = "";
+    facts->recipe = NULL;
     facts->usage = (struct usage){.known = false};
     facts->authority = (struct authority){.count = 0};
     if (err != TALLY_OK) return err;
@@ -199,6 +202,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
             retracted_put(entries, &event_ref(event, REL_CORRECTS)->event_hash, govern->index);
     if (err == TALLY_OK) err = authorisation_change(govern, event, facts);
     if (err == TALLY_OK) err = stages_change(govern, event, facts);
+    if (err == TALLY_OK) err = recipes_change(govern, event, facts);
     if (err == TALLY_OK) err = endpoints_change(govern, event, facts);
     if (err == TALLY_OK) err = emergencies_change(govern, event, facts);
     if (err == TALLY_OK) err = erasures_change(govern, event, facts);

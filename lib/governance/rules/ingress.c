@@ -91,6 +91,7 @@ static uint32_t event_begins(const struct event *event)
         event->deployment.mode != 0)
         return LEVEL_ELIGIBILITY;
     if (has_new_measurement(event)) return LEVEL_ELIGIBILITY;
+    if (event_recipe(event) != NULL) return LEVEL_ELIGIBILITY;
     return info == NULL ? 0 : info->level;
 }
 

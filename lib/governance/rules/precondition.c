@@ -11,6 +11,7 @@ static bool is_precondition_failure(enum policy_lack lack, const struct policy_v
     switch (lack) {
     case POLICY_LACK_NONE:
     case POLICY_LACK_APPROVALS:
+    case POLICY_LACK_RECIPE:
     case POLICY_LACK_SHARED:
     case POLICY_LACK_EVIDENCE:
     case POLICY_LACK_INPUT_NONE:

@@ -389,6 +389,50 @@ static const struct rule_info rules[] = {
      .text = "the event names no current delegation of this service",
      .remedy = "run 'tally delegation list' to see the delegations",
      .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_ABSENT, "recipe_absent", PRECONDITION,
+     .text = "the event names a recipe that was never proposed",
+     .remedy = "'tally recipe list' shows the recipes", .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_OVER, "recipe_over", AUTHORITY,
+     .text = "the recipe has expired or was withdrawn",
+     .remedy = "propose a new one with 'tally recipe propose'", .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_SCOPE, "recipe_scope", AUTHORITY,
+     .text = "the recipe does not cover this actor, model, environment or risk tier",
+     .remedy = "have people approve the version with 'tally request', 'tally approve' and "
+               "'tally promote'",
+     .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_ORIGIN, "recipe_origin", AUTHORITY,
+     .text = "the version was not made from the base, code and data that the recipe permits",
+     .remedy = "have people approve the version with 'tally request', 'tally approve' and "
+               "'tally promote'",
+     .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_RESULTS, "recipe_results", AUTHORITY,
+     .text = "the version's results do not meet the recipe",
+     .remedy = "record any missing result with 'tally evaluate'; after a miss, only people can "
+               "approve the version",
+     .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_HISTORY, "recipe_history", AUTHORITY,
+     .text = "people have decided or reported something about the version that a recipe cannot "
+             "reverse",
+     .remedy = "have people approve the version with 'tally request', 'tally approve' and "
+               "'tally promote'",
+     .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_UNAPPROVED, "recipe_unapproved", AUTHORITY,
+     .text = "the policy accepts no recipe for this event, or too few approvals of the recipe "
+             "count",
+     .remedy = "'tally recipe show' lists the approvals; approvers add theirs with 'tally "
+               "recipe approve'",
+     .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_APPROVER, "recipe_approver", AUTHORITY,
+     .text = "the actor is not a person or is responsible for the recipe's service, or the "
+             "recipe already has 32 approvers",
+     .remedy = "ask another approver", .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_INVALID, "recipe_invalid", PRECONDITION,
+     .text = "the recipe's service or environment is not registered, or the recipe does not "
+             "expire within 366 days",
+     .remedy = "correct the recipe's file", .since = LEVEL_ELIGIBILITY},
+    {RULE_RECIPE_OTHER, "recipe_other", PRECONDITION,
+     .text = "the event names another proposal than the one of this recipe",
+     .remedy = "read the recipe again with 'tally recipe show'", .since = LEVEL_ELIGIBILITY},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
      .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
      .remedy = "ask the policy administrators to publish a policy that permits the event"},

@@ -188,6 +188,7 @@ static enum tally_err gather_persons(struct view_maker *maker, const struct batc
     ASSERT(err != TALLY_OK || view->actor == 0); /* an authenticated actor is registered */
     if (err == TALLY_OK) err = add_signers(maker, batch);
     if (err == TALLY_OK) err = add_voters(maker);
+    if (err == TALLY_OK) err = recipes_view(maker);
     if (err == TALLY_OK)
         err = view_parties(maker, whose->items, whose->count, &view->requesters);
     if (err == TALLY_OK && maker->model.owner.size > 0)

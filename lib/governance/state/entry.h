@@ -20,6 +20,7 @@
  *   L              in_use.h, terms.h  versions in use; environments with thresholds
  *   M              measurements.h     the metrics of results
  *   S              test_data.h        the data on which artifacts were evaluated
+ *   Q R            recipe.h           recipes, and the origins of subjects
  *   U d j          serving.h          endpoints, aliases, and since when artifacts serve
  *   c q V x X      stage.h            requests, votes, stages
  *   e i m r s t w  subject.h          subjects, types, events

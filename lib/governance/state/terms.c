@@ -17,6 +17,7 @@ static void decode_terms(struct value_reader *reader, void *ret)
     terms->expires_ms = bytes_get_u64(bytes);
     terms->tier = bytes_get_u8(bytes);
     terms->by_kind = bytes_get_u8(bytes) != 0;
+    terms->recipe = value_string(reader);
     terms->voters = value_list(reader, sizeof *terms->voters, &terms->voters_count);
     for (uint32_t i = 0; i < terms->voters_count; i++) {
         terms->voters[i].principal = value_string(reader);
@@ -54,6 +55,7 @@ static void encode_terms(struct bytes_writer *writer, const void *from)
     bytes_put_u64(writer, terms->expires_ms);
     bytes_put_u8(writer, terms->tier);
     bytes_put_u8(writer, terms->by_kind);
+    value_put_string(writer, terms_automatic(terms) ? terms->recipe : "");
     value_put_count(writer, terms->voters_count);
     for (uint32_t i = 0; i < terms->voters_count; i++) {
         value_put_string(writer, terms->voters[i].principal);

@@ -32,6 +32,8 @@ struct terms {
     uint8_t tier;           /* the risk tier that selected the policy rules */
     bool by_kind; /* rules matched the environment by its kind, too: from feature level 4 on */
     uint32_t voters_count, passes_count;
+    /* recipe/<name> if the approval was automatic; the voters then approved that recipe. */
+    const char *recipe; /* "" or NULL: none */
     struct voter {
         const char *principal;
         uint64_t index; /* of the vote */
@@ -48,6 +50,10 @@ struct terms {
     } *passes;
     struct requirements requirements; /* that the approval met */
 };
+static inline bool terms_automatic(const struct terms *terms)
+{
+    return terms->recipe != NULL && terms->recipe[0] != '\0';
+}
 /* Zeros if the version was never approved there. */
 TALLY_NODISCARD enum tally_err terms_get(const struct entries *entries, const char *version,
                                          struct bytes environment, struct terms *ret_terms);

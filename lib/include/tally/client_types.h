@@ -460,6 +460,9 @@ struct tally_ask_result {
      * for example with a different order of events, another name or one more signature
      * (docs/reference/rules.md). */
     bool slip;
+    /* The facts behind a denial, such as a metric and its limit; "" if the failed rules are all
+     * that the node reports. */
+    const char *why;
 };
 
 #ifdef __cplusplus

@@ -81,6 +81,9 @@ struct tally_answer {
     size_t warnings_count;
     /* For an unregistered artifact, a version that has the `weights` of the question; or "". */
     const char *same_weights;
+    /* recipe/<name> if the version was approved automatically; otherwise "". The approvers in
+     * `check` are then the people who approved that recipe. */
+    const char *recipe;
 };
 
 /* Selects one page of the artifacts that are serving. A zeroed structure selects the first page

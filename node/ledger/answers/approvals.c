@@ -8,6 +8,7 @@
 #include "governance/state/terms.h"
 #include "ledger/answers/duties.h"
 #include "ledger/answers/gate.h"
+#include "ledger/answers/recipes.h"
 #include "ledger/answers/version_inputs.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
@@ -242,9 +243,9 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
     for (uint32_t i = 0; i < scan->count && err == TALLY_OK; i++)
         err = add_request(asking, scan->versions[i], &scan->requests[i]);
     result->next = scan->next;
-    return err == TALLY_OK && !is_named(after) && !is_named(asking->query->environment)
-               ? ledger_duties(asking->store, entries, asking->query->person, result)
-               : err;
+    if (err != TALLY_OK || is_named(after) || is_named(asking->query->environment)) return err;
+    err = ledger_duties(asking->store, entries, asking->query->person, result);
+    return err == TALLY_OK ? ledger_recipe_duties(asking->store, &asking->gate, result) : err;
 }
 
 /* ---- one version ---- */

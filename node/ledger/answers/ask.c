@@ -1,4 +1,5 @@
 /* Evaluates a client's event against the rules as a dry run. */
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/precondition.h"
@@ -7,6 +8,21 @@
 #include "ledger/storage/entries.h"
 
 enum { TRIES = 8 };
+
+/* Join the causes that the failed rules report. Returns NULL if out of memory. */
+static const char *why_of(const struct decide_facts *facts,
+                          const struct decide_verdict *verdict, struct arena *arena)
+{
+    char joined[2048];
+    struct text text = text_begin(joined, sizeof joined);
+
+    for (uint32_t i = 0; i < verdict->failed_count; i++) {
+        const char *fault = recipes_fault(&facts->recipe, verdict->failed[i]);
+
+        if (fault != NULL) text_put(&text, "%s%s", joined[0] == '\0' ? "" : "; ", fault);
+    }
+    return (const char *)arena_copy(arena, text_bytes(joined)).data;
+}
 
 static enum tally_err decide_now(struct govern *govern, const struct batch *batch,
                                  struct ledger_event_result *result,
@@ -25,6 +41,8 @@ static enum tally_err decide_now(struct govern *govern, const struct batch *batc
     result->failed_rules = verdict->failed;
     result->failed_rules_count = verdict->failed_count;
     result->policy_version = govern->policy.version;
+    result->why = why_of(&facts->facts, verdict, arena);
+    if (result->why == NULL) return TALLY_E_NO_MEMORY;
     return precondition_failure_alone(&facts->facts, verdict, arena, ret_precondition_failure);
 }
 

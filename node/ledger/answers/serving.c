@@ -86,8 +86,9 @@ static const struct tally_answer *keep_answer(struct listing *listing,
     to->inputs = inputs;
     to->warnings = warnings;
     const char **const texts[] = {
-        &to->check.why, &to->check.warning, &to->check.environment, &to->check.version,
-        &to->reason,    &to->model,         &to->base.subject,      &to->same_weights};
+        &to->check.why,     &to->check.warning, &to->check.environment,
+        &to->check.version, &to->reason,        &to->model,
+        &to->base.subject,  &to->same_weights,  &to->recipe};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         *texts[i] = keep(listing, *texts[i]);
     return to;

@@ -24,5 +24,6 @@ void serve_ask(struct run *run, struct served_request *request)
         .failed_rules_count = result.failed_rules_count,
         .policy_version = result.policy_version,
     };
+    response.ask.why = result.why;
     serve_answer(request, &response);
 }

@@ -272,6 +272,7 @@ static enum tally_err ask(struct tally_client *client, const uint8_t *event, siz
         ledger_ask(run->store, bytes_of(event, event_size), run->chain.time_ms, arena, &said,
                    &result->slip, diag);
     if (err != TALLY_OK) return err;
+    result->why = said.why == NULL ? "" : said.why;
     result->outcome =
         result_of(&said, said.outcome == LEDGER_REPEATED, TALLY_ACK_COMMITTED)->outcomes[0];
     *ret_result = result;

@@ -98,7 +98,7 @@ static void make_clause(struct policy_random *random, enum policy_effect effect,
 {
     do {
         const uint64_t type = chance(random, 30) ? POLICY_CLAUSE_APPROVALS
-                                                 : 1 + draw(random, POLICY_CLAUSE_MONITOR);
+                                                 : 1 + draw(random, POLICY_CLAUSE_RECIPE);
 
         *clause = (struct policy_clause){.type = (enum policy_clause_type)type};
     } while (!policy_clause_fits(effect, clause->type));
@@ -129,6 +129,10 @@ static void make_clause(struct policy_random *random, enum policy_effect effect,
         return;
     case POLICY_CLAUSE_MONITOR:
         clause->monitor = (struct policy_monitor){POLICY_MONITORING_DRIFT, {1, &drift}};
+        return;
+    case POLICY_CLAUSE_RECIPE:
+        clause->recipe = (struct policy_recipe_need){.roles = some_bits(random, 0, ROLES - 1),
+                                                     .count = (uint32_t)(1 + draw(random, 2))};
         return;
     case POLICY_CLAUSE_FIELD:
         make_field(random, &clause->field);

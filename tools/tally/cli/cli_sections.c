@@ -15,6 +15,8 @@ static const struct cli_section sections[] = {
      "run fail"},
     {"Evaluate and review", CLI_SECTION_OTHER,
      "evaluate, evaluate retract, assess, attest, annotate, reject, withdraw"},
+    {"Approve versions automatically", CLI_SECTION_OTHER,
+     "recipe propose, recipe show, recipe list, recipe approve, recipe withdraw"},
     {"Deploy and monitor", CLI_SECTION_OTHER,
      "environment register, endpoint register, deploy start, deploy activate, deploy fail, "
      "deploy rollback, deploy retire, alias set, alias remove, observe, monitor, anchor"},

@@ -12,6 +12,8 @@ static const struct cli_command *const first[] = {
 };
 static const struct cli_command *const rest[] = {
     &command_pending,
+    &command_recipe_show,
+    &command_recipe_list,
     &command_append,
     &command_outbox,
     &command_sign,

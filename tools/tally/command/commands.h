@@ -49,5 +49,6 @@ extern const struct cli_command command_sandbox_start, command_sandbox_stop;
 extern const struct cli_command command_version;
 extern const struct cli_command command_help;
 extern const struct cli_command command_man;
+extern const struct cli_command command_recipe_show, command_recipe_list;
 
 #endif

@@ -175,6 +175,14 @@ static void put_numbers(struct text *text, const struct decide_facts *facts, uin
     }
 }
 
+/* The description of any other rule is sufficient. */
+static void put_recipe(struct text *text, const struct decide_facts *facts, uint16_t rule)
+{
+    const char *fault = recipes_fault(&facts->recipe, rule);
+
+    if (fault != NULL) text_put(text, "%s", fault);
+}
+
 const char *rule_text_found(const struct replay_decision *why, uint16_t rule,
                             char to[POLICY_TEXT_SIZE])
 {
@@ -244,8 +252,8 @@ const char *rule_text_found(const struct replay_decision *why, uint16_t rule,
     case RULE_TWO_PERSONS:
         put_numbers(&text, facts, rule);
         break;
-    default: /* the rule's description is sufficient */
-        break;
+    default:
+        put_recipe(&text, facts, rule);
     }
     return to;
 }

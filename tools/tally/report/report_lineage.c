@@ -222,7 +222,8 @@ static bool is_input(const struct event *event)
     const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
 
     return kind == SUBJECT_BASE || kind == SUBJECT_DATASET || kind == SUBJECT_CODE ||
-           kind == SUBJECT_RUN || event->type == EVENT_VERSION_REGISTERED;
+           kind == SUBJECT_RUN || kind == SUBJECT_RECIPE ||
+           event->type == EVENT_VERSION_REGISTERED;
 }
 
 /* Does it name an event about the version? */
@@ -370,6 +371,8 @@ static const char *part_of(const struct event *event)
         return "run";
     case SUBJECT_MODEL:
         return "model";
+    case SUBJECT_RECIPE:
+        return "approval";
     case SUBJECT_INCIDENT:
         return "incident";
     case SUBJECT_ENDPOINT:
@@ -427,11 +430,16 @@ static enum tally_err find_origins(struct report *report, const struct replay_it
                : TALLY_OK;
 }
 
-/* Adds the data sets that the version was tested on. */
+/* Adds the data sets that the version was tested on, and the recipes that approved it. */
 static enum tally_err find_tests(struct report *report, const struct replay_item *item)
 {
+    char recipe[LIMIT_SUBJECT_SIZE + 1];
     enum tally_err err = TALLY_OK;
 
+    if (event_recipe(&item->event) != NULL && in_bundle(report, item)) {
+        (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(&item->event));
+        return put(report->maps[1], recipe, "");
+    }
     if (item->event.type != EVENT_EVALUATION_RECORDED || !in_bundle(report, item))
         return TALLY_OK;
     for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {

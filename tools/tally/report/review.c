@@ -180,21 +180,21 @@ static enum tally_err add_request(struct inbox *inbox, const struct tally_approv
     return TALLY_OK;
 }
 
-/* Adds an emergency review or an erasure that is due. */
+/* Adds an emergency review, an erasure that is due, or a recipe to approve. */
 static void add_duty(struct inbox *inbox, const struct tally_duty *duty)
 {
-    const bool reviews = duty->type == EVENT_BREAKGLASS_OPENED;
+    const char *command = duty->type == EVENT_BREAKGLASS_OPENED ? "breakglass review --incident"
+                          : duty->type == EVENT_ERASURE_REQUESTED ? "erase execute --subject"
+                          : duty->type == EVENT_RECIPE_PROPOSED   ? "recipe approve --recipe"
+                                                                  : NULL;
 
-    if (!reviews && duty->type != EVENT_ERASURE_REQUESTED) return; /* of a newer node */
+    if (command == NULL) return; /* of a newer node */
     (void)json_array_append_new(inbox->others,
                                 json_pack("{s:s, s:s, s:s, s:o, s:o}", "event",
                                           event_type_info((enum event_type)duty->type)->name,
                                           "subject", duty->subject, "by", out_actor(duty->by),
                                           "due", out_json_time(duty->due_ms), "answer",
-                                          json_sprintf("tally %s=%s",
-                                                       reviews ? "breakglass review --incident"
-                                                               : "erase execute --subject",
-                                                       duty->subject)));
+                                          json_sprintf("tally %s=%s", command, duty->subject)));
 }
 
 static enum tally_err list_all(struct inbox *inbox)

@@ -46,6 +46,7 @@ enum tally_err submit_ask(struct submit *submit)
     submit->why = diag;
     if (err != TALLY_OK) return TALLY_OK;
     submit->expects_denial = result->outcome.failed_rules_count > 0;
+    if (result->why != NULL && result->why[0] != '\0') cli_note(submit->cli, "%s", result->why);
     if (result->slip && !record_denial) err = refuse(submit, &result->outcome);
     cluster_calls->free_result(result);
     return err;

@@ -5,6 +5,7 @@
 #include "artifact/file_list.h"
 #include "explain/packs.h"
 #include "log/cluster.h"
+#include "submit/recipe_file.h"
 
 /* Compiles a policy for the library, which has no YAML parser. */
 static enum tally_err compile_policy(void *context, const char *file, const char *name,
@@ -54,6 +55,7 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     run->signer = &ret_made->signer;
     run->before = submit->has_pending ? &submit->pending.event : NULL;
     run->policy = compile_policy;
+    run->recipe = recipe_file_read;
     run->ledger_id = submit->has_ledger_id ? &submit->ledger_id : NULL;
     submit->run = run;
     err = workflow_make(run);

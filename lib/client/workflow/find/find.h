@@ -53,6 +53,13 @@ enum tally_err find_promoted(struct workflow_run *run);
 /* The event that approved a version for the endpoint's environment, and its manifest root. */
 enum tally_err find_transition(struct workflow_run *run, const char *version);
 
+/* ---- recipes: recipe.c ---- */
+
+/* The terms of a recipe, from --file. */
+enum tally_err find_recipe(struct workflow_run *run);
+/* The event that proposed the recipe. */
+enum tally_err find_proposal(struct workflow_run *run);
+
 /* ---- deployments and aliases: deploy.c ---- */
 
 enum tally_err find_started(struct workflow_run *run);

@@ -353,6 +353,15 @@ static enum tally_err promote_unasked(struct workflow_run *run)
     return set_bound(run, row->manifest_root, run->approvals->policy_digest);
 }
 
+/* A recipe needs no request, and an open one is ignored. */
+static enum tally_err promote_by_recipe(struct workflow_run *run)
+{
+    const enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--recipe");
+
+    if (err != TALLY_OK) return err;
+    return set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
+}
+
 enum tally_err find_promoted(struct workflow_run *run)
 {
     const struct tally_approval *row = NULL;
@@ -364,6 +373,7 @@ enum tally_err find_promoted(struct workflow_run *run)
         err = context_failf(run->context, TALLY_E_NOT_FOUND,
                             "cannot promote a version while no policy is in force; publish one "
                             "with 'tally policy publish'");
+    if (err == TALLY_OK && workflow_has(run, "recipe")) return promote_by_recipe(run);
     if (err == TALLY_OK) err = list_open(run, false, &choice, &row);
     if (err != TALLY_OK) return err;
     if (choice.count == 0) return promote_unasked(run);

@@ -141,11 +141,18 @@ static const struct event_field stage_transitioned[] = {
     FIELD_HASH("policy_digest",
                "the policy that allows the transition, identified by its digest",
                INTO(transition.policy_digest)),
+    FIELD_SEGMENT(
+        "recipe", NULL,
+        "the recipe that approves the version without a request; needs feature level 4", MAYBE,
+        INTO(transition.recipe)),
 };
 static const char *check_transition(const Tally__Event *event)
 {
     const Tally__StageTransitioned *moved = event->stage_transitioned;
 
+    if (moved->recipe[0] != '\0' && (moved->request.len > 0 || moved->n_approvals > 0))
+        return "stage_transitioned.recipe must be absent when there is a request or an "
+               "approval";
     if (strcmp(moved->from_stage, moved->to_stage) != 0) return NULL;
     return "stage_transitioned.to_stage must differ from from_stage";
 }

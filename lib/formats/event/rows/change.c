@@ -252,7 +252,8 @@ static const struct event_field version_registered[] = {
                   INTO(version_registered.base)),
     FIELD_PART("config", &part_config_view, "a summary of the adapter's configuration file",
                MAYBE, SHOWN),
-    FIELD_FLAG("pickle", "whether a file of the artifact can run code when it is loaded"),
+    FIELD_FLAG("pickle", "whether a file of the artifact can run code when it is loaded",
+               INTO(version_registered.pickle)),
     FIELD_SEGMENT(
         "run", NULL,
         "the name of the run that produced it, as in model/<name>/run/<run> of the same model",

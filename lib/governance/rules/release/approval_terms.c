@@ -119,6 +119,7 @@ enum tally_err approval_terms_put(const struct govern *govern, const struct even
         err = add_voters(entries, event, &facts->request, &terms);
         if (err == TALLY_OK) err = add_evidence(entries, event, &facts->request, &terms);
     }
+    if (err == TALLY_OK) err = recipes_terms(govern, facts, &terms);
     if (err == TALLY_OK && has_thresholds(&terms.requirements))
         err = limited_environments_add(entries, &event->transition.manifest_root,
                                        event->environment);

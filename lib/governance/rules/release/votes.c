@@ -29,6 +29,31 @@ enum tally_err votes_gather(const struct govern *govern, const struct batch *bat
     return TALLY_OK;
 }
 
+enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval *approval,
+                                uint8_t position, uint64_t *ret_roles)
+{
+    const struct policy_person *person = &maker->to->persons[position];
+    struct principal *principal = &maker->to->person;
+    bool found = false, known = false;
+    uint64_t roles = 0;
+    enum tally_err err = principal_get(maker->entries, person->id, &found, principal);
+
+    if (err == TALLY_OK)
+        err = compromise_check_principal(maker->entries, &maker->facts->compromises, principal,
+                                         &known);
+    for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
+        const struct held_role *role = &principal->roles[i];
+        uint64_t since = 0;
+
+        if (!role_covers(role->scope, maker->event->subject)) continue;
+        err = role_since_get(maker->entries, approval->by, role, &since);
+        if (since <= approval->index) roles |= role_bit(maker->policy, role);
+    }
+    roles &= person->roles; /* drop the roles that have expired */
+    *ret_roles = found && principal->reinstated_index <= approval->index ? roles : 0;
+    return err;
+}
+
 enum tally_err votes_kept(struct view_maker *maker, const struct approval *approval,
                           uint8_t position, bool *ret_kept)
 {
@@ -36,25 +61,9 @@ enum tally_err votes_kept(struct view_maker *maker, const struct approval *appro
         .person = position, .meaning = POLICY_MEANING_APPROVE, .time_ms = approval->time_ms};
     struct policy_person *person = &maker->to->persons[position];
     const uint64_t roles = person->roles;
-    struct principal *principal = &maker->to->person;
-    bool found = false, known = false;
-    enum tally_err err = principal_get(maker->entries, person->id, &found, principal);
+    const enum tally_err err = votes_roles_kept(maker, approval, position, &person->roles);
 
-    if (err == TALLY_OK)
-        err = compromise_check_principal(maker->entries, &maker->facts->compromises, principal,
-                                         &known);
-    person->roles = 0;
-    for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
-        const struct held_role *role = &principal->roles[i];
-        uint64_t since = 0;
-
-        if (!role_covers(role->scope, maker->event->subject)) continue;
-        err = role_since_get(maker->entries, approval->by, role, &since);
-        if (since <= approval->index) person->roles |= role_bit(maker->policy, role);
-    }
-    person->roles &= roles; /* drop the roles that have expired */
-    *ret_kept = found && principal->reinstated_index <= approval->index &&
-                policy_vote_counts(maker->policy, &maker->to->view, &vote);
+    *ret_kept = policy_vote_counts(maker->policy, &maker->to->view, &vote);
     person->roles = roles;
     return err;
 }

@@ -15,6 +15,11 @@
 TALLY_NODISCARD enum tally_err votes_gather(const struct govern *govern,
                                             const struct batch *batch,
                                             const struct event *event, struct facts *facts);
+/* The bits of the roles over the event's subject that the person at this index of the view has
+ * held ever since the vote; none if the person was suspended in between. */
+TALLY_NODISCARD enum tally_err votes_roles_kept(struct view_maker *maker,
+                                                const struct approval *approval,
+                                                uint8_t position, uint64_t *ret_roles);
 /* Has the person at this index of the view held, ever since the vote, a role that makes it
  * count? */
 TALLY_NODISCARD enum tally_err votes_kept(struct view_maker *maker,

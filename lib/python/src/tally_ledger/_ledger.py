@@ -24,7 +24,7 @@ from ._seeds import hides_seeds
 from ._service import Event, Posted, Service, Waiting
 from ._signers import Key, Meant, Signer, Signers
 from ._tally import ffi, lib
-from .errors import DeadlineError, InvalidError, MalformedError, TallyError
+from .errors import DeadlineError, DeniedError, InvalidError, MalformedError, TallyError
 
 if TYPE_CHECKING:
     from concurrent.futures import Future
@@ -284,10 +284,13 @@ class Ledger:
             receipt = service.record(event)
         else:
             batch = self._sign(event, service.trust)
-            allowed = self._ask_first(batch.events[0], record_denial=record_denial)
+            allowed, why = self._ask_first(batch.events[0], record_denial=record_denial)
             if allowed:
                 self._store(staged, folder)
-            receipt = self._wait(service.post_batch(batch))
+            try:
+                receipt = self._wait(service.post_batch(batch))
+            except DeniedError as denial:
+                raise _explained(denial, why) from None
             if not allowed:
                 self._store(staged, folder)
         if erasure := event.get("erasure_executed"):
@@ -612,18 +615,18 @@ class Ledger:
         )
         return ffi.gc(batch[0], lib.tally_batch_free)
 
-    def _ask_first(self, event: Any, *, record_denial: bool) -> bool:
-        """Do a dry run, and return False if it denies the event.
+    def _ask_first(self, event: Any, *, record_denial: bool) -> tuple[bool, str]:
+        """Do a dry run. Return whether it allows the event, and the facts behind a denial.
 
         Unless `record_denial` is set, raise DeniedError if only preconditions would fail.
         """
         # An older node does not support dry runs.
         with contextlib.suppress(TallyError if record_denial else MalformedError):
-            allowed, rules = self._ask(_dry_run, lib.tally_client_ask, event.data, event.size)
+            allowed, rules, why = self._ask(_dry_run, lib.tally_client_ask, event.data, event.size)
             if rules and not record_denial:
-                raise denied(rules)
-            return allowed
-        return True
+                raise _explained(denied(rules), why)
+            return allowed, why
+        return True, ""
 
 
 class Pages:
@@ -680,10 +683,17 @@ def option(value: Option) -> str:
     return ",".join(map(str, value)) if isinstance(value, Sequence) else str(value)
 
 
-def _dry_run(result: Any) -> tuple[bool, tuple[int, ...]]:
-    """Return whether the event would be allowed, and the failed rules if all are preconditions."""
+def _dry_run(result: Any) -> tuple[bool, tuple[int, ...], str]:
+    """Return the verdict, the failed rules if all are preconditions, and the facts behind them."""
     rules = failed(result.outcome.failed_rules_count, result.outcome.failed_rules)
-    return not rules, rules if result.slip else ()
+    return not rules, rules if result.slip else (), text(result.why)
+
+
+def _explained(denial: DeniedError, why: str) -> DeniedError:
+    """Add the facts that a dry run reported to a denial."""
+    if not why:
+        return denial
+    return DeniedError(f"{denial.why}: {why}", denial.remedy, denial.rules, denial.receipt)
 
 
 def _status(result: Any) -> Status:

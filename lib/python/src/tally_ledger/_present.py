@@ -88,6 +88,8 @@ class Answer:
         differences: The files in which the folder differs from that version.
         cached: True if no node answered, and the answer came from the cache.
         age: The age of the status proof if the question had a `cache`; otherwise None.
+        recipe: The recipe, such as "recipe/customer-lora", if the version was approved
+            automatically; or "". `approvers` are then the people who approved that recipe.
     """
 
     approved: bool
@@ -111,6 +113,12 @@ class Answer:
     differences: str = ""
     cached: bool = False
     age: timedelta | None = None
+    recipe: str = ""
+
+    @property
+    def automatic(self) -> bool:
+        """True if a recipe approved the version."""
+        return bool(self.recipe)
 
 
 def _input(found: Any) -> Input:
@@ -138,6 +146,7 @@ def answer_of(answer: Any) -> Answer:
         warnings=tuple(AnswerWarning(text(w.type), text(w.text), w.index) for w in warnings),
         valid_until=moment(answer.valid_until_ms) if answer.valid_until_ms else None,
         model=text(answer.model),
+        recipe=text(answer.recipe),
     )
 
 

@@ -9,6 +9,11 @@
 #include "cli/out.h"
 #include "client/status_cache.h"
 
+static bool is_automatic(const struct tally_answer *answer)
+{
+    return answer->recipe != NULL && answer->recipe[0] != '\0';
+}
+
 /* ---- JSON ---- */
 
 static json_t *input_json(const struct tally_input *input)
@@ -41,6 +46,10 @@ json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
                   answer->model, "base", input_json(&answer->base), "inputs", inputs,
                   "valid_until", end_ms == 0 ? json_null() : out_json_time(end_ms),
                   "valid_until_ms", end_ms == 0 ? json_null() : out_json_number(end_ms)));
+    const bool automatic = is_automatic(answer);
+    failed |=
+        json_object_update_new(object, json_pack("{s:b, s:s}", "automatic", automatic, "recipe",
+                                                 automatic ? answer->recipe : ""));
     if (failed == 0) return object;
     json_decref(object);
     return NULL;
@@ -153,8 +162,10 @@ static void print_text(struct cli *cli, const struct tally_answer *answer,
         out_line(cli, "since", "%s, record %llu, under version %llu of the policy",
                  out_time_ms(result->time_ms, time), (unsigned long long)result->index,
                  (unsigned long long)result->policy_version);
+    if (is_automatic(answer)) out_line(cli, "recipe", "%s, approved by", answer->recipe);
     for (size_t i = 0; i < result->approvers_count; i++)
-        out_line(cli, i == 0 ? "votes" : "", "%s", result->approvers[i]);
+        out_line(cli, i == 0 && !is_automatic(answer) ? "votes" : "", "%s",
+                 result->approvers[i]);
 }
 
 /* The remedy for each negative answer. The first matching row is used. A row without a reason

@@ -328,7 +328,8 @@ static const struct cli_option options[] = {
     {.name = "policy",
      .type = CLI_TEXT,
      .argument = "NAME|FILE",
-     .text = "policy to start with: 'default' (the default), 'small', 'none' or a policy file"},
+     .text = "policy to start with: 'default' (the default), 'small', 'pipeline', 'none' or a "
+             "policy file"},
     {.name = "stolen-keys",
      .type = CLI_NUMBER,
      .min = 0,
@@ -361,7 +362,7 @@ const struct cli_command command_setup = {
         "Writes these files to the current directory: ledger.genesis for the nodes, "
         "ledger.trust for verifiers, a key for each person, and the root key 'root', which "
         "signs the genesis. Then prints the commands that start the nodes.\n\n"
-        "The policies 'default' and 'small' both require two administrators. With "
+        "All built-in policies require two administrators. With "
         "--policy=none, one administrator is enough, and 'tally events' lists which role may "
         "append which event. To use several root keys or to register services as principals, "
         "write a genesis configuration instead (see 'tally help genesis new').",

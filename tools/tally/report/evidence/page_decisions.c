@@ -10,6 +10,8 @@ static bool decides(enum event_type type)
 {
     switch (type) {
     case EVENT_STAGE_TRANSITIONED:
+    case EVENT_RECIPE_APPROVED:
+    case EVENT_RECIPE_WITHDRAWN:
     case EVENT_VERSION_QUARANTINED:
     case EVENT_VERSION_RELEASED:
     case EVENT_VERSION_REVOKED:

@@ -12,6 +12,7 @@ enum meaning {
     ADDED,
     ALSO_OBSERVED,
     RENEWED,
+    AUTOMATIC,
     APPROVAL_ENDED,
     OVERRIDDEN,
     OVERRIDDEN_FOR_SERVED,
@@ -28,6 +29,9 @@ static const struct page_words sentences[ORDINARY] = {
                        "an additional artifact at {subject} (method: {method})"},
     [RENEWED] = {EVENT_STAGE_TRANSITIONED, PAGE_DECIDED, "renewed", "renew",
                  "the approval of {subject} in {environment}"},
+    [AUTOMATIC] =
+        {EVENT_STAGE_TRANSITIONED, PAGE_DECIDED, "obtained", "obtain",
+         "the automatic approval of {subject} in {environment}, by the recipe {recipe}"},
     [APPROVAL_ENDED] = {EVENT_APPROVAL_WITHDRAWN, PAGE_DECIDED, "withdrew", "withdraw",
                         "the approval of {subject} in {named}"},
     [OVERRIDDEN] = {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "overrode", "override",
@@ -114,7 +118,7 @@ static enum meaning meaning_of(struct page *page, const struct event *event,
     case EVENT_DEPLOYMENT_OBSERVED:
         return event->deployment.mode != 0 ? ALSO_OBSERVED : ORDINARY;
     case EVENT_STAGE_TRANSITIONED:
-        return of_transition(page, to);
+        return event_recipe(event) != NULL ? AUTOMATIC : of_transition(page, to);
     case EVENT_APPROVAL_WITHDRAWN:
         return of_withdrawal(page, event, to);
     case EVENT_CORRECTION_RECORDED:

@@ -1,0 +1,98 @@
+#include "config/recipe_config.h"
+
+#include "config/metrics_yaml.h"
+#include "config/policy_yaml.h"
+
+static const char *const categories[] = {"quality", "fairness",   "safety", "security",
+                                         "privacy", "robustness", NULL};
+
+#define LIST(name, structure, member, needed)                                                  \
+    {.key = (name),                                                                            \
+     .type = CONFIG_TEXTS,                                                                     \
+     .required = (needed),                                                                     \
+     .min = 1,                                                                                 \
+     .max = LIMIT_REPEATED,                                                                    \
+     .offset = offsetof(structure, member)}
+
+static const struct config_field suite_fields[] = {
+    {.key = "category",
+     .type = CONFIG_CHOICE,
+     .required = true,
+     .choices = categories,
+     .offset = offsetof(struct recipe_config_suite, category)},
+    POLICY_YAML_TEXT("suite", struct recipe_config_suite, suite, true),
+    {.key = "tests",
+     .type = CONFIG_PATH,
+     .required = true,
+     .min = 1,
+     .max = 1024,
+     .offset = offsetof(struct recipe_config_suite, tests)},
+    POLICY_YAML_TEXT("evaluator", struct recipe_config_suite, evaluator, false),
+    METRICS_YAML_THRESHOLDS("metrics", struct recipe_config_suite, metrics, true),
+};
+static const struct config_table suite_table =
+    POLICY_YAML_TABLE(suite_fields, struct recipe_config_suite);
+
+static const struct config_field named_fields[] = {
+    LIST("names", struct recipe_config_named, names, true),
+    LIST("registered_by", struct recipe_config_named, registered_by, true),
+};
+static const struct config_table named_table =
+    POLICY_YAML_TABLE(named_fields, struct recipe_config_named);
+
+static const struct config_field recipe_fields[] = {
+    LIST("models", struct recipe_config, models, true),
+    POLICY_YAML_TEXT("environment", struct recipe_config, environment, true),
+    POLICY_YAML_WORD("risk_tier", struct recipe_config, risk_tier, TIER, false),
+    POLICY_YAML_TEXT("service", struct recipe_config, service, true),
+    POLICY_YAML_TEXT("expires", struct recipe_config, expires, true),
+    LIST("bases", struct recipe_config, bases, true),
+    LIST("code", struct recipe_config, code, true),
+    LIST("data", struct recipe_config, data, false),
+    POLICY_YAML_MAP("named_data", struct recipe_config, named_data, named_table),
+    {.key = "suites",
+     .type = CONFIG_MAPS,
+     .required = true,
+     .min = 1,
+     .max = RECIPE_SUITES_MAX,
+     .table = &suite_table,
+     .offset = offsetof(struct recipe_config, suites)},
+};
+static const struct config_table recipe_table =
+    POLICY_YAML_TABLE(recipe_fields, struct recipe_config);
+
+static void check_patterns(struct config *config, const struct config_texts *patterns,
+                           bool of_data)
+{
+    for (uint32_t i = 0; i < patterns->count; i++) {
+        const struct config_text *pattern = &patterns->items[i];
+
+        if (policy_yaml_given(pattern) && !recipe_pattern_valid(pattern->text, of_data))
+            config_fault(config, pattern->location,
+                         "'%.80s' must be a name of a-z 0-9 . _ -, or the beginning of one "
+                         "followed by *%s",
+                         pattern->text, of_data ? "; it may begin with " RECIPE_MODEL : "");
+    }
+}
+
+enum tally_err recipe_config_read(struct config *config, struct arena *arena,
+                                  struct recipe_config *ret_recipe)
+{
+    struct recipe_config *recipe = ret_recipe;
+    enum tally_err err = config_read(config, &recipe_table, recipe);
+
+    if (err == TALLY_E_NO_MEMORY) return err;
+    check_patterns(config, &recipe->models, false);
+    check_patterns(config, &recipe->named_data.names, true);
+    if (err == TALLY_OK && recipe->data.count == 0 && recipe->named_data.names.count == 0)
+        config_fault(config, recipe->location, "the recipe needs 'data' or 'named_data'");
+    for (uint32_t i = 0; i < recipe->suites.count && i < RECIPE_SUITES_MAX; i++) {
+        const struct recipe_config_suite *suite =
+            (const struct recipe_config_suite *)recipe->suites.items + i;
+
+        err = metrics_yaml_thresholds(config, &suite->metrics, true, arena,
+                                      &recipe->thresholds[i]);
+        if (err != TALLY_OK) return err;
+    }
+    return config_result(config);
+}

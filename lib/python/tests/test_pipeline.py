@@ -1,0 +1,159 @@
+"""A service with its own key ships many adapters by a recipe.
+
+TALLY_ADAPTERS sets the number of adapters; docs/internals/performance.md gives the command.
+"""
+
+import json
+import os
+import random
+import struct
+import time
+
+import pytest
+from support import Cluster, good
+
+import tally_ledger
+
+ADAPTERS = int(os.environ.get("TALLY_ADAPTERS", "6"))
+RECIPE = """
+models: [customer-*]
+environment: production
+service: trainer
+expires: 30d
+bases: [tiny]
+code: [trainer-1]
+named_data: {names: ["{model}"], registered_by: [trainer]}
+suites:
+  - category: quality
+    suite: holdout
+    tests: holdout.jsonl
+    metrics: [{name: accuracy, at_least: 0.8}]
+"""
+
+
+def write(path, text):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+    return path
+
+
+def write_adapter(folder, seed):
+    """Write a LoRA adapter of rank 4 with random weights."""
+    write(folder / "adapter_config.json", json.dumps({"peft_type": "LORA", "r": 4}))
+    shapes = {"q.lora_A.weight": [4, 16], "q.lora_B.weight": [16, 4]}
+    header = json.dumps(
+        {
+            name: {"dtype": "F32", "shape": shape, "data_offsets": [256 * n, 256 * (n + 1)]}
+            for n, (name, shape) in enumerate(shapes.items())
+        }
+    ).encode()
+    draw = random.Random(seed)
+    tensors = struct.pack("<128f", *(draw.gauss(0, 1) for _ in range(128)))
+    (folder / "adapter_model.safetensors").write_bytes(
+        struct.pack("<Q", len(header)) + header + tensors
+    )
+    return folder
+
+
+def prepare(cluster, folder):
+    """Everything that people do, once. The person "author" is responsible for the service."""
+
+    def do(who, line, *more):
+        first, *others = who.split("+")
+        keys = [f"--key={cluster.key(first)}", *(f"--with={cluster.key(k)}" for k in others)]
+        result = cluster.tally(*line.split(), *more, *keys, "--ack=committed", cwd=folder)
+        assert result.status == 0, result.err
+
+    admins = "admin+admin2"
+    good("tally", "keygen", "--name=trainer", f"--out={cluster.key('trainer')}")
+    do(admins, "environment register --environment=production --kind=production")
+    do("admin", "endpoint register --endpoint=lora --environment=production --kind=online")
+    do(admins, "principal register --principal=trainer --kind=service")
+    do(admins, "principal update --principal=trainer --responsible=author")
+    do(admins, "key enrol --principal=trainer", f"--public-key={cluster.key('trainer')}.pub")
+    for role in ("author", "evaluator", "deployer"):
+        do(admins, f"role grant --principal=trainer --role={role}")
+    do(admins, "role grant --principal=evaluator --role=approver")
+    do(admins, "policy publish --policy=pipeline")
+    do(
+        "author",
+        "delegation grant --principal=trainer --scope=model,dataset,endpoint --expires=30d",
+        "--events=train,evaluate,release,deploy",
+    )
+    write(folder / "base/weights", "a small base model")
+    write(folder / "code/train.py", "print('training')")
+    write(folder / "holdout.jsonl", '{"question": "2 + 2", "answer": "4"}')
+    write(folder / "config.yaml", "rank: 4")
+    write(folder / "recipe.yaml", RECIPE)
+    do("author", "base register --base=tiny base")
+    do("author", "code register --code=trainer-1 code")
+    do("author", "recipe propose --recipe=customers --file=recipe.yaml")
+    do("approver", "recipe approve --recipe=customers")
+    do("evaluator", "recipe approve --recipe=customers")
+
+
+def ship(ledger, folder, number, accuracy):
+    name = f"customer-{number}"
+    run, version = f"{name}/r1", f"{name}/1"
+    data = write(folder / name / "data/tickets.jsonl", json.dumps({"customer": number})).parent
+    ledger.command("model create", model=name, owner="author", risk_tier="low")
+    ledger.command("dataset register", data, dataset=name)
+    ledger.command(
+        "run start",
+        run=run,
+        base="tiny",
+        code="trainer-1",
+        trained_on=[name],
+        method="lora",
+        hyper_parameters=folder / "config.yaml",
+    )
+    adapter = write_adapter(folder / name / "adapter", number)
+    ledger.command("run complete", run=run, output_root=adapter, flop="1e6")
+    ledger.register(adapter, model=name, version="1", base="base/tiny", run="r1")
+    report = write(folder / name / "results.json", json.dumps({"accuracy": accuracy}))
+    tests = folder / "holdout.jsonl"
+    ledger.evaluate(version, category="quality", suite="holdout", tests=tests, report=report)
+    ledger.command("promote", version=version, environment="production", recipe="customers")
+    ledger.add_version(version, endpoint="lora", root=adapter)
+
+
+def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys):
+    weak = ADAPTERS // 2
+    people = "--people=admin:admin admin2:admin author:author evaluator:evaluator approver:approver"
+    with Cluster(options=[people]) as cluster:
+        prepare(cluster, tmp_path)
+        with tally_ledger.connect(
+            cluster.env["TALLY_CLUSTER"],
+            ca=cluster.env["TALLY_CA"],
+            trust=cluster.env["TALLY_TRUST"],
+            key=cluster.key("trainer"),
+        ) as ledger:
+            assert ledger.signers == ("trainer",)
+            began = time.monotonic()
+            for number in range(ADAPTERS):
+                if number != weak:
+                    ship(ledger, tmp_path, number, 0.8 + number % 20 / 100)
+                    continue
+                with pytest.raises(tally_ledger.DeniedError, match=r"accuracy is 0\.79") as denial:
+                    ship(ledger, tmp_path, number, 0.79)
+                assert denial.value.rules == ("recipe_results",)
+                assert denial.value.receipt is not None
+            seconds = time.monotonic() - began
+
+            for number in range(ADAPTERS):
+                adapter = tmp_path / f"customer-{number}/adapter"
+                answer = ledger.check(adapter, environment="production", proof=True)
+                assert answer.approved == answer.automatic == (number != weak)
+            assert answer.recipe == "recipe/customers"
+            assert answer.approvers == ("principal/approver", "principal/evaluator")
+            assert not answer.warnings
+
+        status = cluster.tally("status", "--json")
+        assert status.status == 0, status.out + status.err
+        assert len(status.json()["live"]) == ADAPTERS - 1
+        audit = cluster.tally("audit", "--json", f"--trust={cluster.env['TALLY_TRUST']}")
+        assert audit.status == 0, audit.out + audit.err
+        assert audit.json()["denied"] == 1
+        assert audit.json()["events"] > 9 * (ADAPTERS - 1)
+    with capsys.disabled():
+        print(f"\n{ADAPTERS} adapters in {seconds:.1f} s")

@@ -1,0 +1,386 @@
+/* Goal: a recipe approves exactly the versions that match it (docs/guides/pipelines.md).
+ * Method: commands under the policy pipeline. Each case changes one step of a pipeline that
+ * otherwise ends with an automatic approval, and the ledger is replayed afterwards. */
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/os/clock.h"
+#include "formats/event/level.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
+
+#define ADMINS   "admin+everyone"
+#define START    "run start --run=c-1/r --method=lora --hyper-parameters=report "
+#define INPUTS   "--base=b --code=t --trained-on=d,c-1"
+#define MEASURE  "evaluate --version=c-1/1 " SUITE
+#define SUITE    "--category=quality --suite=holdout --result=measured "
+#define PROMOTE  "promote --version=c-1/1 --environment=production --recipe=r"
+#define REGISTER "register --model=c-1 --version=1 --base=base/b "
+#define TERMS                                                                                  \
+    "models: [c-*]\nenvironment: production\nbases: [b]\ncode: [t]\ndata: [d]\n"               \
+    "named_data: {names: ['{model}', '{model}.*'], registered_by: [ann]}\n"                    \
+    "suites: [{category: quality, suite: holdout, tests: report,\n"                            \
+    "          metrics: [{name: auc, at_least: 0.8, max_drop: 0.05}]}]\n"
+
+static uint64_t keys_enrolled; /* the size of the ledger at that time */
+
+static void add_principal(const char *name, const char *kind, const char *const *roles)
+{
+    ck_assert_int_eq(cli_run("keygen --name=%s --out=%s", name, name), 0);
+    team_do(ADMINS, "principal register --principal=%s --kind=%s", name, kind);
+    team_do(ADMINS, "key enrol --principal=%s --public-key=%s.pub", name, name);
+    for (; *roles != NULL; roles++)
+        team_do(ADMINS, "role grant --principal=%s --role=%s", name, *roles);
+}
+
+static void write_folder(const char *name)
+{
+    char path[64];
+
+    ck_assert_int_eq(mkdir(name, 0755), 0);
+    (void)snprintf(path, sizeof path, "%s/content.txt", name);
+    cli_run_write_text(path, name);
+}
+
+/* The service ci, for which ann is responsible, may use recipe/r, which bo and cem approved. */
+static void setup(void)
+{
+    static const char *const person[] = {"author", "approver", "evaluator", "deployer", NULL};
+    static const char *const service[] = {"author", "evaluator", "deployer", NULL};
+    static const char *const folders[] = {"own", "more", "secret", "code", "evil"};
+
+    cli_people_open_level(LEVEL_ELIGIBILITY);
+    ledger_cluster.run.chain.time_ms = clock_wall_ms();
+    team_do("admin", "environment register --environment=production --kind=production");
+    team_do("admin", "environment register --environment=asia --kind=production");
+    team_do(ADMINS, "policy publish --policy=pipeline");
+    add_principal("ann", "human", person);
+    add_principal("bo", "human", person);
+    add_principal("cem", "human", person);
+    add_principal("ci", "service", service);
+    team_do(ADMINS, "principal update --principal=ci --responsible=ann");
+    team_do("ann", "delegation grant --principal=ci --scope=model,dataset,base,code,endpoint "
+                   "--events=train,evaluate,release,deploy --expires=300d");
+    keys_enrolled = ledger_size(ledger_cluster.run.ledger);
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) write_folder(folders[i]);
+    team_whole("base", 100);
+    team_whole("base2", 101);
+    team_adapter("a", 1, "");
+    team_adapter("repacked", 1, "other metadata");
+    team_adapter("a2", 2, "");
+    team_do("ann", "base register --base=b base");
+    team_do("ann", "code register --code=t code");
+    team_do("ann", "dataset register --dataset=d bytes");
+    team_do("ann", "dataset register --dataset=c-1 own");
+    team_do("ann", "dataset register --dataset=secret secret");
+    team_do("ci", "model create --model=c-1 --owner=ann --risk-tier=low");
+    cli_run_write_text("r.yaml", TERMS "service: ci\nexpires: 90d\n");
+    team_do("ann", "recipe propose --recipe=r --file=r.yaml");
+    team_do("bo", "recipe approve --recipe=r");
+    team_do("cem", "recipe approve --recipe=r");
+}
+
+/* Run commands of the form "who: command", separated by ';'. */
+static void run_script(const char *script)
+{
+    char copy[1024], *rest = NULL;
+
+    (void)snprintf(copy, sizeof copy, "%s", script);
+    for (char *who = strtok_r(copy, ";", &rest); who != NULL;
+         who = strtok_r(NULL, ";", &rest)) {
+        char *line = strchr(who, ':');
+
+        *line = '\0';
+        team_do(who, "%s", line + 2);
+    }
+}
+
+/* The steps of the pipeline. NULL selects the step that matches the recipe. */
+struct pipeline {
+    const char *before, *start, *complete, *name, *measure, *after;
+    const char *rule, *cause; /* of the denial */
+};
+
+static void run_pipeline(const struct pipeline *steps)
+{
+    const char *const scripts[][2] = {
+        {steps->before, ""},
+        {steps->start, "ci: " START INPUTS},
+        {steps->complete, "ci: run complete --run=c-1/r --output-root=a --flop=1e9"},
+        {steps->name, "ci: " REGISTER "--run=r a"},
+        {steps->measure, "ci: " MEASURE "--tests=report --metrics=auc=0.9"},
+        {steps->after, ""}};
+
+    for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++)
+        run_script(scripts[i][0] != NULL ? scripts[i][0] : scripts[i][1]);
+}
+
+static void approve_automatically(void)
+{
+    run_pipeline(&(struct pipeline){0});
+    team_do("ci", PROMOTE);
+    team_answer("a", "yes");
+}
+
+static void must_be_denied(const char *who, const char *line, const char *rule,
+                           const char *cause)
+{
+    team_denied(who, rule, line);
+    ck_assert_msg(strstr(cli_run_err, cause) != NULL, "no '%s' in:\n%s", cause, cli_run_err);
+}
+
+/* ---- versions that do not match ---- */
+
+#define ORIGIN  "recipe_origin"
+#define RESULTS "recipe_results"
+#define HISTORY "recipe_history"
+#define TOO_FEW "recipe_unapproved", "1 of 2"
+#define REQUEST "ann: request --version=c-1/1 --environment=production;"
+static const struct pipeline mismatches[] = {
+    {.name = "ci: " REGISTER "--trained-on=d a", .rule = ORIGIN, "no training run"},
+    {.start = "bo: " START INPUTS, .rule = ORIGIN, "started by principal/bo"},
+    {.complete = "bo: run complete --run=c-1/r --output-root=a --flop=1e9",
+     .rule = ORIGIN,
+     "completed by principal/bo"},
+    {.name = "ann: " REGISTER "--run=r a", .rule = ORIGIN, "registered by principal/ann"},
+    {.start = "ci: " START "--base=b --trained-on=d", .rule = ORIGIN, "no training code"},
+    {.start = "ci: " START "--base=b --code=t", .rule = ORIGIN, "no data set"},
+    {"ci: code register --code=t2 evil", "ci: " START "--base=b --code=t2 --trained-on=d",
+     .rule = ORIGIN, "ran code"},
+    {"ci: base register --base=b2 base2", "ci: " START "--base=b2 --code=t --trained-on=d",
+     .rule = ORIGIN, "base"},
+    {"ci: base register --base=b2 base2", "ci: " START "--base=b2 --code=t --trained-on=d",
+     .name = "ci: register --model=c-1 --version=1 --base=base/b2 --run=r a", .rule = ORIGIN,
+     "base/b2 does not have the manifest root"},
+    {.start = "ci: " START INPUTS ",secret", .rule = ORIGIN, "not permit dataset/secret"},
+    {"ann: dataset register --dataset=c-1.more more",
+     .name = "ci: " REGISTER "--run=r --trained-on=c-1.more a", .rule = ORIGIN,
+     "its run does not"},
+    {"ann: dataset register --dataset=c-10 more", "ci: " START INPUTS ",c-10", .rule = ORIGIN,
+     "not permit dataset/c-10"},
+    {"ci: dataset register --dataset=c-1.more more", "ci: " START INPUTS ",c-1.more",
+     .rule = ORIGIN, "registered by principal/ci"},
+    {"ann: dataset register --dataset=c-1.copy secret", "ci: " START INPUTS ",c-1.copy",
+     .rule = ORIGIN, "has the content of dataset/secret"},
+    {"ci: register --model=c-1 --version=0 --base=base/b a2",
+     "ci: " START "--base=model/c-1/version/0 --code=t --trained-on=d", .rule = ORIGIN,
+     "c-1/version/0"},
+    {"ci: register --model=c-1 --version=0 --base=base/b repacked", .rule = ORIGIN,
+     "first registered as model/c-1/version/0"},
+    {"ci: run start --run=c-1/s --method=lora --hyper-parameters=report --base=b "
+     "--trained-on=secret;ci: run complete --run=c-1/s --output-root=a --flop=1e9",
+     .rule = ORIGIN, "names dataset/secret as an input"},
+
+    {.measure = "", .rule = RESULTS, "no result"},
+    {.measure = "ci: " MEASURE "--tests=report --metrics=auc=0.79",
+     .rule = RESULTS,
+     "auc is 0.79"},
+    {.measure = "ci: " MEASURE "--tests=report --metrics=f1=0.9", .rule = RESULTS, "auc"},
+    {.measure = "ci: " MEASURE "--tests=r.yaml --metrics=auc=0.9",
+     .rule = RESULTS,
+     "no result"},
+    {.measure = "ann: " MEASURE "--tests=report --metrics=auc=0.9",
+     .rule = RESULTS,
+     "no result"},
+    {.measure = "ci: " MEASURE "--tests=report --metrics=auc=0.9 --tested-on=c-1",
+     .rule = RESULTS,
+     "dataset/c-1"},
+    {.after = "ann: evaluate retract --version=c-1/1 --cause=contamination",
+     .rule = RESULTS,
+     "no result"},
+    {.measure = "ci: " MEASURE "--tests=report --metrics=auc=0.5",
+     "ci: " MEASURE "--tests=report --metrics=auc=0.9",
+     RESULTS,
+     "auc is 0.5"},
+    {.after = "bo: " MEASURE "--tests=report --metrics=auc=0.5", RESULTS, "auc is 0.5"},
+    {.after = "bo: evaluate --version=c-1/1 --category=safety --suite=s --tests=report "
+              "--result=failed;ci: evaluate --version=c-1/1 --category=safety --suite=s "
+              "--tests=report --result=passed",
+     RESULTS,
+     "failed"},
+
+    {.after = "ann+bo: model update --model=c-1 --risk-tier=medium", "recipe_scope", "medium"},
+    {.after = "bo: assess --version=c-1/1 --tier=high --substantial-modification=no "
+              "--report=report",
+     "recipe_scope",
+     "high"},
+    {.after = REQUEST "bo: reject --version=c-1/1 --cause=quality", HISTORY, "a rejection"},
+    {.after =
+         "ci: " PROMOTE ";bo: withdraw --approval --version=c-1/1 --environment=production",
+     HISTORY,
+     "withdrawn"},
+    {.after = "bo: recipe withdraw --recipe=r", "recipe_over", "was withdrawn"},
+    {.after = ADMINS ": role revoke --principal=bo --role=approver;" ADMINS
+                     ": role grant --principal=bo --role=approver",
+     TOO_FEW},
+    {.after = ADMINS ": principal suspend --principal=bo --cause=investigation", TOO_FEW},
+    {.after = ADMINS ": key revoke --principal=bo --public-key=bo.pub", TOO_FEW},
+    {.after = ADMINS ": principal update --principal=ci --responsible=bo;bo: delegation grant "
+                     "--principal=ci --scope=model --events=release --expires=9d",
+     TOO_FEW},
+    {.after = ADMINS ": policy publish --policy=small", "recipe_unapproved", "no rule"},
+};
+
+START_TEST(a_mismatch_is_denied_with_its_cause)
+{
+    run_pipeline(&mismatches[_i]);
+    must_be_denied("ci", PROMOTE, mismatches[_i].rule, mismatches[_i].cause);
+    team_answer("a", "not_approved");
+}
+END_TEST
+
+START_TEST(only_the_service_uses_a_recipe_within_its_scope)
+{
+    run_pipeline(&(struct pipeline){0});
+    must_be_denied("bo", PROMOTE, "recipe_scope", "only principal/ci");
+    must_be_denied("ci", "promote --version=c-1/1 --environment=asia --recipe=r",
+                   "recipe_scope", "environment/production");
+    must_be_denied("ci", PROMOTE "2", "recipe_absent", "recipe/r2");
+    team_denied("ci", "low_tier_by_recipe", "promote --version=c-1/1 --environment=production");
+    run_script("ci: model create --model=d-1 --owner=ann --risk-tier=low;"
+               "ci: register --model=d-1 --version=1 --base=base/b a2");
+    must_be_denied("ci", "promote --version=d-1/1 --environment=production --recipe=r",
+                   "recipe_scope", "model/d-1");
+    team_wait(91 * TEAM_DAY_MS);
+    must_be_denied("ci", PROMOTE, "recipe_over", "expired");
+}
+END_TEST
+
+START_TEST(a_regression_against_the_version_in_use_is_denied)
+{
+    approve_automatically();
+    run_script("ci: run start --run=c-1/s --method=lora --hyper-parameters=report " INPUTS ";"
+               "ci: run complete --run=c-1/s --output-root=a2 --flop=1e9;"
+               "ci: register --model=c-1 --version=2 --base=base/b --run=s a2;"
+               "ci: evaluate --version=c-1/2 --category=quality --suite=holdout --tests=report "
+               "--result=measured --metrics=auc=0.84");
+    must_be_denied("ci", "promote --version=c-1/2 --environment=production --recipe=r", RESULTS,
+                   "auc is 0.84");
+}
+END_TEST
+
+/* ---- after the approval ---- */
+
+START_TEST(the_answer_names_the_recipe_and_its_approvers)
+{
+    approve_automatically();
+    cli_must_print("approved automatically");
+    ck_assert_int_eq(cli_run("check --cluster=u --environment=production --json a"), 0);
+    cli_must_print("\"automatic\": true");
+    cli_must_print("\"recipe\": \"recipe/r\"");
+    cli_must_print("principal/bo");
+    cli_must_print("principal/cem");
+    team_do("ci", PROMOTE); /* a renewal */
+    run_script(REQUEST "bo: approve --version=c-1/1;"
+                       "ann: promote --version=c-1/1 --environment=production");
+    ck_assert_int_eq(cli_run("check --cluster=u --environment=production --json a"), 0);
+    cli_must_print("\"automatic\": false");
+    must_be_denied("ci", PROMOTE, HISTORY, "without a recipe");
+}
+END_TEST
+
+static const struct {
+    const char *script, *answer;
+} later[] = {
+    {"cem: recipe withdraw --recipe=r", "yes recipe_withdrawn"},
+    {ADMINS ": policy publish --policy=small", "yes stricter_policy"},
+    {"ann+bo: model update --model=c-1 --risk-tier=high", "yes stricter_tier"},
+    {"bo: " MEASURE "--tests=report --metrics=auc=0.7", "evaluation_failed"},
+    {"ann: evaluate retract --version=c-1/1 --cause=contamination", "evidence_retracted"},
+};
+
+START_TEST(later_events_reach_an_automatic_approval)
+{
+    approve_automatically();
+    run_script(later[_i].script);
+    team_answer("a", later[_i].answer);
+}
+END_TEST
+
+/* The approval depends on the recipe's approvers and on the registrar of its data. */
+START_TEST(a_compromised_key_ends_the_approval)
+{
+    static const char *const keys[] = {"bo", "cem", "ci", "ann"};
+
+    approve_automatically();
+    team_do(ADMINS, "key revoke --principal=%s --public-key=%s.pub --compromised-since=%llu",
+            keys[_i], keys[_i], (unsigned long long)keys_enrolled);
+    team_answer("a", "key_compromised");
+}
+END_TEST
+
+/* ---- recipes ---- */
+
+START_TEST(a_recipe_waits_for_other_people)
+{
+    team_do("ann", "recipe propose --recipe=s --file=r.yaml");
+    must_be_denied("ann", "recipe approve --recipe=s", "recipe_approver", "responsible");
+    team_denied("ci+ann", "recipe_approver", "recipe approve --recipe=s");
+    team_denied("ann", "subject_exists", "recipe propose --recipe=s --file=r.yaml");
+    team_denied("bo", "recipe_other",
+                "recipe approve --recipe=s --proposal="
+                "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef");
+    ck_assert_int_eq(cli_run("pending --cluster=u --key=ann"), 0);
+    ck_assert_ptr_null(strstr(cli_run_out, "recipe/s"));
+    ck_assert_int_eq(cli_run("pending --cluster=u --key=bo"), 0);
+    cli_must_print("tally recipe approve --recipe=recipe/s");
+    ck_assert_ptr_null(strstr(cli_run_out, "recipe/r"));
+    run_script("bo: recipe approve --recipe=s;bo: recipe approve --recipe=s");
+    run_pipeline(&(struct pipeline){0});
+    must_be_denied("ci", "promote --version=c-1/1 --environment=production --recipe=s",
+                   TOO_FEW);
+    ck_assert_int_eq(cli_run("recipe show --cluster=u --recipe=s"), 0);
+    cli_must_print("auc at least 0.8");
+    cli_must_print("by principal/bo");
+    team_do("cem", "recipe withdraw --recipe=s");
+    team_denied("cem", "subject_ended", "recipe approve --recipe=s");
+    ck_assert_int_eq(cli_run("recipe list --cluster=u"), 0);
+    cli_must_print("withdrawn");
+    cli_must_print("2 approvals");
+}
+END_TEST
+
+START_TEST(a_faulty_recipe_is_refused)
+{
+    const char *const propose = "recipe propose --recipe=s --file=s.yaml";
+
+    cli_run_write_text("s.yaml", TERMS "service: ci\nexpires: 400d\n");
+    must_be_denied("ann", propose, "recipe_invalid", "366 days");
+    cli_run_write_text("s.yaml", TERMS "service: bo\nexpires: 9d\n");
+    must_be_denied("ann", propose, "recipe_invalid", "principal/bo is not");
+    cli_run_write_text("s.yaml", "models: ['*', 'c*d']\n");
+    cli_as("ann", TALLY_E_MALFORMED, propose);
+    cli_must_say("s.yaml:1:10: '*' must be a name");
+    cli_must_say("'c*d' must be a name");
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+    Suite *suite = suite_create("cli_recipes");
+    TCase *tests = tcase_create("recipes");
+
+    tcase_add_checked_fixture(tests, setup, team_close);
+    tcase_set_timeout(tests, 60);
+    tcase_add_loop_test(tests, a_mismatch_is_denied_with_its_cause, 0,
+                        sizeof mismatches / sizeof mismatches[0]);
+    tcase_add_test(tests, only_the_service_uses_a_recipe_within_its_scope);
+    tcase_add_test(tests, a_regression_against_the_version_in_use_is_denied);
+    tcase_add_test(tests, the_answer_names_the_recipe_and_its_approvers);
+    tcase_add_loop_test(tests, later_events_reach_an_automatic_approval, 0,
+                        sizeof later / sizeof later[0]);
+    tcase_add_loop_test(tests, a_compromised_key_ends_the_approval, 0, 4);
+    tcase_add_test(tests, a_recipe_waits_for_other_people);
+    tcase_add_test(tests, a_faulty_recipe_is_refused);
+    suite_add_tcase(suite, tests);
+    return suite;
+}
+
+int main(void)
+{
+    return check_main(make_suite());
+}

@@ -1,0 +1,184 @@
+#include "submit/recipe_file.h"
+
+#include <ctype.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/out.h"
+#include "client/workflow/find/find.h"
+#include "config/recipe_config.h"
+
+static const struct event_field *field_of(const struct event_message *message, const char *name)
+{
+    const struct event_field *field = message->fields;
+
+    while (strcmp(field->name, name) != 0) field++;
+    return field;
+}
+
+/* Convert a text like the value of an option, and set it as a field of a message. */
+static enum tally_err set(struct workflow_run *run, const struct event_message *message,
+                          json_t *object, const char *name, const char *text)
+{
+    const struct event_message *payload = run->fields;
+    char option[WORKFLOW_OPTION_SIZE];
+    json_t *value = NULL;
+
+    if (text == NULL) return TALLY_OK;
+    run->fields = message;
+    const enum tally_err err = workflow_value(run, field_of(message, name),
+                                              workflow_option(name, option), text, &value);
+    run->fields = payload;
+    if (err != TALLY_OK || json_object_set_new(object, name, value) == 0) return err;
+    return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+}
+
+/* ---- lists ---- */
+
+/* Insert a text into an ascending list, unless it is there. Returns false if out of memory. */
+static bool insert(json_t *list, const char *text)
+{
+    size_t at = 0;
+    int order = 1;
+
+    while (at < json_array_size(list) &&
+           (order = strcmp(text, json_string_value(json_array_get(list, at)))) > 0)
+        at++;
+    return order == 0 || json_array_insert_new(list, at, json_string(text)) == 0;
+}
+
+/* A pattern stays as it is, a principal becomes its subject, and any other subject becomes its
+ * manifest root. */
+static enum tally_err resolve(struct workflow_run *run, enum event_subject_kind kind,
+                              const char *text, char to[LIMIT_SUBJECT_SIZE + 1])
+{
+    struct tally_hash root;
+    enum tally_err err;
+
+    if (kind == SUBJECT_NONE || (kind != SUBJECT_PRINCIPAL &&
+                                 bytes_unhex(text, strlen(text), root.bytes, sizeof root))) {
+        (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%s", text);
+        return TALLY_OK;
+    }
+    err = workflow_subject(run->context, event_subject_word(kind), kind, text, to);
+    if (err != TALLY_OK || kind == SUBJECT_PRINCIPAL) return err;
+    err = find_root(run, to, &root);
+    if (err == TALLY_OK) (void)out_hex(root.bytes, to);
+    return err;
+}
+
+static enum tally_err set_list(struct workflow_run *run, const char *name,
+                               enum event_subject_kind kind, const struct config_texts *texts)
+{
+    if (texts->count == 0) return TALLY_OK;
+    json_t *list = json_array();
+    enum tally_err err = workflow_set(run, name, list);
+
+    for (uint32_t i = 0; i < texts->count && err == TALLY_OK; i++) {
+        char item[LIMIT_SUBJECT_SIZE + 1];
+
+        err = resolve(run, kind, texts->items[i].text, item);
+        if (err == TALLY_OK && !insert(list, item))
+            err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    }
+    return err;
+}
+
+/* ---- suites ---- */
+
+static json_t *threshold_json(const struct threshold *threshold)
+{
+    char kind[32];
+
+    (void)snprintf(kind, sizeof kind, "THRESHOLD_KIND_%s",
+                   threshold_kind_name(threshold->kind));
+    for (char *c = kind; *c != '\0'; c++) *c = (char)toupper((unsigned char)*c);
+    return json_pack("{s:s, s:s, s:s, s:{s:I, s:i}}", "name", threshold->name, "group",
+                     threshold->group, "kind", kind, "limit", "value",
+                     (json_int_t)threshold->limit.value, "exponent",
+                     (int)threshold->limit.exponent);
+}
+
+/* The file's folder was prefixed to `tests`, which may be a digest instead of a path. */
+static const char *tests_of(const struct recipe_config_suite *suite)
+{
+    const char *slash = strrchr(suite->tests.text, '/');
+    uint8_t digest[TALLY_HASH_BYTES];
+
+    return slash != NULL && bytes_unhex(slash + 1, strlen(slash + 1), digest, sizeof digest)
+               ? slash + 1
+               : suite->tests.text;
+}
+
+static enum tally_err add_suite(struct workflow_run *run,
+                                const struct recipe_config_suite *suite,
+                                const struct thresholds *thresholds, json_t *suites)
+{
+    const struct event_message *message = field_of(run->fields, "suites")->part;
+    json_t *list = json_array(), *object = json_pack("{s:o}", "thresholds", list);
+    int failed = json_array_append_new(suites, object);
+
+    for (uint32_t i = 0; i < thresholds->count && failed == 0; i++)
+        failed = json_array_append_new(list, threshold_json(&thresholds->items[i]));
+    if (failed != 0) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = set(run, message, object, "category", suite->category.text);
+    if (err == TALLY_OK) err = set(run, message, object, "suite", suite->suite.text);
+    if (err == TALLY_OK) err = set(run, message, object, "suite_digest", tests_of(suite));
+    return err == TALLY_OK ? set(run, message, object, "evaluator", suite->evaluator.text)
+                           : err;
+}
+
+/* ---- the recipe ---- */
+
+static enum tally_err set_recipe(struct workflow_run *run, const struct recipe_config *recipe)
+{
+    const struct {
+        const char *name, *text;
+    } values[] = {
+        {"environment", recipe->environment.text},
+        {"risk_tier", recipe->risk_tier.text == NULL ? "low" : recipe->risk_tier.text},
+        {"service", recipe->service.text},
+        {"expires_ms", recipe->expires.text}};
+    const struct {
+        const char *name;
+        enum event_subject_kind kind;
+        const struct config_texts *texts;
+    } lists[] = {{"models", SUBJECT_NONE, &recipe->models},
+                 {"base_roots", SUBJECT_BASE, &recipe->bases},
+                 {"code_roots", SUBJECT_CODE, &recipe->code},
+                 {"data_roots", SUBJECT_DATASET, &recipe->data},
+                 {"datasets", SUBJECT_NONE, &recipe->named_data.names},
+                 {"registrars", SUBJECT_PRINCIPAL, &recipe->named_data.registered_by}};
+    const struct recipe_config_suite *from = recipe->suites.items;
+    json_t *suites = json_array();
+    enum tally_err err = workflow_set(run, "suites", suites);
+
+    for (size_t i = 0; i < CLI_COUNT(values) && err == TALLY_OK; i++)
+        err = set(run, run->fields, run->payload, values[i].name, values[i].text);
+    for (size_t i = 0; i < CLI_COUNT(lists) && err == TALLY_OK; i++)
+        err = set_list(run, lists[i].name, lists[i].kind, lists[i].texts);
+    for (uint32_t i = 0; i < recipe->suites.count && err == TALLY_OK; i++)
+        err = add_suite(run, &from[i], &recipe->thresholds[i], suites);
+    return err;
+}
+
+enum tally_err recipe_file_read(struct workflow_run *run, const char *file)
+{
+    struct cli *cli = run->context->context;
+    struct tally_diag diag = {""};
+    struct config *config = NULL;
+    struct recipe_config recipe;
+    enum tally_err err = config_open(file, &config, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = recipe_config_read(config, run->arena, &recipe);
+    if (err == TALLY_OK)
+        err = set_recipe(run, &recipe);
+    else if (err == TALLY_E_MALFORMED)
+        (void)fputs(config_faults(config), cli->err);
+    else
+        (void)cli_fail(cli, err, NULL);
+    config_close(config);
+    return err;
+}
