@@ -23,7 +23,7 @@ set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_SHARED=${shared}" "TALLY_BIN_DIR=$
   "UBSAN_OPTIONS=print_stacktrace=1" ASAN_OPTIONS=handle_abort=1)
 
 # Programs that start threads; they run under the thread sanitizer too.
-set(threaded test_audit_files test_client test_client_connect test_dialer test_listener test_manifest test_state_tree test_state_tree_keeper test_peer_net test_queue
+set(threaded test_audit_files test_client test_client_connect test_dialer test_documents test_listener test_manifest test_state_tree test_state_tree_keeper test_peer_net test_queue
   test_index_buffer test_memory_budget test_schedule test_service test_store_threads)
 
 # tests/support is linked to all test programs, without support/program.

@@ -186,20 +186,23 @@ static enum tally_err read_files(const struct documents *store, const struct doc
 enum tally_err documents_get(const struct documents *store, const struct document_id *id,
                              struct document *ret_document, struct tally_diag *diag)
 {
-    char hex[HEX_DIGITS + 1];
+    char hex[HEX_DIGITS + 1], path[DISK_PATH_MAX];
 
     *ret_document = (struct document){0};
-    const enum tally_err err = read_files(store, id, ret_document, diag);
+    /* The content is written last and removed first, so a concurrent change looks missing. */
+    const bool has_content = may_exist(path_of(store, id, "", path));
+    const enum tally_err err =
+        has_content ? read_files(store, id, ret_document, diag) : TALLY_E_NOT_FOUND;
     if (err == TALLY_OK && hash_equal(&ret_document->id.hash, &id->hash)) return TALLY_OK;
     document_free(ret_document);
     if (err == TALLY_E_IO || err == TALLY_E_NO_MEMORY) return err;
     bytes_hex(id->hash.bytes, TALLY_HASH_BYTES, hex);
-    if (!documents_has(store, id)) {
+    if (!has_content || !may_exist(path_of(store, id, "", path))) {
         tally_diag_set(diag, "document %s is not in the store %s", hex, store->path);
         return TALLY_E_NOT_FOUND;
     }
     tally_diag_set(diag, "document %s is damaged: %s; restore it in the store %s", hex,
-                   err == TALLY_E_NOT_FOUND ? "its content or its salt is missing"
+                   err == TALLY_E_NOT_FOUND ? "its salt is missing"
                                             : "it does not match its hash",
                    store->path);
     return TALLY_E_CORRUPT;

@@ -39,7 +39,7 @@ TALLY_NODISCARD enum tally_err documents_put(const struct documents *store,
                                              const struct document *document,
                                              struct tally_diag *diag);
 /* Reads and verifies a document; free it with document_free(). Errors: TALLY_E_NOT_FOUND (it is
- * missing), TALLY_E_CORRUPT (it is damaged, or only one of content and salt exists),
+ * missing), TALLY_E_CORRUPT (it is damaged, or its salt is missing),
  * TALLY_E_IO (it cannot be read), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err documents_get(const struct documents *store,
                                              const struct document_id *id,
