@@ -115,6 +115,7 @@ def erasure_and_snapshots():
     before = set(files())
     write("people")
     annotate("b", "--file=people --commit=people --out=people.proof")
+    annotate("b", "--file=card")  # an event with a commitment is the preferred target
     check(Path("people.salt").exists() and len(files()) == len(before) + 3, "--commit")
     tally("snapshot save snapshot --with-documents", says="0 missing")
     shutil.copytree("snapshot", "old")

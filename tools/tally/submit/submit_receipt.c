@@ -140,8 +140,11 @@ static enum tally_err tell(struct submit *submit, const struct tally_outcome *ou
         if (submit->out != NULL)
             (void)fprintf(cli->out, "receipt in %s%s\n", submit->out,
                           submit->has_trust ? ", verified" : ", not verified (no --trust)");
-        if (submit->deleted > 0)
-            out_line(cli, "documents", "%u deleted from the store", submit->deleted);
+        if (outcome->allowed && submit->pending.event.type == EVENT_ERASURE_EXECUTED)
+            out_line(
+                cli, "documents",
+                "%u deleted from this store; run 'tally documents purge' on every other copy",
+                submit->deleted);
         if (has_next(submit, outcome)) out_line(cli, "next", "%s", submit->next);
     }
     if (err != TALLY_OK || outcome->allowed) return err;

@@ -3,16 +3,23 @@
 #include <string.h>
 
 #include "client/workflow/find/find.h"
+#include "client/workflow/names.h"
+#include "client/workflow/notes.h"
 #include "client/workflow/out_values.h"
+#include "client/workflow/register/model_card.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+
+/* The kinds of the commitments that commands add themselves. */
+static const char own_kinds[] =
+    NOTES_REASON " " NOTES_COMMENT " " NAMES_KIND " " MODEL_CARD_KIND " " MODEL_CARD_FILES;
 
 /* How well an event fits a request. Only the events of the best rank are candidates. */
 enum rank {
     RANK_NONE,
     RANK_DOCUMENT,  /* it has a document */
-    RANK_COMMITTED, /* it has a commitment other than those that commands add themselves */
+    RANK_COMMITTED, /* it has a commitment that is not one of own_kinds */
     RANK_LISTED,    /* it has the first document of --commitments */
 };
 
@@ -30,8 +37,7 @@ static enum rank rank_of(const struct workflow_run *run, const struct event_docu
         if (!one->id.salted && !with_plain) continue;
         if (listed != NULL && strcmp(listed, out_hex(one->id.hash.bytes, hex)) == 0)
             return RANK_LISTED;
-        if (one->id.salted && !workflow_word_in("reason comment model-card name", one->role))
-            rank = RANK_COMMITTED;
+        if (one->id.salted && !workflow_word_in(own_kinds, one->role)) rank = RANK_COMMITTED;
         if (rank == RANK_NONE) rank = RANK_DOCUMENT;
     }
     return rank;
