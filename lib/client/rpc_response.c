@@ -8,6 +8,7 @@
 #include "client/rpc.h"
 #include "client/rpc_answer.h"
 #include "client/rpc_inputs.h"
+#include "client/rpc_metrics.h"
 #include "rpc.pb-c.h"
 
 static ProtobufCBinaryData data_of(const void *data, size_t size)
@@ -306,7 +307,9 @@ static bool fill_approvals(struct parts *parts, const struct tally_approvals_res
         to->approvals[i] = &approvals[i];
         if (!fill_approval(parts, &from->approvals[i], &approvals[i])) return false;
     }
-    if (!fill_duties(parts, from, to) || !rpc_inputs_fill(parts->arena, from, to)) return false;
+    if (!fill_duties(parts, from, to) || !rpc_inputs_fill(parts->arena, from, to) ||
+        !rpc_metrics_fill(parts->arena, from, to))
+        return false;
     return fill_data(parts, from->results, from->results_count, &to->n_results, &to->results);
 }
 

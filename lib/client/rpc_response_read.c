@@ -6,6 +6,7 @@
 #include "client/rpc.h"
 #include "client/rpc_answer.h"
 #include "client/rpc_inputs.h"
+#include "client/rpc_metrics.h"
 #include "rpc.pb-c.h"
 
 enum { CODE_MAX = 255 }; /* an exit status */
@@ -256,6 +257,7 @@ static enum tally_err take_approvals(struct arena *arena, const Tally__Approvals
     for (size_t i = 0; i < from->n_approvals && err == TALLY_OK; i++)
         err = take_approval(arena, from->approvals[i], &approvals[i], diag);
     if (err == TALLY_OK) err = rpc_inputs_take(arena, from, to, diag);
+    if (err == TALLY_OK) err = rpc_metrics_take(arena, from, to);
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < from->n_results; i++)
         if (from->results[i].len != 32)

@@ -73,6 +73,13 @@ const char *thresholds_fault(const struct thresholds *thresholds)
     return NULL;
 }
 
+bool thresholds_have_absolute(const struct thresholds *thresholds)
+{
+    for (uint32_t i = 0; i < thresholds->count; i++)
+        if (!threshold_is_relative(thresholds->items[i].kind)) return true;
+    return false;
+}
+
 bool thresholds_imply(const struct thresholds *strict, const struct thresholds *wanted)
 {
     for (uint32_t i = 0; i < wanted->count; i++) {

@@ -41,6 +41,8 @@ struct thresholds {
 int threshold_order(const struct threshold *a, const struct threshold *b);
 /* Why the list is not valid, as a static text; NULL if it is valid. */
 const char *thresholds_fault(const struct thresholds *thresholds);
+/* Does the list have a threshold that is not relative? */
+bool thresholds_have_absolute(const struct thresholds *thresholds);
 /* Does every result that meets `strict` also meet `wanted`, going by equal names and kinds? */
 bool thresholds_imply(const struct thresholds *strict, const struct thresholds *wanted);
 

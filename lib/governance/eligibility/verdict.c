@@ -79,6 +79,16 @@ static enum tally_err judge_concern(struct inquiry *inquiry, struct verdict *ver
 
 /* ---- the approval ---- */
 
+/* Relative limits are judged only by the approval itself, so they alone cannot make a later
+ * measured result a pass. */
+static bool may_pass(const struct verdict *verdict, const struct result *result,
+                     const struct thresholds *thresholds)
+{
+    if (!result->measured) return result->verdict == POLICY_VERDICT_PASSED;
+    return thresholds != NULL && thresholds->count > 0 &&
+           (result->index < verdict->stage.index || thresholds_have_absolute(thresholds));
+}
+
 enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict *verdict,
                                    uint8_t kind, const char *suite,
                                    const struct thresholds *thresholds, uint64_t others_before,
@@ -98,9 +108,8 @@ enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict
         bool counts = false;
 
         err = result_get(entries, root, i - 1, &result);
-        if (err != TALLY_OK ||
-            (result.verdict != POLICY_VERDICT_PASSED && !(limited && result.measured)) ||
-            result.kind != kind || result.index < ret_pass->index ||
+        if (err != TALLY_OK || !may_pass(verdict, &result, thresholds) || result.kind != kind ||
+            result.index < ret_pass->index ||
             (suite != NULL && !bytes_equal(result.suite, text_bytes(suite))) ||
             (result.owning_subject != model && result.index >= others_before))
             continue;

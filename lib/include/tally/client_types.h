@@ -424,6 +424,32 @@ struct tally_training_content {
     uint8_t hash[32];     /* Its manifest root, or the content key of one of its digests. */
 };
 
+/* A metric of the newest evaluation of a suite, beside one threshold. Numbers are exact
+ * decimals as text. A text that does not apply is "". */
+struct tally_metric {
+    const char *category;     /* The category of the evaluation, such as "quality". */
+    const char *suite;        /* The suite of the evaluation. */
+    const char *name;         /* The name of the metric. */
+    const char *group;        /* The group, such as "sex=female"; "" for the overall value. */
+    const char *value;        /* The measured value; for "max_gap", the gap between groups. */
+    const char *value_in_use; /* The value of the version in use in the same test. */
+    /* "at_least", "at_most", "max_gap", "max_drop" or "max_rise"; "" if there is no limit. */
+    const char *threshold;
+    const char *limit;   /* The limit of the threshold. */
+    const char *outcome; /* "met", "missed", "lacking" or "no_baseline". */
+};
+
+/* The metrics of a version, for its approval in one environment. */
+struct tally_approval_metrics {
+    /* The subject of the version that they are compared with; "" if there is none. */
+    const char *version_in_use;
+    /* One entry for each threshold of the policy, and then one for each other metric. */
+    const struct tally_metric *items;
+    size_t count;
+    /* At most this many further entries did not fit into the response. */
+    uint32_t omitted;
+};
+
 /* The result of tally_client_approvals(). */
 struct tally_approvals_result {
     /* One entry for each request, in no particular order. If the query names a version and an
@@ -450,6 +476,9 @@ struct tally_approvals_result {
     /* If the query names a version, at most 512 hashes of its training data. */
     const struct tally_training_content *training;
     size_t training_count;
+    /* One entry for each of `approvals`, in the same order. They are empty below feature level
+     * 4, while no policy is in force, and for a request that is stuck. */
+    const struct tally_approval_metrics *metrics;
 };
 
 /* The result of a dry run with tally_client_ask(). */

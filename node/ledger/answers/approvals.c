@@ -8,6 +8,7 @@
 #include "governance/state/terms.h"
 #include "ledger/answers/duties.h"
 #include "ledger/answers/gate.h"
+#include "ledger/answers/metric_rows.h"
 #include "ledger/answers/recipes.h"
 #include "ledger/answers/version_inputs.h"
 #include "ledger/read/read.h"
@@ -30,6 +31,7 @@ struct asking {
     struct gate gate;
     struct arena *scratch; /* of one leaf */
     struct tally_approval rows[PAGE + 1];
+    struct tally_approval_metrics metrics[PAGE + 1]; /* of each row */
     size_t count;
 };
 
@@ -134,6 +136,19 @@ static enum tally_err put_request(struct asking *asking, const struct tally_hash
                            : err;
 }
 
+/* Call it after gate_try(), which gathers the facts unless the request is stuck. */
+static enum tally_err put_metrics(struct asking *asking, const struct tally_approval *row)
+{
+    const struct decide_governed *governed = &asking->gate.facts->facts.governed;
+    struct tally_approval_metrics *metrics = &asking->metrics[asking->count];
+
+    *metrics = (struct tally_approval_metrics){.version_in_use = ""};
+    if (row->stuck[0] != '\0' || governed->policy == NULL || governed->too_many)
+        return TALLY_OK;
+    return metric_rows_of(governed->policy, governed->view, asking->gate.govern.entries.arena,
+                          metrics);
+}
+
 /* Add a version in an environment, with a request for it unless `name` is NULL. */
 static enum tally_err add_row(struct asking *asking, const char *version,
                               const char *environment, const struct tally_hash *name,
@@ -155,6 +170,7 @@ static enum tally_err add_row(struct asking *asking, const char *version,
     if (err == TALLY_OK && row->stuck[0] == '\0') err = gate_try(&asking->gate, row, votes);
     if (err == TALLY_OK && row->stuck[0] == '\0' && name != NULL)
         err = gate_add_notices(&asking->gate, row);
+    if (err == TALLY_OK) err = put_metrics(asking, row);
     if (err == TALLY_OK) asking->count++;
     return err;
 }
@@ -361,6 +377,7 @@ enum tally_err ledger_approvals(struct store *store, struct arena *arena,
         err =
             is_named(query->version) ? add_version(asking, &result) : add_all(asking, &result);
     result.approvals = asking->rows;
+    result.metrics = asking->metrics;
     result.approvals_count = asking->count;
     result.size = applied.size;
     memcpy(result.policy_digest, asking->gate.digest.bytes, sizeof result.policy_digest);

@@ -7,6 +7,7 @@
 #include "cli/out.h"
 #include "report/document_view.h"
 #include "report/request_licences.h"
+#include "report/request_metrics.h"
 
 enum { LINE_SIZE = 1024, TEXT_LINES_MAX = 40 };
 
@@ -21,9 +22,11 @@ static void print_documents(struct cli *cli, const char *label, const json_t *ow
         document_view_print(cli->out, label, json_array_get(list, i), TEXT_LINES_MAX);
 }
 
-static void print_result(struct cli *cli, const json_t *result)
+/* The metrics are left out if the page has a table of them. */
+static void print_result(struct cli *cli, const json_t *result, bool has_table)
 {
-    const json_t *metrics = json_object_get(result, "metrics"), *value = NULL;
+    const json_t *metrics = has_table ? NULL : json_object_get(result, "metrics"),
+                 *value = NULL;
     const char *name = NULL;
     char line[LINE_SIZE];
     size_t at = (size_t)snprintf(
@@ -41,7 +44,7 @@ static void print_result(struct cli *cli, const json_t *result)
     print_documents(cli, CONTINUED, result);
 }
 
-static void print_facts(struct cli *cli, const json_t *facts)
+static void print_facts(struct cli *cli, const json_t *facts, bool has_table)
 {
     const json_t *item = NULL, *base = json_object_get(facts, "base");
     const json_t *config = json_object_get(facts, "config");
@@ -73,7 +76,7 @@ static void print_facts(struct cli *cli, const json_t *facts)
         out_line(cli, "  result", "no result is recorded");
     json_array_foreach(json_object_get(facts, "results"), i, item)
     {
-        print_result(cli, item);
+        print_result(cli, item, has_table);
     }
 }
 
@@ -207,7 +210,9 @@ static void print_page(struct cli *cli, const json_t *row)
                  "the version is already approved there; this replaces that approval");
     print_warnings(cli, row);
     print_purpose(cli, row);
-    print_facts(cli, json_object_get(row, "facts"));
+    print_facts(cli, json_object_get(row, "facts"),
+                json_array_size(json_object_get(row, "metrics")) > 0);
+    request_metrics_print(cli, row);
     print_active(cli, json_object_get(row, "active"));
     print_opinions(cli, row);
     if (out_text_in(row, "tier")[0] != '\0')

@@ -11,6 +11,7 @@
 #include "log/cluster.h"
 #include "report/dossier.h"
 #include "report/request_licences.h"
+#include "report/request_metrics.h"
 #include "report/review_documents.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
@@ -145,7 +146,8 @@ static void insert(json_t *list, json_t *row)
     (void)json_array_insert_new(list, at, row);
 }
 
-static enum tally_err add_request(struct inbox *inbox, const struct tally_approval *request)
+static enum tally_err add_request(struct inbox *inbox, const struct tally_approval *request,
+                                  const struct tally_approval_metrics *metrics)
 {
     static const uint8_t none[TALLY_HASH_BYTES];
     const char *why = not_for_me(inbox, request);
@@ -176,6 +178,7 @@ static enum tally_err add_request(struct inbox *inbox, const struct tally_approv
     if (memcmp(request->transition, none, sizeof none) != 0)
         (void)json_object_set_new(row, "renewal", json_true());
     add_demands(request, row);
+    if (metrics != NULL) request_metrics_add(metrics, row);
     insert(inbox->requests, row);
     return TALLY_OK;
 }
@@ -210,7 +213,8 @@ static enum tally_err list_all(struct inbox *inbox)
         err = cluster_calls->approvals(inbox->client, &query, &result, inbox->diag);
         if (err != TALLY_OK) return err;
         for (size_t i = 0; i < result->approvals_count && err == TALLY_OK; i++)
-            err = add_request(inbox, &result->approvals[i]);
+            err = add_request(inbox, &result->approvals[i],
+                              result->metrics == NULL ? NULL : &result->metrics[i]);
         for (size_t i = 0; i < result->duties_count; i++) add_duty(inbox, &result->duties[i]);
         (void)snprintf(after, sizeof after, "%s", result->next);
         cluster_calls->free_result(result);

@@ -44,7 +44,9 @@ static enum tally_err by_requirement(struct work *work, const struct requirement
     struct threshold_miss miss;
     char text[THRESHOLD_TEXT_SIZE];
     bool demanded = requirement->suite[0] != '\0';
-    enum recheck found = RECHECK_MET;
+    /* Relative limits are not judged here, so they alone cannot make a result a pass. */
+    enum recheck found =
+        thresholds_have_absolute(&requirement->thresholds) ? RECHECK_MET : RECHECK_NONE;
     enum tally_err err = TALLY_OK;
 
     if (!requirement_limits(requirement, work->kind, text_bytes(work->event->judged.suite)))

@@ -1,0 +1,20 @@
+/* rpc_metrics - Converts the metrics of an approvals result to and from their messages. Results
+ * live in the arena and borrow from the argument. Thread-safe. */
+#ifndef CLIENT_RPC_METRICS_H
+#define CLIENT_RPC_METRICS_H
+
+#include <tally/client.h>
+
+#include "base/arena.h"
+
+struct Tally__ApprovalsResponse;
+
+/* Complete the approvals that `to` already has. Returns false if memory runs out. */
+bool rpc_metrics_fill(struct arena *arena, const struct tally_approvals_result *from,
+                      struct Tally__ApprovalsResponse *to);
+/* Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err rpc_metrics_take(struct arena *arena,
+                                                const struct Tally__ApprovalsResponse *from,
+                                                struct tally_approvals_result *to);
+
+#endif
