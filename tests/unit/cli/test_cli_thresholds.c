@@ -47,7 +47,8 @@ static const char *gate(const char *clause)
 
 static void evaluate(const char *version, const char *result, const char *metrics)
 {
-    team_do("eve", EVALUATE "--version=%s --result=%s --metrics=%s", version, result, metrics);
+    team_do("eve", EVALUATE "--json --version=%s --result=%s --metrics=%s", version, result,
+            metrics);
 }
 
 static void must_be_denied(const char *version, const char *reason)
@@ -58,13 +59,13 @@ static void must_be_denied(const char *version, const char *reason)
     team_denied("ops", reason, line);
 }
 
-/* The hash of the event that the last command recorded. */
+/* The hash of the event that the last command recorded and printed as JSON. */
 static const char *last_event(void)
 {
     static char hash[65];
-    const char *line = strstr(cli_run_out, "\nevent ");
+    const char *member = strstr(cli_run_out, "\"event_hash\": ");
 
-    ck_assert_msg(line != NULL && sscanf(line, " event %64s", hash) == 1, "%s", cli_run_out);
+    ck_assert_msg(member != NULL && sscanf(member, "%*s \"%64s", hash) == 1, "%s", cli_run_out);
     return hash;
 }
 
@@ -92,6 +93,8 @@ START_TEST(a_typed_pass_does_not_override_a_threshold)
     evaluate("m/1", "failed", "auc=0.9");
     must_be_denied("m/1", "worse than the required verdict");
     evaluate("m/1", "measured", "auc=8e-1");
+    must_be_denied("m/1", "bytes_failed");
+    evaluate("m/1", "passed", "auc=8e-1");
     team_approve("m/1");
     team_answer("a", "yes");
 }
@@ -183,6 +186,8 @@ START_TEST(a_later_miss_is_a_failure)
         "  - {id: 1200, permit: gate, events: [stage.transitioned], clauses: [" AUC "]}\n";
 
     publish(_i == 0 ? gate(AUC) : permit);
+    evaluate("m/1", "passed", "auc=0.51");
+    must_be_denied("m/1", "in suite holdout, auc is 0.51, ");
     evaluate("m/1", "measured", "auc=0.9");
     team_approve("m/1");
     publish("  - {id: 1100, permit: all}\n");
@@ -197,8 +202,10 @@ START_TEST(a_later_miss_is_a_failure)
     evaluate("m/1", "measured", "auc=0.8");
     team_answer("a", "yes");
     evaluate("m/1", "measured", "auc=0.1");
+    const char *failure = last_event();
+
     team_answer("a", "evaluation_failed");
-    team_do("ria+rob", "override --version=m/1 --event=%s", last_event());
+    team_do("ria+rob", "override --subject=model/m/version/1 --event=%s", failure);
     team_answer("a", "yes");
 }
 END_TEST

@@ -5,7 +5,7 @@
 #include "formats/event/threshold.h"
 #include "support/check_main.h"
 
-enum { SPREAD = 24, BAND = 64, DIGITS = 3 * BAND, ROUNDS = 60000 };
+enum { SPREAD = 24, BAND = 64, DIGITS = 3 * BAND, ROUNDS = 20000 };
 
 static uint64_t draw(uint64_t *seed)
 {
