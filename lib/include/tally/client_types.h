@@ -445,6 +445,7 @@ struct tally_approval_metrics {
     const char *version_in_use;
     /* One entry for each threshold of the policy, and then one for each other metric. */
     const struct tally_metric *items;
+    /* The number of entries. */
     size_t count;
     /* At most this many further entries did not fit into the response. */
     uint32_t omitted;

@@ -205,7 +205,8 @@ START_TEST(a_later_miss_is_a_failure)
     const char *failure = last_event();
 
     team_answer("a", "evaluation_failed");
-    team_do("ria+rob", "override --subject=model/m/version/1 --event=%s", failure);
+    team_do("ria+rob", "override --subject=model/m/version/1 --file=report --event=%s",
+            failure);
     team_answer("a", "yes");
 }
 END_TEST
