@@ -71,7 +71,25 @@ TALLY_API TALLY_NODISCARD enum tally_err
 tally_workflow_make(struct tally_client *client, const struct tally_workflow *workflow,
                     char **ret_event, struct tally_diag *diag);
 
-/* Frees a result of tally_workflow_make(). NULL is accepted. */
+/* Lists the delegations to `principal` ("principal/<id>", or NULL for all) as a JSON array,
+ * including those that have ended. Its objects are those of `tally delegation list --json`. The
+ * list is an unverified response. Free it with tally_event_free(). The errors are those of
+ * tally/client.h. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_delegations_list(struct tally_client *client,
+                                                                const char *principal,
+                                                                char **ret_json,
+                                                                struct tally_diag *diag);
+
+/* Explains why no delegation covers an encoded event that failed the rule `responsibility`. The
+ * result is a JSON array of sentences, of which the last is the remedy. It is empty below
+ * feature level 4, and if no node responds. Free it with tally_event_free(). The errors are
+ * TALLY_E_MALFORMED, TALLY_E_TOO_LARGE and TALLY_E_NO_MEMORY. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_delegations_explain(struct tally_client *client,
+                                                                   const void *event,
+                                                                   size_t size, char **ret_json,
+                                                                   struct tally_diag *diag);
+
+/* Frees a result of the functions above. NULL is accepted. */
 TALLY_API void tally_event_free(char *event);
 
 #ifdef __cplusplus

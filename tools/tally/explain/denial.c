@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "cli/out.h"
-#include "explain/delegations.h"
+#include "client/workflow/delegations_text.h"
 #include "explain/unmet_evidence.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rules/rules.h"

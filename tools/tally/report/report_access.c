@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "cli/out.h"
+#include "client/workflow/delegations_text.h"
 #include "crypto/sign.h"
-#include "explain/delegations.h"
 #include "report/report.h"
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };

@@ -3,9 +3,9 @@
 
 #include "base/os/clock.h"
 #include "cli/out.h"
+#include "client/workflow/delegations_text.h"
 #include "client/workflow/workflow.h"
 #include "command/commands.h"
-#include "explain/delegations.h"
 #include "log/cluster.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
