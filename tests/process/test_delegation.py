@@ -109,8 +109,8 @@ def granting(story):
 
 
 def working(story):
-    events = "train,release,version.quarantined,version.deprecated,deployment.started"
-    grant = story.grant(terms=f"--scope=model/scorer,endpoint --events={events} --expires=90d")
+    events = "train,release,version.quarantined,version.deprecated"
+    grant = story.grant(terms=f"--scope=model/scorer --events={events} --expires=90d")
     story.does("ci", "model create --model=scorer --owner=author --risk-tier=low")
     made = story.does("ci", "register --model=scorer --version=1 --base=base/tiny-llama adapter")
     story.cluster.wait()
@@ -132,13 +132,32 @@ def working(story):
     story.does("ci", "promote" + where)
 
     # A deployment needs both its endpoint and its version in the scope.
-    story.does("deployer", "endpoint register --endpoint=api --environment=production")
+    endpoint = "--endpoint=api --environment=production --kind=online"
+    story.does("deployer", "endpoint register " + endpoint)
     story.fails("author", "delegation revoke --principal=ci", "delegation_not_yours")
     story.does("approver", "delegation revoke --principal=ci")
     story.grant(terms="--scope=endpoint --events=deploy --expires=90d")
     story.fails("ci", "deploy start --endpoint=api --version=scorer/1", "not cover model/scorer")
     story.does("admin", "delegation revoke --principal=ci")
     return grant
+
+
+def no_authority(story):
+    """The giver of a version's maker is no maker, and so cannot add inputs that end approvals."""
+    Path(story.cluster.path("data")).mkdir()
+    Path(story.cluster.path("data/rows")).write_text("rows")
+    story.does("approver", "dataset register --dataset=other --licence=mit data")
+    for model, inputs in (("copy", "--trained-on=other"), ("later", "")):
+        story.does("approver", f"model create --model={model} --owner=author --risk-tier=low")
+        version = f"--model={model} --version=1 --base=base/tiny-llama {inputs}"
+        story.does("approver", f"register {version} adapter")
+    where = " --version=later/1 --environment=production"
+    for who, command in (("author", "request"), ("second", "approve"), ("author", "promote")):
+        story.does(who, command + where)
+    story.does("author", "dataset quarantine --dataset=other --cause=privacy")
+    question = f"check {where} --json adapter".split()
+    answer = story.cluster.tally(*question, cwd=story.cluster.dir)
+    check(answer.status == 0 and "outside_finding" in answer.text, answer.text)
 
 
 def ending(story):
@@ -198,6 +217,7 @@ def main(policy):
         set_up(story)
         granting(story)
         first = working(story)
+        no_authority(story)
         ending(story)
         expiring(story)
         compromised(story, first)
