@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import uuid
 from pathlib import Path
 from typing import NamedTuple
 
@@ -40,6 +41,18 @@ def cluster(tmp_path_factory):
 def ledger(cluster):
     with tally_ledger.connect(key=cluster.key("author")) as connected:
         yield connected
+
+
+@pytest.fixture
+def service(cluster, tmp_path):
+    """The name and key file of a new service, for which author is responsible."""
+    name, key = f"ci-{uuid.uuid4().hex[:8]}", tmp_path / "service.key"
+    good("tally", "keygen", f"--name={name}", f"--out={key}")
+    with tally_ledger.connect(key=cluster.key("admin")) as admin:
+        admin.command("principal register", principal=name, kind="service")
+        admin.command("key enrol", principal=name, public_key=f"{key}.pub")
+        admin.command("principal update", principal=name, responsible="author")
+    return name, key
 
 
 class Adapter(NamedTuple):

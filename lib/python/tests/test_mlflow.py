@@ -142,6 +142,34 @@ def test_versions_aliases_and_their_end_are_on_record(server, source):
     assert len(recorded(f"{subject}-2")) == 2
 
 
+def test_a_delegated_server_needs_no_key_of_a_person(server, source, ledger, service, monkeypatch):
+    name, key = service
+    monkeypatch.setenv("TALLY_KEY", str(key))
+    monkeypatch.delenv("TALLY_USERS")
+    monkeypatch.setattr("tally_ledger.mlflow.caller", lambda: "somebody")
+    store = server.store
+    store.create_registered_model(name, [RegisteredModelTag("tally.base", "tiny-llama")])
+
+    def add():
+        return store.create_model_version(name, source.uri, source.run).version
+
+    with pytest.raises(MlflowException, match="TALLY_DELEGATED"):
+        add()
+    monkeypatch.setenv("TALLY_DELEGATED", "true")
+    with pytest.raises(MlflowException, match="has no current delegation"):
+        add()
+    events = "train,alias.set,alias.removed,retire"  # as in the guide
+    terms = {"scope": "model,base/none", "events": events, "expires": "180d"}
+    ledger.command("delegation grant", principal=name, **terms)
+    store.set_registered_model_alias(name, "good", add())
+    store.delete_registered_model(name)
+    events = recorded(f"model/{name}")
+    assert len(events) == 6
+    assert {(one["actor"], one.get("on_behalf_of")) for one in events} == {
+        (f"principal/{name}", None)
+    }
+
+
 def test_a_refused_alias_is_a_403_with_the_reason(server, source, cluster):
     add_model(server, source, "gated")
     with pytest.raises(MlflowException, match="not approved for the environment") as refused:

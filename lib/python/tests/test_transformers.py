@@ -15,6 +15,7 @@ except ImportError:
     stand_in.TrainerCallback = object
     sys.modules["transformers"] = stand_in
 
+import tally_ledger
 from tally_ledger.errors import InvalidError, MismatchError
 from tally_ledger.transformers import Run
 
@@ -35,6 +36,20 @@ def test_a_run_is_on_record_from_start_to_end(adapter, ledger, start):
     assert receipt.type == "run.completed"
     effort = receipt.record["event"]["event"]["run_completed"]["effort"]
     assert effort["compute_flop"] == {"value": 12, "exponent": 17}
+
+
+def test_a_delegated_service_records_a_run_alone(adapter, ledger, service, start):
+    name, key = service
+    terms = {"scope": "model/scorer", "events": "train", "expires": "1d"}
+    ledger.command("delegation grant", principal=name, **terms)
+    with (
+        tally_ledger.connect(key=key) as job,
+        Run(job, "scorer/unattended", base="tiny-llama", method="lora") as run,
+    ):
+        start(run)
+        receipt = run.complete(adapter.folder)
+    assert (receipt.type, receipt.actor) == ("run.completed", f"principal/{name}")
+    assert len(receipt.record["event"]["signers"]) == 1
 
 
 @pytest.mark.usefixtures("adapter")

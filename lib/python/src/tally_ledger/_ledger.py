@@ -520,6 +520,17 @@ class Ledger:
         with self._client() as client:
             return Store(self._documents, self._trust, client).read(digest)
 
+    @waits
+    def delegations(self, principal: str | None = None) -> list[dict[str, Any]]:
+        """List the delegations to a service, or to all, as `tally delegation list --all` does.
+
+        Each has the keys `principal`, `giver`, `status`, `scopes`, `events` and `expires`, among
+        others. Only the status "active" covers events. The list is an unverified response.
+        """
+        keep: list[Any] = []
+        name = principal and "principal/" + principal.removeprefix("principal/")
+        return list(self._json(lib.tally_delegations_list, chars(name, keep)))
+
     def follow(
         self, start: int = 0, *, subject: str = "", wait: bool = True
     ) -> Iterator[dict[str, Any]]:
@@ -624,9 +635,27 @@ class Ledger:
         with contextlib.suppress(TallyError if record_denial else MalformedError):
             allowed, rules, why = self._ask(_dry_run, lib.tally_client_ask, event.data, event.size)
             if rules and not record_denial:
-                raise _explained(denied(rules), why)
+                raise _explained(self._denied(rules, event), why)
             return allowed, why
         return True, ""
+
+    def _denied(self, rules: tuple[int, ...], event: Any) -> DeniedError:
+        """Return the denial, with the reason why no delegation covers the event."""
+        denial = denied(rules)
+        if "responsibility" not in denial.rules:
+            return denial
+        causes = self._json(lib.tally_delegations_explain, event.data, event.size)
+        return denied(rules, advice=causes)
+
+    def _json(self, function: Any, *arguments: Any) -> Any:
+        """Call a function of tally/workflow.h, and parse the JSON that it returns."""
+        made = ffi.new("char **")
+        with self._client() as client:
+            call(function, client, *arguments, made)
+        try:
+            return json.loads(text(made[0]))
+        finally:
+            lib.tally_event_free(made[0])
 
 
 class Pages:

@@ -80,12 +80,15 @@ def failed(count: int, numbers: Any) -> tuple[int, ...]:
     return tuple(numbers[i] for i in range(count))
 
 
-def denied(rules: tuple[int, ...], receipt: Receipt | None = None) -> DeniedError:
+def denied(
+    rules: tuple[int, ...], receipt: Receipt | None = None, advice: list[str] | None = None
+) -> DeniedError:
     """Return a DeniedError that describes the failed rules and their remedies."""
     infos = [lib.tally_rule(number) for number in rules]
+    remedies = [text(info.remedy) for info in infos if info.remedy[0] != b"\0"]
     return DeniedError(
         "; ".join(f"{text(info.text)} ({text(info.name)})" for info in infos),
-        "; ".join(text(info.remedy) for info in infos if info.remedy[0] != b"\0"),
+        "; ".join([*remedies, *(advice or [])]),
         [text(info.name) for info in infos],
         receipt,
     )

@@ -67,6 +67,7 @@ class Ledger:
     command = _awaited(_ledger.Ledger.command)
     draft = _awaited(_ledger.Ledger.draft)
     document = _awaited(_ledger.Ledger.document)
+    delegations = _awaited(_ledger.Ledger.delegations)
     status = _awaited(_ledger.Ledger.status)
     verify = _awaited(_ledger.Ledger.verify)
     approved = _awaited(_ledger.Ledger.approved)

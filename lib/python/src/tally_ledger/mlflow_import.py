@@ -106,7 +106,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--registry-store-uri", required=True, metavar="URI", help="as for `mlflow server`")
     add("--backend-store-uri", metavar="URI", help="as for the server (default: the registry)")
     add("--artifacts-destination", metavar="URI", help="as for the server, if it proxies artifacts")
-    add("--user", help="act on behalf of this user in TALLY_USERS, as a service's key must")
+    add("--user", help="act on behalf of this user in TALLY_USERS, if there is no delegation")
     add("--model", action="append", default=[], help="import only this model; may be repeated")
     add("--dry-run", action="store_true", help="check the files and bases, and write nothing")
     add("--json", action="store_true", help="print one JSON object for each item")

@@ -328,13 +328,16 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
     # ---- the ledger ----
 
     def _ledger(self, person: str | None) -> Ledger:
-        """Connect with the server's key, and with the key of the user for whom it acts."""
+        """Connect with the server's key and, unless it has a delegation, with the user's key."""
         keys: list[Any] = [setting("TALLY_KEY")]
-        if person:
+        # A delegated event does not name the user, so the operator must opt in.
+        if person and (setting("TALLY_DELEGATED") or "").lower() not in ("1", "true"):
             file = Path(setting("TALLY_USERS") or "", person)
             if not setting("TALLY_USERS") or file.name != person or not file.is_file():
                 raise InvalidError(
                     f"the MLflow server has no key to act on behalf of {person}",
+                    "give the server a delegation with `tally delegation grant` and set "
+                    "TALLY_DELEGATED=true; or "
                     f"run `tally keygen --name={person} --out={person}` in the folder "
                     "TALLY_USERS, and enrol the key with `tally key enrol`",
                 )
