@@ -143,7 +143,7 @@ def working(story):
 
 
 def no_authority(story):
-    """The giver of a version's maker is no maker, and so cannot add inputs that end approvals."""
+    """A giver is not a maker, so the inputs that the giver names end no approval."""
     Path(story.cluster.path("data")).mkdir()
     Path(story.cluster.path("data/rows")).write_text("rows")
     story.does("approver", "dataset register --dataset=other --licence=mit data")

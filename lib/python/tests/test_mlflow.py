@@ -151,17 +151,15 @@ def test_a_delegated_server_needs_no_key_of_a_person(server, source, ledger, ser
     store.create_registered_model(name, [RegisteredModelTag("tally.base", "tiny-llama")])
 
     def add():
-        return store.create_model_version(name, source.uri, source.run).version
+        return store.create_model_version(name, source.uri, source.run)
 
-    with pytest.raises(MlflowException, match="TALLY_DELEGATED"):
-        add()
+    assert "TALLY_DELEGATED" in add().status_message
     monkeypatch.setenv("TALLY_DELEGATED", "true")
-    with pytest.raises(MlflowException, match="has no current delegation"):
-        add()
+    assert "has no current delegation" in add().status_message
     events = "train,alias.set,alias.removed,retire"  # as in the guide
     terms = {"scope": "model,base/none", "events": events, "expires": "180d"}
     ledger.command("delegation grant", principal=name, **terms)
-    store.set_registered_model_alias(name, "good", add())
+    store.set_registered_model_alias(name, "good", add().version)
     store.delete_registered_model(name)
     events = recorded(f"model/{name}")
     assert len(events) == 6
