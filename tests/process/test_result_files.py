@@ -175,6 +175,8 @@ def plain_files():
         ("metric;value\nrows;1.234\nauc;0,9", "decimals or thousands"),
         ("auc;rows\n0,9;1.234,5", "not a number"),
         ("metric,value\nauc,0.9\nauc,0.5", "several values of auc"),
+        ("sex,auc\nfemale,0.5\nmale,0.5\nTotal,1", "line 4 is labelled 'Total'"),
+        ("group,auc\nfemale,0.5\nsum,0.5", "line 3 is labelled 'sum'"),
         ("metric,value\nauc,-inf", "auc is -inf"),
         ("sex,auc\nfemale,\nmale,0.9\nother,0.9", "auc for sex=female is missing"),
         ('metric,value\n"auc,0.9', "quotation mark"),
@@ -203,6 +205,8 @@ def options():
     got = [payload[key] for key in ("suite", "suite_digest", "tool", "result")]
     check(got == ["s", own, "t", "RESULT_FAILED"], f"options have priority: {payload}")
     refused(report, "cannot be combined", "--metrics=auc=1")
+    for line in (f"--suite=s --tests={report}", "--result=passed", "--suite=s --metrics=a=1"):
+        check(tally(f"{EVALUATE} {line}").status == 64, f"{line} is a usage error")
     pdf = saved("%PDF-1.7\n\0", "report.pdf")
     refused(pdf, "--suite is missing, and report.pdf is not a result file")
     typed = draft(pdf, "--suite=s", f"--tests={pdf}", "--metrics=F1=0.5,acc,none=1e-05")
@@ -212,7 +216,9 @@ def options():
 
     payload = draft(report, command=MONITOR)
     check(payload["outcome"].endswith("MEASURED") and len(values(payload)) == 1, f"{payload}")
-    check(len(values(draft(report, "--outcome=within", command=MONITOR))) == 1, "typed outcome")
+    for text, count in (("metric,value\npsi,0.1", 1), ("customer,debt\nann,5\nbo,7", 0)):
+        got = values(draft(saved(text), "--outcome=within", command=MONITOR))
+        check(len(got) == count, f"with a typed outcome, {text!r} gave {got}")
     for file in (pdf, saved("{", "broken.json"), saved('{"psi": NaN}', "nan.json"), own, "adapter"):
         check(not values(draft(file, "--outcome=within", command=MONITOR)), f"{file}")
         refused(file, file[:8], command=MONITOR)

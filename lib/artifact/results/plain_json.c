@@ -113,6 +113,7 @@ void plain_json_read(struct reader *reader, struct elements document, bool is_ar
     const struct elements groups = element_enter(reader, document, "groups");
 
     reader->results->tool = element_text(reader, element_get(document, "tool"));
+    reader->results->certain = metrics.kind == JSON_KIND_OBJECT;
     if (metrics.kind == JSON_KIND_ARRAY)
         add_records(reader, suite, element_open(reader, metrics));
     else if (metrics.kind == JSON_KIND_OBJECT)

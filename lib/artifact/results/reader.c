@@ -86,7 +86,7 @@ void reader_add(struct reader *reader, struct results_task *task, const char *na
         reader_fail(reader, TALLY_E_INVALID,
                     "the value of %.128s is '%.60s', which is not a number", name, written);
     if (task == NULL || !count_value(reader)) return;
-    if (reader_word_in("overall all total", group)) metric.group = "";
+    if (reader_word_in("overall all", group)) metric.group = "";
     metric.number = reader_text(reader, "%s", number);
     struct results_metric *metrics = reader_allocated(
         reader, arena_grow(reader->arena, task->metrics, task->metrics_count, sizeof metric));

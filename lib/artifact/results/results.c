@@ -156,6 +156,8 @@ enum tally_err results_read(const char *path, struct arena *arena, struct result
         meant |= read_file(&reader, fd, (uint64_t)info.st_size);
     if (fd >= 0) (void)close(fd);
     reader_finish(&reader);
+    ret_results->certain |=
+        ret_results->format == RESULTS_HARNESS || ret_results->format == RESULTS_INSPECT;
     if (meant || reader.err == TALLY_OK || reader.err == TALLY_E_IO ||
         reader.err == TALLY_E_NOT_FOUND)
         return reader.err;

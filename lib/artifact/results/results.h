@@ -58,6 +58,7 @@ struct results_task {
 struct results {
     enum results_format format; /* also set after an error */
     const char *tool;           /* its name and version, or "" */
+    bool certain; /* it is a tool's file, or has "metrics", or "metric" and "value" */
     struct results_task *tasks;
     uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */
     struct tally_hash file_digest; /* of the bytes that were parsed; zero for an archive */

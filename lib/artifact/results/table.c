@@ -105,6 +105,18 @@ static void add_cell(const struct layout *layout, uint32_t row, int column, cons
                    group, number);
 }
 
+/* A spreadsheet's row of totals holds sums, which would pass a lower limit too easily. */
+static void refuse_total(const struct layout *layout, uint32_t row, int column)
+{
+    const char *cell = cell_at(layout, row, column);
+
+    if (reader_word_in("total totals sum", cell))
+        reader_fail(layout->reader, TALLY_E_INVALID,
+                    "%s is labelled '%s', which may be a sum of the other rows; remove it, or "
+                    "label it 'overall' if it has the values for all samples",
+                    row_name(layout, row), cell);
+}
+
 /* ---- columns ------------------------------------------------------------------------- */
 
 static int find_column(const struct layout *layout, const char *names)
@@ -132,7 +144,11 @@ static bool find_long_columns(struct layout *layout)
     if (layout->name == NO_COLUMN) layout->name = find_column(layout, "name key");
     layout->value = find_column(layout, "value metric_value");
     if (layout->value == NO_COLUMN) layout->value = find_column(layout, "score result");
-    if (layout->name != NO_COLUMN && layout->value != NO_COLUMN) return true;
+    if (layout->name != NO_COLUMN && layout->value != NO_COLUMN) {
+        layout->reader->results->certain |=
+            reader_word_in("metric metrics metric_name", header->cells[layout->name]);
+        return true;
+    }
     /* Names and values without a header, or a pandas Series with the header ",0". */
     if (header->count != 2 || layout->table->separator == 0) return false;
     if (layout->name != 0 && !is_number(header->cells[1])) return false;
@@ -171,8 +187,9 @@ static const char *group_of(const struct layout *layout, uint32_t row, const enu
         const char *title = cell_at(layout, 0, column), *cell = cell_at(layout, row, column);
 
         if (roles[column] != ROLE_GROUP || cell[0] == '\0' ||
-            reader_word_in("overall all total", cell))
+            reader_word_in("overall all", cell))
             continue;
+        refuse_total(layout, row, column);
         group = reader_text(layout->reader, "%s%s%s%s%s", group, group[0] == '\0' ? "" : ",",
                             title, title[0] == '\0' ? "" : "=", cell);
     }
@@ -217,6 +234,7 @@ void table_read(struct reader *reader, const struct table *table, const char *su
 
     layout.group = find_column(&layout, "group slice subgroup");
     layout.suite = find_column(&layout, "suite task");
+    for (uint32_t row = 1; row < table->count; row++) refuse_total(&layout, row, layout.group);
     if (!find_long_columns(&layout)) {
         read_wide(&layout, suite);
         return;

@@ -310,9 +310,8 @@ static enum tally_err take_evaluation_file(struct report *report)
     if (err != TALLY_OK) return err;
     if (report->results.format == RESULTS_OTHER) {
         if (!workflow_has(run, "metrics") && workflow_has(run, "result"))
-            context_note(run->context,
-                         "no metrics were read from %s, which is not a result file",
-                         report->path);
+            context_note(run->context, "no metrics were read from %s: %s", report->path,
+                         report->results.why);
         return find_require_level(run, LEVEL_ELIGIBILITY, "--report without a result file");
     }
     if (workflow_has(run, "metrics"))
@@ -338,27 +337,37 @@ enum tally_err take_evaluation(struct workflow_run *run)
     return err;
 }
 
+/* Reports the faults of a file that is certainly meant as results, and ignores all others. */
 static void say_as_note(void *context, enum tally_err err, const char *text)
 {
-    const struct workflow_run *run = context;
+    const struct report *report = context;
 
-    context_note(run->context, "%s%s",
-                 err == TALLY_OK ? "" : "no metrics are recorded: ", text);
+    if (report->results.certain)
+        context_note(report->run->context, "%s%s",
+                     err == TALLY_OK ? "" : "no metrics are recorded: ", text);
 }
 
+/* With a typed outcome the report may be any file. It must then neither cause an error, nor
+ * have its content copied into the ledger because it happens to be a table. */
 static enum tally_err take_monitoring_file(struct report *report)
 {
     struct workflow_run *run = report->run;
     const char *outcome = json_string_value(json_object_get(run->payload, "outcome"));
     const bool typed = outcome != NULL && strcmp(outcome, "MONITORING_OUTCOME_MEASURED") != 0;
-    const struct command_context notes = {.say = say_as_note, .context = run};
+    const struct command_context notes = {.say = say_as_note, .context = report};
     enum tally_err err = find_level(run, &report->level);
 
     if (err != TALLY_OK || (typed && report->level < LEVEL_ELIGIBILITY)) return err;
-    /* With a typed outcome the report may be any file, so its faults are only notes. */
     if (typed) report->context = &notes;
     err = read_report(report);
-    if (err == TALLY_OK && report->results.format != RESULTS_OTHER) err = take_metrics(report);
+    if (err == TALLY_OK && report->results.format != RESULTS_OTHER) {
+        if (!typed || report->results.certain)
+            err = take_metrics(report);
+        else
+            context_note(run->context,
+                         "no metrics are recorded; to read them from %s, leave out --outcome",
+                         report->path);
+    }
     report->context = run->context;
     return typed ? TALLY_OK : err;
 }

@@ -353,6 +353,14 @@ static int check_variables(struct cli *cli)
     return 0;
 }
 
+static bool is_required(const struct cli *cli, const struct cli_option *option)
+{
+    if (option->unless == NULL) return option->required;
+    for (const char *const *other = option->unless; *other != NULL; other++)
+        if (cli_text(cli, *other) != NULL) return false;
+    return true;
+}
+
 static int check_complete(struct cli *cli, struct texts *texts)
 {
     const struct cli_command *command = cli->command;
@@ -360,7 +368,7 @@ static int check_complete(struct cli *cli, struct texts *texts)
     if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (check_variables(cli) != 0) return CLI_USAGE;
     for (size_t i = 0; i < command->options_count; i++)
-        if (command->options[i].required && cli->options[i].value == NULL)
+        if (is_required(cli, &command->options[i]) && cli->options[i].value == NULL)
             return usage(
                 cli->err, command, "--%s=%s is missing%s%s", command->options[i].name,
                 command->options[i].argument,

@@ -42,6 +42,8 @@ struct cli_option {
     const char *argument; /* the value's name in help, such as "FILE"; NULL for a flag */
     const char *text;     /* one line, without a full stop */
     const char *variable; /* the environment variable that supplies a default, or NULL */
+    /* If not NULL, the option is required unless one of these options is given. */
+    const char *const *unless; /* ends with NULL */
 };
 
 struct cli_exit {

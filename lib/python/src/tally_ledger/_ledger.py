@@ -11,7 +11,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import TimeoutError as FutureTimeoutError
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
 from ._calls import call, chars, closing, enter_network, setting, text, waits
 from ._documents import Store
@@ -19,6 +19,7 @@ from ._files import rereadable
 from ._folder import Manifest, Progress, manifest_root, manifests
 from ._present import Answer, Cache, Question, answer_of, is_root, refusal
 from ._receipt import Receipt, denied, failed, moment, record_of, trusted, verify
+from ._reports import Report, as_file, number_text
 from ._runs import producer
 from ._seeds import hides_seeds
 from ._service import Event, Posted, Service, Waiting
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
 #: The value of a command's option. True passes a flag, and None or False omits the option.
-Option = str | float | os.PathLike[str] | Sequence[str] | Mapping[str, float] | None
+Option = str | float | os.PathLike[str] | Sequence[str] | Mapping[str, SupportsFloat] | None
 T = TypeVar("T")
 PAGE, WAIT_MS = 500, 20_000
 Folder = TypeVar("Folder", bound=str | os.PathLike[str])
@@ -371,26 +372,54 @@ class Ledger:
         /,
         *,
         category: str,
-        suite: str,
-        tests: str | os.PathLike[str],
-        result: str,
-        metrics: Mapping[str, float] | None = None,
+        report: Report | None = None,
+        suite: str | None = None,
+        tests: str | os.PathLike[str] | None = None,
+        result: str | None = None,
+        metrics: Mapping[str, SupportsFloat] | None = None,
         **more: Option,
     ) -> Receipt:
         """Record the result of evaluating a version, as `tally evaluate` does.
 
-        `version` has the form "MODEL/VERSION". `tally help evaluate` describes the other arguments.
+        Args:
+            version: The version, as "MODEL/VERSION".
+            category: The category of the evaluation, such as "quality".
+            report: A result file, a fairlearn `MetricFrame` or an MLflow run. It supplies the
+                metrics, the suite, the test digest and the tool, and is stored as a document.
+            suite: The name of the suite. It selects the task if the report has several.
+            tests: The file or folder of the tests, or its digest.
+            result: "passed", "failed" or "inconclusive". Without it, the result is "measured",
+                and the policy's thresholds decide.
+            metrics: The measured values, if there is no result file.
         """
-        return self.command(
-            "evaluate",
-            version=version,
-            category=category,
-            suite=suite,
-            tests=tests,
-            result=result,
-            metrics=metrics,
-            **more,
-        )
+        with as_file(report) as path:
+            return self.command(
+                "evaluate",
+                version=version,
+                category=category,
+                report=path,
+                suite=suite,
+                tests=tests,
+                result=result,
+                metrics=metrics,
+                **more,
+            )
+
+    def monitor(
+        self, endpoint: str, /, *, kind: str, from_: str, report: Report, **more: Option
+    ) -> Receipt:
+        """Record what was measured at an endpoint over a period, as `tally monitor` does.
+
+        Args:
+            endpoint: The name of the endpoint.
+            kind: The kind of monitoring, such as "drift".
+            from_: The start of the period, such as "-1d" or "2026-03-01T12:00Z".
+            report: The report, from which the metrics are read as in `evaluate()`.
+        """
+        with as_file(report) as path:
+            return self.command(
+                "monitor", endpoint=endpoint, kind=kind, from_=from_, report=path, **more
+            )
 
     def request(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
         """Request approval of a version for an environment, as `tally request` does."""
@@ -706,7 +735,12 @@ def option(value: Option) -> str:
     if value is True:
         return ""
     if isinstance(value, Mapping):
-        return ",".join(f"{name}={number}" for name, number in value.items())
+        for name in value:
+            if "=" in str(name):
+                raise InvalidError(
+                    f"the metric name {name!r} contains '='", "rename it, or pass a result file"
+                )
+        return ",".join(f"{name}={number_text(number)}" for name, number in value.items())
     if isinstance(value, str | os.PathLike):
         return os.fspath(value)
     return ",".join(map(str, value)) if isinstance(value, Sequence) else str(value)

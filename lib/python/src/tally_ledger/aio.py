@@ -59,6 +59,7 @@ class Ledger:
     record = _awaited(_ledger.Ledger.record)
     register = _awaited(_ledger.Ledger.register)
     evaluate = _awaited(_ledger.Ledger.evaluate)
+    monitor = _awaited(_ledger.Ledger.monitor)
     request = _awaited(_ledger.Ledger.request)
     renew = _awaited(_ledger.Ledger.renew)
     withdraw_approval = _awaited(_ledger.Ledger.withdraw_approval)

@@ -214,6 +214,17 @@ static const struct cli_exit exits[] = {
     {TALLY_E_SIGNERS, "signatures are missing; pass the .pending file to the next signer"},
 };
 
+/* Returns the options that can replace an option of `tally evaluate`, or NULL. */
+static const char *const *alternatives(enum event_type type, const char *option)
+{
+    static const char *const test[] = {"report", NULL}, *const result[] = {"report", "metrics",
+                                                                           NULL};
+
+    if (type != EVENT_EVALUATION_RECORDED) return NULL;
+    if (workflow_word_in("suite tests", option)) return test;
+    return strcmp(option, "result") == 0 ? result : NULL;
+}
+
 static struct cli_option option_of(const struct event_type_info *info, size_t n,
                                    const struct workflow_option *option)
 {
@@ -228,6 +239,7 @@ static struct cli_option option_of(const struct event_type_info *info, size_t n,
         .max = option->max,
         .argument = option->argument,
         .text = option->text,
+        .unless = alternatives(info->type, option->name),
     };
 
     if (n == 0) {
