@@ -126,7 +126,7 @@ STORY = [
 # Open types whose example needs more than a hash: a real member, a key that is enrolled, a second run, a second person, a
 # policy in force, something that is approved or live; the words of the nodes, and the root key (test_root.py).
 ELSEWHERE = {"ledger.member_changed", "ledger.upgraded", "recovery.acknowledged", "root.rotated", "key.revoked", "key.rotated", "run.failed", "version.revoked", "approval.rejected", "erasure.requested",
-             "erasure.executed", "delegation.granted", "delegation.revoked",
+             "erasure.executed", "delegation.granted", "delegation.revoked", "recipe.proposed", "recipe.approved", "recipe.withdrawn",
              "stage.transitioned", "deployment.started", "deployment.activated", "deployment.failed",
              "deployment.rolled_back", "deployment.retired"}
 

@@ -70,6 +70,10 @@ uint32_t policy_level(const struct policy *policy)
 
         events[0] |= rule->match.events[0];
         events[1] |= rule->match.events[1];
+        for (uint32_t k = 0; k < rule->match.subjects_count; k++)
+            if (policy_subject_below(rule->match.subjects[k], "recipe") &&
+                level < LEVEL_ELIGIBILITY)
+                level = LEVEL_ELIGIBILITY;
         for (uint32_t k = 0; k < rule->clauses_count; k++)
             if (clause_level(&rule->clauses[k]) > level)
                 level = clause_level(&rule->clauses[k]);

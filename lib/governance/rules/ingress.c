@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/policy/policy.h"
 #include "governance/rules/people/roots.h"
 #include "governance/state/governance.h"
 #include "governance/state/subject.h"
@@ -73,6 +74,19 @@ static bool has_new_measurement(const struct event *event)
             !hash_is_zero(&event->judged.report_digest));
 }
 
+/* Below feature level 4, recipe/<name> is neither a subject nor a scope. */
+static bool mentions_recipes(const struct event *event)
+{
+    const char *named = "";
+
+    if (event->type == EVENT_ROLE_GRANTED || event->type == EVENT_ROLE_REVOKED)
+        named = event->role.scope;
+    if (event->type == EVENT_HOLD_PLACED) named = event->hold_placed.scope;
+    if (event->type == EVENT_INCIDENT_OPENED) named = event->incident.about;
+    return policy_subject_below(event->subject, "recipe") ||
+           policy_subject_below(named, "recipe") || event_recipe(event) != NULL;
+}
+
 /* The first feature level that supports this event. The type of a truncated event is
  * unknown. */
 static uint32_t event_begins(const struct event *event)
@@ -91,7 +105,7 @@ static uint32_t event_begins(const struct event *event)
         event->deployment.mode != 0)
         return LEVEL_ELIGIBILITY;
     if (has_new_measurement(event)) return LEVEL_ELIGIBILITY;
-    if (event_recipe(event) != NULL) return LEVEL_ELIGIBILITY;
+    if (mentions_recipes(event)) return LEVEL_ELIGIBILITY;
     return info == NULL ? 0 : info->level;
 }
 

@@ -67,6 +67,8 @@ static void setup(void)
                    "--events=train,evaluate,release,deploy --expires=300d");
     keys_enrolled = ledger_size(ledger_cluster.run.ledger);
     for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) write_folder(folders[i]);
+    ck_assert_int_eq(mkdir("pickled", 0755), 0);
+    cli_run_write_text("pickled/model.pkl", "\x80\x02K\x01.");
     team_whole("base", 100);
     team_whole("base2", 101);
     team_adapter("a", 1, "");
@@ -175,6 +177,12 @@ static const struct pipeline mismatches[] = {
      "--trained-on=secret;ci: run complete --run=c-1/s --output-root=a --flop=1e9",
      .rule = ORIGIN, "names dataset/secret as an input"},
 
+    {.name = "ci: " REGISTER "--run=r --kind=distilled a", .rule = ORIGIN, "kinds"},
+    {.complete = "ci: run complete --run=c-1/r --output-root=pickled --flop=1e9",
+     "ci: " REGISTER "--run=r --kind=full pickled",
+     .rule = ORIGIN,
+     "can run code"},
+
     {.measure = "", .rule = RESULTS, "no result"},
     {.measure = "ci: " MEASURE "--tests=report --metrics=auc=0.79",
      .rule = RESULTS,
@@ -229,7 +237,7 @@ START_TEST(a_mismatch_is_denied_with_its_cause)
 {
     run_pipeline(&mismatches[_i]);
     must_be_denied("ci", PROMOTE, mismatches[_i].rule, mismatches[_i].cause);
-    team_answer("a", "not_approved");
+    if (strstr(mismatches[_i].cause, "can run code") == NULL) team_answer("a", "not_approved");
 }
 END_TEST
 
@@ -260,6 +268,33 @@ START_TEST(a_regression_against_the_version_in_use_is_denied)
                "--result=measured --metrics=auc=0.84");
     must_be_denied("ci", "promote --version=c-1/2 --environment=production --recipe=r", RESULTS,
                    "auc is 0.84");
+}
+END_TEST
+
+START_TEST(further_results_cannot_replace_a_miss)
+{
+    run_pipeline(
+        &(struct pipeline){.measure = "ci: " MEASURE "--tests=report --metrics=auc=0.1"});
+    for (int i = 0; i < 64; i++) team_do("ci", MEASURE "--tests=report --metrics=auc=0.9%d", i);
+    must_be_denied("ci", PROMOTE, RESULTS, "64 or more");
+}
+END_TEST
+
+START_TEST(a_recipe_can_name_another_evaluator)
+{
+    const char *const promote = "promote --version=c-1/1 --environment=production --recipe=s";
+
+    cli_run_write_text("s.yaml", "models: [c-1]\nenvironment: production\nservice: ci\n"
+                                 "expires: 9d\nbases: [b]\ncode: [t]\ndata: [d, c-1]\n"
+                                 "suites: [{category: quality, suite: holdout, tests: report,\n"
+                                 "  evaluator: ann, metrics: [{name: auc, at_least: 0}]}]\n");
+    run_script("ann: recipe propose --recipe=s --file=s.yaml;bo: recipe approve --recipe=s;"
+               "cem: recipe approve --recipe=s");
+    run_pipeline(&(struct pipeline){0});
+    must_be_denied("ci", promote, RESULTS, "principal/ann has recorded no result");
+    team_do("ann", MEASURE "--tests=report --metrics=auc=0.9");
+    team_do("ci", "%s", promote);
+    team_answer("a", "yes");
 }
 END_TEST
 
@@ -359,10 +394,34 @@ START_TEST(a_faulty_recipe_is_refused)
 }
 END_TEST
 
+/* Released nodes know neither the subject nor the scope, and must decide alike. */
+START_TEST(level_3_knows_no_recipes)
+{
+    static const char *const lines[] = {
+        "role grant --principal=author --role=approver --scope=recipe",
+        "hold place --hold=h --scope=recipe/r --authority=court --order=report",
+        "incident open --incident=i --about=recipe/r --severity=high --kind=discrimination",
+        "retention set --subject=recipe/r --retention=ten-years",
+    };
+
+    cli_people_open_level(LEVEL_STATUS_PROOFS);
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        cli_as("everyone", TALLY_E_MALFORMED, lines[i]);
+        cli_must_say("requires feature level 4");
+    }
+    cli_run_write_text("p.yaml", "name: p\nroles: [admin]\nenvironments: []\n"
+                                 "rules: [{id: 1100, permit: all}, "
+                                 "{id: 1101, forbid: some, subjects: [recipe]}]\n");
+    cli_as("admin", TALLY_E_LEVEL, "policy publish --policy=p --file=p.yaml --with=everyone");
+    cli_as("admin", TALLY_E_LEVEL, "policy publish --policy=pipeline --with=everyone");
+    cli_people_close();
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_recipes");
-    TCase *tests = tcase_create("recipes");
+    TCase *tests = tcase_create("recipes"), *older = tcase_create("older");
 
     tcase_add_checked_fixture(tests, setup, team_close);
     tcase_set_timeout(tests, 60);
@@ -370,6 +429,8 @@ static Suite *make_suite(void)
                         sizeof mismatches / sizeof mismatches[0]);
     tcase_add_test(tests, only_the_service_uses_a_recipe_within_its_scope);
     tcase_add_test(tests, a_regression_against_the_version_in_use_is_denied);
+    tcase_add_test(tests, further_results_cannot_replace_a_miss);
+    tcase_add_test(tests, a_recipe_can_name_another_evaluator);
     tcase_add_test(tests, the_answer_names_the_recipe_and_its_approvers);
     tcase_add_loop_test(tests, later_events_reach_an_automatic_approval, 0,
                         sizeof later / sizeof later[0]);
@@ -377,6 +438,8 @@ static Suite *make_suite(void)
     tcase_add_test(tests, a_recipe_waits_for_other_people);
     tcase_add_test(tests, a_faulty_recipe_is_refused);
     suite_add_tcase(suite, tests);
+    tcase_add_test(older, level_3_knows_no_recipes);
+    suite_add_tcase(suite, older);
     return suite;
 }
 

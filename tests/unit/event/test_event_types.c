@@ -280,7 +280,7 @@ static void wrong_lists(const struct event_type_info *info, const struct event_f
 static bool between_fields(const char *path)
 {
     static const char *const paths[] = {"attestation_attached.trust_digest",
-                                        "model_updated.owner"};
+                                        "model_updated.owner", "recipe_proposed.data_roots"};
 
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         if (strcmp(paths[i], path) == 0) return true;

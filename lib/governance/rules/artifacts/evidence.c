@@ -65,8 +65,6 @@ bool evidence_adds(const struct event *event)
 
 /* ---- slots ---- */
 
-enum { RESULTS_OF_ONE_MAX = 64 };
-
 /* Choose the slot for a new result about an artifact or its weights. Each principal may use
  * only a share of the slots, so that no single one can fill them. From feature level 3 on, a
  * result can replace an older one that has no effect any more, and a failure always gets a slot

@@ -11,6 +11,9 @@ struct event;
 struct facts;
 struct govern;
 
+/* The share of one principal. While an artifact has fewer results, none has been replaced. */
+enum { RESULTS_OF_ONE_MAX = 64 };
+
 /* Return the event's enum policy_evidence_kind, or 0 if it is not evidence. */
 uint8_t evidence_kind(const struct event *event);
 /* enum policy_verdict of an event that has a kind. Call it after evidence_gather(). */

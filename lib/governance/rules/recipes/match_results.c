@@ -4,6 +4,7 @@
 #include "crypto/hash.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/policy/policy_thresholds.h"
+#include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/recipes/match.h"
 
 #define FAULT(match, ...) MATCH_FAULT(match, RULE_RECIPE_RESULTS, __VA_ARGS__)
@@ -112,6 +113,9 @@ enum tally_err match_results(struct match *match)
 
     for (uint32_t i = 0; i < match->recipe->suites_count && err == TALLY_OK; i++)
         err = check_suite(match, &match->recipe->suites[i], &match->facts->recipe->passes[i]);
+    if (view->results_count >= RESULTS_OF_ONE_MAX)
+        FAULT(match, "the artifact has %d or more results, so a miss may have been replaced",
+              RESULTS_OF_ONE_MAX);
     for (uint32_t i = 0; i < view->results_count; i++)
         if (view->results[i].verdict == POLICY_VERDICT_FAILED)
             FAULT(match, "the artifact has failed a %s test (record %" PRIu64 ")",
