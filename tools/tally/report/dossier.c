@@ -219,6 +219,7 @@ static json_t *metrics_of(const json_t *payload)
 
     json_array_foreach(list, i, metric)
     {
+        if (json_object_get(metric, "group") != NULL) continue; /* only the overall values */
         decimal_text(json_object_get(metric, "value"), text);
         set(metrics, json_string_value(json_object_get(metric, "name")), text);
     }

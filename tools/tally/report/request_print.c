@@ -151,6 +151,11 @@ static void print_purpose(struct cli *cli, const json_t *row)
                      : "named by the registration, but not verified as a file of the artifact");
         document_view_print(cli->out, CONTINUED, card, TEXT_LINES_MAX);
     }
+    if (strcmp(out_text_in(reason, "state"), "missing") == 0 ||
+        strcmp(out_text_in(card, "state"), "missing") == 0)
+        out_line(cli, "  note",
+                 "the author may use another document store; name the team's store with "
+                 "--documents or " DOCUMENTS_VARIABLE);
 }
 
 /* Prints the comment of this event, if it has one, and removes it from `comments`. */

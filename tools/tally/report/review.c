@@ -97,11 +97,18 @@ static void add_demands(const struct tally_approval *request, json_t *row)
 /* Adds the version that is in use in the environment, and the differences from it. */
 static enum tally_err add_active(struct inbox *inbox, const json_t *dossier, json_t *row)
 {
+    const char *in_use = out_text_in(row, "version_in_use");
     json_t *active = NULL, *other = NULL;
     enum tally_err err =
         dossier_active(inbox->client, out_text_in(row, "version"),
                        out_text_in(row, "environment"), inbox->arena, &active, inbox->diag);
 
+    /* The node knows which version thresholds are compared with; an older node does not say. */
+    if (err == TALLY_OK && in_use[0] != '\0' &&
+        strcmp(in_use, out_text_in(active, "version")) != 0) {
+        json_decref(active);
+        active = json_pack("{s:s}", "version", in_use);
+    }
     if (err == TALLY_OK && active != NULL) {
         err = dossier_read(inbox->client, json_string_value(json_object_get(active, "version")),
                            inbox->arena, &other, inbox->diag);
