@@ -145,6 +145,28 @@ def unavailable(named):
         check("Fewer errors" not in text and "(carol)" not in text, text)
 
 
+def committed_file():
+    """The card does not make the erasure of a version's only committed file ambiguous."""
+    tally("annotate --key=alice --subject=model/scorer/version/1 --kind=minutes --file=why.md",
+          "--commit=long.txt")  # fmt: skip
+    tally("erase request --key=alice --subject=model/scorer/version/1 --due=30d",
+          "--ground=consent-withdrawn")  # fmt: skip
+
+
+def measured():
+    """The value of a group never stands in for the overall value."""
+    tally("register --key=alice --model=assistant --version=2 --base=tiny-llama adapter")
+    tally("evaluate --key=alice --version=assistant/2 --category=quality",
+          "--report=sample-results/adapter.json")  # fmt: skip
+    tally("request --key=alice --version=assistant/2 --environment=production")
+    row = request("assistant/2")
+    [result] = row["facts"]["results"]
+    check(result["metrics"] == {"accuracy": "0.91"}, result)
+    check("accuracy of sample-questions: 0.87 -> 0.91" in row["active"]["changes"], row["active"])
+    report = tally("documents get " + result["documents"][0]["hash"]).out
+    check(report == Path("sample-results/adapter.json").read_text(), report)
+
+
 def main():
     with tempfile.TemporaryDirectory() as home:
         facts = good(TALLY, "sandbox", "start", "--json", f"--dir={home}/s").json()
@@ -161,6 +183,8 @@ def main():
             page()
             foreign_card()
             unavailable(reports())
+            committed_file()
+            measured()
         finally:
             good(TALLY, "sandbox", "stop", f"--dir={home}/s")
 

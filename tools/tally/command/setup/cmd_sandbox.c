@@ -20,16 +20,13 @@
 #include "command/setup/sandbox_samples.h"
 #include "crypto/secret.h"
 
-#define POLICY      "small"
-#define ENVIRONMENT "production"
-#define MODEL       "scorer"
-#define TRUST       "ledger.trust"
-#define GENESIS     "ledger.genesis"
+#define TRUST   "ledger.trust"
+#define GENESIS "ledger.genesis"
 #define NEXT                                                                                   \
-    "tally register --key=alice --model=" MODEL " --version=1 --base=base/" SANDBOX_BASE       \
-    " adapter"
+    "tally register --key=alice --model=" SANDBOX_MODEL                                        \
+    " --version=1 --base=base/" SANDBOX_BASE " adapter"
 
-enum { URL_SIZE = 64, LINE_SIZE = 1024, WORDS_MAX = 16, TIMEOUT_S = 30, POLL_MS = 20 };
+enum { URL_SIZE = 64, LINE_SIZE = 1024, WORDS_MAX = 20, TIMEOUT_S = 30, POLL_MS = 20 };
 
 /* The policy requires two admins for an environment, and two approvers for a revocation. */
 static const struct {
@@ -38,16 +35,6 @@ static const struct {
     {"alice", {"author", "admin"}},
     {"bob", {"approver", "admin"}},
     {"carol", {"approver", "deployer"}},
-};
-
-/* The events that a new sandbox holds. The last command waits for its receipt, which shows that
- * the node signs checkpoints. */
-static const char *const events[] = {
-    ("environment register --key=alice --with=bob --environment=" ENVIRONMENT
-     " --kind=production --ack=committed"),
-    ("base register --key=alice --base=" SANDBOX_BASE " --ack=committed base"),
-    ("model create --key=alice --model=" MODEL
-     " --owner=alice --risk-tier=low --out=" SANDBOX_NODE "/model.tlog-proof"),
 };
 
 struct start {
@@ -172,7 +159,7 @@ static enum tally_err set_up_ledger(const struct start *start)
                                          LINE_SIZE, &output, &size, &diag);
 
     if (err != TALLY_OK) return cli_fail(start->sandbox.cli, TALLY_E_IO, &diag);
-    text_put(&text, "setup --name=sandbox --policy=" POLICY " --people=");
+    text_put(&text, "setup --name=sandbox --policy=policy.yaml --people=");
     for (size_t i = 0; i < CLI_COUNT(people); i++)
         text_put(&text, "%s%s:%s+%s", i == 0 ? "" : ",", people[i].name, people[i].roles[0],
                  people[i].roles[1]);
@@ -216,12 +203,14 @@ static enum tally_err record_events(const struct start *start)
 {
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; err == TALLY_OK && i < CLI_COUNT(events); i++) {
+    for (size_t i = 0; err == TALLY_OK && sandbox_sample_events[i] != NULL; i++) {
         char line[LINE_SIZE];
 
         (void)snprintf(line, sizeof line,
-                       "%s --cluster=%s --ca=" TRUST " --trust=" TRUST " --timeout=%llu",
-                       events[i], start->url, (unsigned long long)start->timeout_s);
+                       "%s --documents=documents --cluster=%s --ca=" TRUST " --trust=" TRUST
+                       " --timeout=%llu",
+                       sandbox_sample_events[i], start->url,
+                       (unsigned long long)start->timeout_s);
         err = run_line(start, start->tally, line);
     }
     return err;
@@ -234,13 +223,13 @@ static enum tally_err build(struct start *start)
     enum tally_err err = sandbox_find_programs(sandbox->cli, start->tally, start->tallyd);
 
     if (err == TALLY_OK) err = sandbox_create(sandbox, cli_text(sandbox->cli, "dir"));
-    if (err == TALLY_OK) err = set_up_node(start);
-    if (err == TALLY_OK) err = set_up_ledger(start);
-    if (err == TALLY_OK) err = sandbox_start_node(sandbox, start->tallyd);
     if (err != TALLY_OK) return err;
     err = sandbox_samples_write(sandbox->directory, &diag);
     if (err != TALLY_OK) return cli_fail(sandbox->cli, err, &diag);
-    err = wait_for_node(start);
+    err = set_up_node(start);
+    if (err == TALLY_OK) err = set_up_ledger(start);
+    if (err == TALLY_OK) err = sandbox_start_node(sandbox, start->tallyd);
+    if (err == TALLY_OK) err = wait_for_node(start);
     return err != TALLY_OK ? err : record_events(start);
 }
 
@@ -289,11 +278,14 @@ static void print_description(const struct start *start)
     out_line(&to_stderr, "people", "%s", line);
     out_line(&to_stderr, "keys", "Each person has a key file: --key=alice signs as alice.");
     out_line(&to_stderr, "policy",
-             POLICY ": someone other than the author must approve a version for " ENVIRONMENT
-                    ".");
+             "policy.yaml: someone other than the author must approve a version "
+             "for " SANDBOX_ENVIRONMENT ".");
     out_line(&to_stderr, "registered",
-             "environment/" ENVIRONMENT ", base/" SANDBOX_BASE " (folder 'base'), model/" MODEL
-             " (low risk)");
+             "environment/" SANDBOX_ENVIRONMENT ", base/" SANDBOX_BASE
+             " (folder 'base'), model/" SANDBOX_MODEL " (low risk)");
+    out_line(&to_stderr, "live",
+             "Version 1 of model/" SANDBOX_LIVE_MODEL " is live at endpoint/" SANDBOX_ENDPOINT
+             ". The policy sets thresholds for this model.");
     out_line(&to_stderr, "sample",
              "The folder 'adapter' holds a LoRA adapter that is not registered yet.");
     out_line(&to_stderr, "next", NEXT);
@@ -322,8 +314,9 @@ static enum tally_err print_json(const struct start *start)
                     json_pack("{s:o, s:s, s:s, s:i, s:o, s:s, s:s, s:s, s:s, s:s, s:s}",
                               "directory", directory, "cluster", start->url, "trust",
                               sandbox_path(sandbox, TRUST, trust), "pid", (int)sandbox->node,
-                              "people", list, "policy", POLICY, "environment", ENVIRONMENT,
-                              "base", "base/" SANDBOX_BASE, "model", MODEL, "adapter",
+                              "people", list, "policy", SANDBOX_POLICY, "environment",
+                              SANDBOX_ENVIRONMENT, "base", "base/" SANDBOX_BASE, "model",
+                              SANDBOX_MODEL, "adapter",
                               sandbox_path(sandbox, "adapter", adapter), "next", NEXT));
 }
 
@@ -403,12 +396,15 @@ const struct cli_command command_sandbox_start = {
         "the node is ready. The node reserves 256 MiB of disk space, and runs until 'tally "
         "sandbox stop'. The node program tallyd must be beside tally, in ../sbin, or on "
         "PATH.\n\n"
-        "The ledger has the policy '" POLICY "', the environment '" ENVIRONMENT
-        "', the base model '" SANDBOX_BASE "', the low-risk model '" MODEL
+        "The ledger has the policy in policy.yaml, the environment '" SANDBOX_ENVIRONMENT
+        "', the base model '" SANDBOX_BASE "', the low-risk model '" SANDBOX_MODEL
         "', and three people: alice (author, admin), bob (approver, admin) and carol "
         "(approver, deployer). The directory holds a key file for each person, and the folder "
         "'adapter' with a sample LoRA adapter that is not registered yet. The sample weights "
-        "are meaningless.\n\n"
+        "are meaningless.\n\nA second model, '" SANDBOX_LIVE_MODEL
+        "', has a version that is live at the endpoint '" SANDBOX_ENDPOINT
+        "'. The policy is the built-in policy 'small' with thresholds for that model. The "
+        "folder 'sample-results' has made-up evaluation results for both adapters.\n\n"
         "Standard output holds shell commands for eval, which set TALLY_CLUSTER, TALLY_TRUST, "
         "TALLY_CA, TALLY_DOCUMENTS and TALLY_SANDBOX and change into the directory. A "
         "description of the "
