@@ -443,12 +443,9 @@ struct tally_metric {
 struct tally_approval_metrics {
     /* The subject of the version that they are compared with; "" if there is none. */
     const char *version_in_use;
-    /* One entry for each threshold of the policy, and then one for each other metric. */
-    const struct tally_metric *items;
-    /* The number of entries. */
-    size_t count;
-    /* At most this many further entries did not fit into the response. */
-    uint32_t omitted;
+    const struct tally_metric *items; /* The thresholds, and then the other metrics. */
+    size_t count;                     /* The number of items. */
+    uint32_t omitted;                 /* At most this many more items did not fit. */
 };
 
 /* The result of tally_client_approvals(). */

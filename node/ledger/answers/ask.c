@@ -1,6 +1,7 @@
 /* Evaluates a client's event against the rules as a dry run. */
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "governance/policy/policy_text.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/precondition.h"
 #include "governance/state/entry.h"
@@ -8,6 +9,29 @@
 #include "ledger/storage/entries.h"
 
 enum { TRIES = 8 };
+
+/* Name the metrics that evidence clauses refuse. Returns false if out of memory. */
+static bool put_metrics(struct text *text, const char *joined,
+                        const struct decide_governed *governed, struct arena *arena)
+{
+    struct policy_misses *misses = arena_alloc(arena, sizeof *misses);
+    struct policy_decision decision;
+    char lack[POLICY_TEXT_SIZE];
+
+    if (misses == NULL) return false;
+    policy_decide(governed->policy, governed->view, &decision, misses);
+    for (uint32_t i = 0; i < misses->count; i++) {
+        const struct policy_miss *miss = &misses->items[i];
+        const struct policy_rule *rule = &governed->policy->rules[miss->rule];
+        const struct policy_clause *clause = &rule->clauses[miss->clause];
+
+        if (clause->type == POLICY_CLAUSE_EVIDENCE && miss->result != NULL &&
+            (clause->evidence.thresholds.count > 0 || miss->result->measured))
+            text_put(text, "%s%s: %s", joined[0] == '\0' ? "" : "; ", rule->name,
+                     policy_text_lack(clause, governed->view, miss, lack));
+    }
+    return true;
+}
 
 /* Join the causes that the failed rules report. Returns NULL if out of memory. */
 static const char *why_of(const struct decide_facts *facts,
@@ -21,6 +45,10 @@ static const char *why_of(const struct decide_facts *facts,
 
         if (fault != NULL) text_put(&text, "%s%s", joined[0] == '\0' ? "" : "; ", fault);
     }
+    if (verdict->failed_count > 0 &&
+        verdict->failed[verdict->failed_count - 1] > RULES_OF_POLICY &&
+        !put_metrics(&text, joined, &facts->governed, arena))
+        return NULL;
     return (const char *)arena_copy(arena, text_bytes(joined)).data;
 }
 

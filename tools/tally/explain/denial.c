@@ -5,7 +5,6 @@
 
 #include "cli/out.h"
 #include "client/workflow/delegations_text.h"
-#include "explain/unmet_evidence.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rules/rules.h"
 #include "log/cluster.h"
@@ -111,15 +110,10 @@ const char *denial_recorded(struct denial_names *names, const struct record *rec
                         size);
 }
 
-/* Returns the sentences that explain why a rule failed, or NULL if there are none. */
+/* Returns the sentences that explain a failure of rule 46, or NULL for any other rule. */
 static json_t *details_of(struct tally_client *client, const struct event *event,
-                          const struct tally_outcome *outcome,
-                          const struct history_policy *policy, uint16_t id)
+                          const struct tally_outcome *outcome, uint16_t id)
 {
-    const struct policy_rule *rule =
-        policy->is_any ? policy_rule_of(&policy->policy, id) : NULL;
-
-    if (rule != NULL) return unmet_evidence(client, event, &policy->policy, rule);
     if (id != RULE_RESPONSIBILITY) return NULL;
     return delegations_why_not(cluster_of(client), event, outcome->time_ms);
 }
@@ -140,7 +134,7 @@ void denial_tell(struct cli *cli, struct tally_client *client, struct arena *are
             cli_note(cli, "%s (%u): %s", rule->name, id, rule_text(&policy.policy, rule, text));
         if (remedy != NULL)
             cli_note(cli, "%s: %s", rule == NULL ? rule_name(id) : rule->name, remedy);
-        json_t *details = details_of(client, event, outcome, &policy, id);
+        json_t *details = details_of(client, event, outcome, id);
 
         for (size_t k = 0; k < json_array_size(details); k++)
             cli_note(cli, "%s", json_string_value(json_array_get(details, k)));
@@ -169,7 +163,7 @@ struct json_t *denial_json(struct tally_client *client, struct arena *arena,
                             rule == NULL ? rule_info(id)->text
                                          : rule_text(&policy.policy, rule, text),
                             "remedy", remedy_of(rule, id), "details",
-                            details_of(client, event, outcome, &policy, id)));
+                            details_of(client, event, outcome, id)));
     }
     return list;
 }

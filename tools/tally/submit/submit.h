@@ -79,6 +79,7 @@ struct submit {
     struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
     bool unheard;         /* the dry run timed out */
     struct tally_diag why; /* the dry run's error */
+    const char *causes;    /* the facts behind the dry run's denial, in the arena; or NULL */
     bool expects_denial;   /* the dry run denied the event, and the denial is to be recorded */
     struct workflow_run *run; /* whose staged documents are to be stored, or NULL */
     struct bytes files;       /* contents of OUT.files (file_list.h); empty: write no file */

@@ -1,6 +1,7 @@
 #include "submit/submit_ask.h"
 
 #include <jansson.h>
+#include <string.h>
 
 #include "cli/out.h"
 #include "client/workflow/workflow.h"
@@ -16,8 +17,8 @@ static enum tally_err refuse(struct submit *submit, const struct tally_outcome *
     enum tally_err err = TALLY_OK;
 
     if (cli_flag(cli, "json"))
-        err = out_json(cli, json_pack("{s:b, s:s, s:o}", "sent", 0, "verdict", "deny",
-                                      "failed_rules",
+        err = out_json(cli, json_pack("{s:b, s:s, s:s*, s:o}", "sent", 0, "verdict", "deny",
+                                      "why", submit->causes, "failed_rules",
                                       denial_json(submit->client, submit->arena,
                                                   &submit->pending.event, outcome)));
     if (err != TALLY_OK) return err;
@@ -46,7 +47,12 @@ enum tally_err submit_ask(struct submit *submit)
     submit->why = diag;
     if (err != TALLY_OK) return TALLY_OK;
     submit->expects_denial = result->outcome.failed_rules_count > 0;
-    if (result->why != NULL && result->why[0] != '\0') cli_note(submit->cli, "%s", result->why);
+    if (result->why != NULL && result->why[0] != '\0') {
+        cli_note(submit->cli, "%s", result->why);
+        submit->causes =
+            (const char *)arena_copy(submit->arena, bytes_of(result->why, strlen(result->why)))
+                .data;
+    }
     if (result->slip && !record_denial) err = refuse(submit, &result->outcome);
     cluster_calls->free_result(result);
     return err;

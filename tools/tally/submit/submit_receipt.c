@@ -108,6 +108,8 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
         denial_json(submit->client, submit->arena, &submit->pending.event, outcome),
         "event_hash", out_json_hex(submit->pending.event.hash.bytes, TALLY_HASH_BYTES));
 
+    if (!outcome->allowed && submit->causes != NULL)
+        (void)json_object_set_new(object, "why", json_string(submit->causes));
     if (object != NULL && submit->out != NULL) {
         (void)json_object_set_new(object, "receipt", json_string(submit->out));
         (void)json_object_set_new(object, "checked", json_boolean(submit->has_trust));

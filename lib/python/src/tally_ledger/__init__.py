@@ -17,6 +17,7 @@ from ._present import Answer, AnswerWarning, Input, check_proof
 from ._receipt import Receipt, verify
 from ._service import Event, Posted, Waiting
 from ._signers import Key, Signer
+from ._thresholds import Metric
 from .errors import DeniedError, RefusedError, TallyError
 
 __all__ = [
@@ -28,6 +29,7 @@ __all__ = [
     "Key",
     "Ledger",
     "Member",
+    "Metric",
     "Posted",
     "Receipt",
     "RefusedError",

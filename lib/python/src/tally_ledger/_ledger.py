@@ -18,6 +18,7 @@ from ._documents import Store
 from ._files import rereadable
 from ._folder import Manifest, Progress, manifest_root, manifests
 from ._present import Answer, Cache, Question, answer_of, is_root, refusal
+from ._present import subject as subject_of
 from ._receipt import Receipt, denied, failed, moment, record_of, trusted, verify
 from ._reports import Report, as_file, number_text
 from ._runs import producer
@@ -25,6 +26,7 @@ from ._seeds import hides_seeds
 from ._service import Event, Posted, Service, Waiting
 from ._signers import Key, Meant, Signer, Signers
 from ._tally import ffi, lib
+from ._thresholds import Metric, metrics_of
 from .errors import DeadlineError, DeniedError, InvalidError, MalformedError, TallyError
 
 if TYPE_CHECKING:
@@ -573,6 +575,23 @@ class Ledger:
         pages = Pages(self, start, subject, wait=wait)
         while (page := waits(pages.read)()) is not None:
             yield from page
+
+    @waits
+    def metrics(self, version: str, /, *, environment: str) -> tuple[Metric, ...]:
+        """Return a version's metrics, beside their thresholds and the values in use.
+
+        The result is an unverified response, and is the table that `tally pending` shows. It is
+        empty below feature level 4, and while no policy is in force.
+
+        Args:
+            version: The version, as "MODEL/VERSION".
+            environment: The environment whose thresholds and version in use apply.
+        """
+        keep: list[Any] = []
+        query = ffi.new("struct tally_approvals_query *")
+        query.version = chars(subject_of("version", version), keep)
+        query.environment = chars(environment.removeprefix("environment/"), keep)
+        return self._ask(metrics_of, lib.tally_client_approvals, query)
 
     @waits
     def status(self) -> Status:
